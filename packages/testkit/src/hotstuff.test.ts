@@ -49,6 +49,17 @@ describe("chained-hotstuff", () => {
     serve(cluster, [0, 1, 3, 4, 6], "one");
   });
 
+  test("7: leaders that have been down for some seconds cost no time-out", () => {
+    const cluster = Cluster.of("chained-hotstuff", { n: 10, seed: 1, parameters: { statusPeriod: SECOND } });
+    for (const crashed of [4, 5, 8]) cluster.crash(crashed);
+    cluster.run(5 * SECOND);
+    for (const coordinator of [3, 2, 9]) {
+      const submission = cluster.submit(coordinator, `from ${coordinator}`);
+      cluster.run(0.9 * SECOND);
+      expect(submission.answeredAt).not.toBeNull();
+    }
+  });
+
   test("a client whose coordinator has crashed moves to another one", () => {
     expectClientMoves(start(4));
   });

@@ -71,14 +71,14 @@ class HotStuff implements Orderer {
   #viewChanges = 0;
 
   constructor(context: OrdererContext) {
-    const { self, faults, outbox, parameters } = context;
+    const { self, faults, outbox, parameters, unheard } = context;
     const { n } = faults;
     this.#context = context;
     this.#port = new Port(outbox, INSTANCE);
     this.#jobs = new Jobs(this.#port);
     this.#demand = new Demand(n);
     this.routing = new Moves(context.superior);
-    const place = { self, n, faults, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
+    const place = { self, n, faults, unheard, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
     const chain = this.#chain;
     this.#proposals = new Proposals({ ...place, chain });
     this.#ballot = new Ballot({ ...place, certified: (certificate) => this.#learn(certificate, self) });
@@ -240,9 +240,9 @@ class HotStuff implements Orderer {
   /** Whether this replica leads the view and has not proposed in it. */
   get #leads(): boolean {
     const { self, faults } = this.#context;
-    const { view, isInformed } = this.#pacemaker;
+    const { view } = this.#pacemaker;
     if (leaderOf(view, faults.n) !== self || this.#voter.votedView >= view) return false;
-    return this.#chain.tip !== null && (this.#chain.highView === view - 1 || isInformed);
+    return this.#chain.tip !== null && (this.#chain.highView === view - 1 || this.#pacemaker.isInformed);
   }
 
   #proposeBlock(value: Value): void {

@@ -9,7 +9,10 @@ import { Pacemaker } from "./pacemaker.ts";
 const NOTHING = new Uint8Array(0);
 const SECOND = 1_000_000;
 
-function setUp(): { readonly pacemaker: Pacemaker; readonly effects: Effect[] } {
+function setUp(unheard: readonly number[] = []): {
+  readonly pacemaker: Pacemaker;
+  readonly effects: Effect[];
+} {
   const effects: Effect[] = [];
   const port = new Port({ push: (effect) => void effects.push(effect) }, 0);
   const pacemaker = new Pacemaker({
@@ -18,6 +21,7 @@ function setUp(): { readonly pacemaker: Pacemaker; readonly effects: Effect[] } 
     faults: FaultModel.byzantine(4),
     port,
     jobs: new Jobs(port),
+    unheard: new Set(unheard),
     timer: 1,
     delay: SECOND,
     givingUp: () => {},
@@ -64,4 +68,18 @@ test("7: the time doubles with each view that fails, halves with each that does 
   pacemaker.onCommit();
   pacemaker.onCertificate(5);
   expect(time()).toBe(SECOND);
+});
+
+test("7: the view of a leader that is down is given up at once, repeated at the usual pace, and doubles no time", () => {
+  const { pacemaker, effects } = setUp([1]);
+  pacemaker.pace(true);
+  pacemaker.expire();
+  pacemaker.pace(true);
+  pacemaker.onEnd({ view: 1, aggregate: NOTHING });
+  pacemaker.pace(true);
+  expect(effects.flatMap((effect) => (effect.type === "set-timer" ? effect.delay : []))).toEqual([
+    0,
+    SECOND,
+    SECOND,
+  ]);
 });

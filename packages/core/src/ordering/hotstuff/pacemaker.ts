@@ -6,7 +6,7 @@ import type { InstanceId, Micros, ReplicaId, TimerId, View } from "../../kernel/
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
 import { timeoutClaim } from "./claims.ts";
-import { HotStuffTimeout, type ViewEnd } from "./messages.ts";
+import { HotStuffTimeout, leaderOf, type ViewEnd } from "./messages.ts";
 
 export interface PacemakerOptions {
   readonly self: ReplicaId;
@@ -17,6 +17,8 @@ export interface PacemakerOptions {
   readonly timer: TimerId;
   /** How long a view may take; doubles with views that end without a block. */
   readonly delay: Micros;
+  /** Replicas that seem to be down: nobody waits for their blocks. */
+  readonly unheard: ReadonlySet<ReplicaId>;
   /** The replica gives up this view: it must not vote in it any more, not even after a restart. */
   readonly givingUp: (view: View) => void;
   /** What the others should know when this replica gives up a view. */
@@ -67,8 +69,9 @@ export class Pacemaker {
     const { port, timer, delay, faults } = this.#options;
     if (waiting === this.#timing) return;
     this.#timing = waiting;
-    if (waiting) port.setTimer(timer, delay * multiplierAfter(this.#failures, faults.n));
-    else port.cancelTimer(timer);
+    if (!waiting) port.cancelTimer(timer);
+    else if (this.#givenUp < this.#view && this.#lacksLeader(this.#view)) port.setTimer(timer, 0);
+    else port.setTimer(timer, delay * multiplierAfter(this.#failures, faults.n));
   }
 
   /** A quorum voted in this view: the next one has begun. */
@@ -85,7 +88,7 @@ export class Pacemaker {
   onEnd(end: ViewEnd): void {
     if (end.view > (this.#end?.view ?? 0)) this.#end = end;
     if (!this.#enter(end.view + 1)) return;
-    this.#failures += 1;
+    if (!this.#lacksLeader(end.view)) this.#failures += 1;
     this.#options.gaveUp();
   }
 
@@ -99,7 +102,7 @@ export class Pacemaker {
   onTimeout(from: ReplicaId, timeout: HotStuffTimeout): boolean {
     if (timeout.view <= (this.#timeouts.get(from)?.view ?? 0)) return timeout.view < this.#view;
     this.#timeouts.set(from, timeout);
-    this.#follow();
+    if (timeout.view > this.#givenUp) this.#follow();
     this.#prove(timeout.view);
     return timeout.view < this.#view;
   }
@@ -107,6 +110,10 @@ export class Pacemaker {
   /** After a restart: the replica had come to this view at least, and had voted or given up in it. */
   recover(view: View): void {
     this.#view = Math.max(this.#view, view);
+  }
+
+  #lacksLeader(view: View): boolean {
+    return this.#options.unheard.has(leaderOf(view, this.#options.faults.n));
   }
 
   #enter(view: View): boolean {
@@ -119,6 +126,7 @@ export class Pacemaker {
   /** As many as hold a correct replica's time-out are in this view or a later one, or have given it up: so does this replica. */
   #follow(): void {
     const { faults } = this.#options;
+    if (this.#count((view) => view > this.#givenUp) < faults.oneCorrect) return;
     const views = [...this.#timeouts.values()].map(({ view }) => view).sort((a, b) => b - a);
     const common = views[faults.oneCorrect - 1] ?? 0;
     if (common < this.#view || common <= this.#givenUp) return;

@@ -18,7 +18,16 @@ beforeEach(() => {
 
 function voterOf(chain: Chain): Voter {
   const port = new Port({ push: (effect) => void effects.push(effect) }, 0);
-  return new Voter({ self: 3, n: 4, instance: 0, port, jobs: new Jobs(port), chain, own: () => {} });
+  return new Voter({
+    self: 3,
+    n: 4,
+    instance: 0,
+    port,
+    jobs: new Jobs(port),
+    chain,
+    unheard: new Set(),
+    own: () => {},
+  });
 }
 
 /** A block of this view in the chain, on another one or on the genesis; a quorum voted for the parent. */

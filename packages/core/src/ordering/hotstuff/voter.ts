@@ -13,6 +13,8 @@ export interface VoterOptions {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly chain: Chain;
+  /** Replicas that seem to be down. Votes that one of them should collect go to all (hotstuff.md 7). */
+  readonly unheard: ReadonlySet<ReplicaId>;
   /** Its own vote. If the collector has failed, every replica collects votes, which come with the time-outs (hotstuff.md 11.1). */
   readonly own: (vote: Vote) => void;
 }
@@ -86,13 +88,14 @@ export class Voter {
   }
 
   #sign(place: BlockPosition): void {
-    const { self, n, instance, port, jobs, own } = this.#options;
+    const { self, n, instance, port, jobs, unheard, own } = this.#options;
     jobs.certify(voteClaim(instance, place), (result) => {
       if (result.type !== "certified") return;
       const vote = new Vote({ kind: HotStuffKind.Vote, ...place, share: result.share });
       if (place.view >= (this.#vote?.view ?? 0)) this.#vote = vote;
       const collector = leaderOf(place.view + 1, n);
-      if (collector !== self) port.send(collector, vote);
+      if (unheard.has(collector)) port.broadcast(vote);
+      else if (collector !== self) port.send(collector, vote);
       own(vote);
     });
   }

@@ -94,7 +94,7 @@ export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4,
     title: "gives each view the same time, however many have failed",
     source: "hotstuff.md 7",
     file: PACEMAKER,
-    find: "    this.#failures += 1;\n",
+    find: "    if (!this.#lacksLeader(end.view)) this.#failures += 1;\n",
     test: [PACEMAKER_TEST, "7: the time doubles"],
   },
 });
