@@ -131,6 +131,7 @@ export const UNTRUSTED_MESSAGES: MessageTable = {
   [MessageKind.PbftViewChangeAck]: {
     name: "PbftViewChangeAck",
     ...messageOf({ view: u48, sender: u16, digest }, (fields) => new PbftViewChangeAck(fields)),
+    fixedSize: true,
     roles: ["view-change"],
   },
   [MessageKind.PbftNewView]: {

@@ -26,6 +26,9 @@ const KINDS = {
   state: MessageKind.PbftViewState,
 } as const;
 
+/** A view change can be large, and a new primary needs the digest of its own one for each that it gets. */
+const DIGESTS = new WeakMap<PbftViewChange, Digest>();
+
 /** How PBFT changes views: with MACs by vouching, with signatures by proofs (pbft.md 7 and 8). */
 export class PbftChanges implements ChangeRules<PbftViewChange> {
   readonly kinds: ChangeRules<PbftViewChange>["kinds"] = KINDS;
@@ -81,7 +84,12 @@ export class PbftChanges implements ChangeRules<PbftViewChange> {
   }
 
   digest(change: PbftViewChange): Digest {
-    return this.#instance.context.hash(viewChangeContent(change));
+    let digest = DIGESTS.get(change);
+    if (digest === undefined) {
+      digest = this.#instance.context.hash(viewChangeContent(change));
+      DIGESTS.set(change, digest);
+    }
+    return digest;
   }
 
   claim(change: PbftViewChange): StatementClaim {

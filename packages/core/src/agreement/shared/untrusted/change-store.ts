@@ -24,6 +24,8 @@ export class ChangeStore<C extends Change> {
   readonly #newer = new Map<ReplicaId, Held<C>>();
   /** By whom it is about, then by whom it is from. */
   readonly #acks = new Map<ReplicaId, Map<ReplicaId, Acknowledged>>();
+  /** By sender: its acknowledgements as last counted, until another one comes. */
+  readonly #counted = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
   readonly #vouched = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
 
   /** `vouchersNeeded`: how many replicas must have found a view change authentic for us to believe it (pbft.md 7). */
@@ -57,7 +59,9 @@ export class ChangeStore<C extends Change> {
 
   /** Senders that ask for this replica's view or a higher one. */
   get askers(): number {
-    return new Set([...this.#current.keys(), ...this.#newer.keys()]).size;
+    let count = this.#current.size;
+    for (const sender of this.#newer.keys()) if (!this.#current.has(sender)) count += 1;
+    return count;
   }
 
   /** The lowest view above ours that anybody asks for, if so many do (pbft.md 7, join rule). */
@@ -69,11 +73,23 @@ export class ChangeStore<C extends Change> {
   acknowledge(from: ReplicaId, { view, sender, digest }: PbftViewChangeAck): void {
     const about = this.#acks.get(sender) ?? new Map<ReplicaId, Acknowledged>();
     this.#acks.set(sender, about);
+    this.#counted.delete(sender);
     if ((about.get(from)?.view ?? -1) < view) about.set(from, { view, digest });
   }
 
-  /** How many replicas other than these two have found it authentic. */
-  acknowledgements({ message, digest }: Held<C>, self: ReplicaId): number {
+  /** Whether so many replicas other than its sender and this one have found it authentic. */
+  isAcknowledged(held: Held<C>, self: ReplicaId, needed: number): boolean {
+    const { sender } = held.message;
+    if ((this.#acks.get(sender)?.size ?? 0) < needed) return false;
+    let counted = this.#counted.get(sender);
+    if (counted?.held !== held) {
+      counted = { held, count: this.#acknowledgements(held, self) };
+      this.#counted.set(sender, counted);
+    }
+    return counted.count >= needed;
+  }
+
+  #acknowledgements({ message, digest }: Held<C>, self: ReplicaId): number {
     let count = 0;
     for (const [from, ack] of this.#acks.get(message.sender) ?? []) {
       const counts = from !== self && from !== message.sender;

@@ -141,8 +141,17 @@ export class ViewChanger<C extends Change> {
   onAck(from: ReplicaId, ack: PbftViewChangeAck): void {
     const { faults } = this.#instance.context;
     if (ack.sender >= faults.n || this.#instance.isLate(ack.view)) return;
+    const held = this.#store.current.get(ack.sender);
+    const isAwaited = held !== undefined && !this.#isBelieved(held);
     this.#store.acknowledge(from, ack);
-    this.#advance();
+    // A new primary gets n² acknowledgements, and n of them change anything.
+    if (isAwaited && this.#isBelieved(held)) this.#advance();
+  }
+
+  #isBelieved(held: Held<C>): boolean {
+    const { context, self } = this.#instance;
+    const acksNeeded = this.#rules.signed ? 0 : context.faults.quorumBeside(2);
+    return this.#store.isAcknowledged(held, self, acksNeeded);
   }
 
   onNewView(from: ReplicaId, newView: PbftNewView): void {
@@ -283,13 +292,10 @@ export class ViewChanger<C extends Change> {
   }
 
   #tryOpen(): void {
-    const { isPrimary, context, self } = this.#instance;
-    const own = this.#ownHeld();
-    if (!isPrimary || own === null) return;
-    const acksNeeded = this.#rules.signed ? 0 : context.faults.quorumBeside(2);
-    const believed = [...this.#store.current.values()].filter(
-      (held) => this.#store.acknowledgements(held, self) >= acksNeeded,
-    );
+    const { isPrimary, context } = this.#instance;
+    const own = isPrimary ? this.#ownHeld() : null;
+    if (own === null) return;
+    const believed = [...this.#store.current.values()].filter((held) => this.#isBelieved(held));
     const all = [own, ...believed].sort((a, b) => a.message.sender - b.message.sender);
     const chosen = context.leadership === undefined ? all : this.#chooseLeaders(all, context.leadership);
     this.#opening.consider(chosen.slice(0, this.#rules.allowed));
