@@ -210,3 +210,11 @@ export function faded({ maximum, count, extension }: Standing, reached: Sequence
   if (length <= 0) return count;
   return Math.max(0, count - Math.floor(Math.max(0, reached - extension) / length));
 }
+
+/** Hands a vote to an instance. False if the instance is where it was: most votes are only counted, and the layer above need not look. */
+export function movesByVote(agreement: Agreement, from: ReplicaId, vote: Message): boolean {
+  const { view, active, known, decided } = agreement;
+  agreement.receive(from, vote);
+  const stays = agreement.view === view && agreement.active === active;
+  return !stays || agreement.known !== known || agreement.decided !== decided;
+}

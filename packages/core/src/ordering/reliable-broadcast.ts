@@ -1,5 +1,6 @@
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
+import { ReplicaSet } from "../kernel/replica-set.ts";
 
 export interface ReliableBroadcastOptions {
   readonly self: ReplicaId;
@@ -17,14 +18,18 @@ export interface Broadcastable {
 /** The reliable broadcast of one replica's batch (dispel.md 3): if one correct replica delivers it, all do, and the same one. */
 export class ReliableBroadcast<Batch extends Broadcastable> {
   readonly #options: ReliableBroadcastOptions;
+  readonly #faults: FaultModel;
   readonly #echoes = new Tally();
   readonly #readies = new Tally();
   /** The one that the proposer sent first, and the one that is certified, if that is another one. */
-  readonly #batches = new Map<Digest, Batch>();
+  #first: Batch | null = null;
+  #second: Batch | null = null;
+  #isReady = false;
   #certified: Digest | null = null;
 
   constructor(options: ReliableBroadcastOptions) {
     this.#options = options;
+    this.#faults = options.faults;
   }
 
   /** What all correct replicas deliver, once that is known. */
@@ -33,43 +38,46 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
   }
 
   get delivered(): Batch | null {
-    return this.#certified === null ? null : (this.#batches.get(this.#certified) ?? null);
+    return this.#certified === null ? null : (this.has(this.#certified) ?? null);
   }
 
   /** The batch that came first: of a correct proposer, its only one. */
   get first(): Batch | null {
-    return this.#batches.values().next().value ?? null;
+    return this.#first;
   }
 
   has(digest: Digest): Batch | undefined {
-    return this.#batches.get(digest);
+    if (this.#first?.digest === digest) return this.#first;
+    return this.#second?.digest === digest ? this.#second : undefined;
   }
 
   /** Whether a replica is known to have the batch. */
   isEchoedBy(replica: ReplicaId): boolean {
-    return this.#echoes.of(replica) !== undefined;
+    return this.#echoes.has(replica);
   }
 
   keep(batch: Batch): void {
-    this.#batches.set(batch.digest, batch);
+    if (this.#first === null || this.#first.digest === batch.digest) this.#first = batch;
+    else this.#second = batch;
   }
 
   /** The proposer's batch is here, valid and in the log. By sending it the proposer has said so itself. */
   echo({ digest, proposer }: Broadcastable): void {
     const { self, vote } = this.#options;
     this.onEcho(proposer, digest);
-    if (this.#echoes.of(self) !== undefined) return;
+    if (this.#echoes.has(self)) return;
     vote("echo", digest);
     this.onEcho(self, digest);
   }
 
   onEcho(from: ReplicaId, digest: Digest): void {
-    if (this.#echoes.add(from, digest) >= this.#options.faults.quorum) this.#ready(digest);
+    if (this.#echoes.count(from, digest) >= this.#faults.quorum) this.#ready(digest);
   }
 
   onReady(from: ReplicaId, digest: Digest): void {
-    const count = this.#readies.add(from, digest);
-    const { quorum, oneCorrect } = this.#options.faults;
+    if (this.#isReady && this.#certified !== null) return;
+    const count = this.#readies.count(from, digest);
+    const { quorum, oneCorrect } = this.#faults;
     if (count >= oneCorrect) this.#ready(digest);
     if (count >= quorum) this.#certified = digest;
   }
@@ -80,29 +88,34 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
   }
 
   #ready(digest: Digest): void {
+    if (this.#isReady) return;
+    this.#isReady = true;
     const { self, vote } = this.#options;
-    if (this.#readies.of(self) !== undefined) return;
+    // After a restart the vote comes from the log.
+    if (this.#readies.has(self)) return;
     vote("ready", digest);
     this.onReady(self, digest);
   }
 }
 
-/** Votes for digests: the first of each replica counts. */
-export class Tally {
-  /** By replica. */
-  readonly #votes: (Digest | undefined)[] = [];
-  readonly #counts = new Map<Digest, number>();
+/** The replicas that have voted, and how many for which digest: the first vote of each counts. */
+export class Tally extends ReplicaSet {
+  /** The digest of the first vote, and the votes for it. Without faults there is no other. */
+  #digest: Digest | null = null;
+  #count = 0;
+  #others: Map<Digest, number> | null = null;
 
   /** How many have voted for this digest now; 0 if the replica had voted before. */
-  add(from: ReplicaId, digest: Digest): number {
-    if (this.#votes[from] !== undefined) return 0;
-    this.#votes[from] = digest;
-    const count = (this.#counts.get(digest) ?? 0) + 1;
-    this.#counts.set(digest, count);
+  count(from: ReplicaId, digest: Digest): number {
+    if (!this.add(from)) return 0;
+    this.#digest ??= digest;
+    if (digest === this.#digest) {
+      this.#count += 1;
+      return this.#count;
+    }
+    this.#others ??= new Map();
+    const count = (this.#others.get(digest) ?? 0) + 1;
+    this.#others.set(digest, count);
     return count;
-  }
-
-  of(replica: ReplicaId): Digest | undefined {
-    return this.#votes[replica];
   }
 }

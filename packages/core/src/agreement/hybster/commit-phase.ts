@@ -5,7 +5,7 @@ import type { UniqueClaim } from "../../wire/claim.ts";
 import { commitCertificate } from "../../wire/hybster.ts";
 import { MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import { sendProposal } from "../shared/catch-up.ts";
-import { makeShare, openShare } from "../shared/signed-share.ts";
+import { makeShare, openShare, signerOf } from "../shared/signed-share.ts";
 import type { Around, Certified, Phase } from "../shared/trusted/phase.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
 import { Slot } from "./slot.ts";
@@ -51,6 +51,7 @@ export class CommitPhase implements Phase<Slot> {
   conclude(slot: Slot): void {
     if (slot.commit !== null) return;
     const needed = this.#around.context.faults.quorumBeside(1);
+    if (slot.commits.size < needed) return;
     for (const proposal of slot.proposals) {
       const { view, digest, certificate: prepare } = proposal;
       if (prepare.length === 0 || slot.commits.count(view, digest) < needed) continue;
@@ -71,11 +72,11 @@ export class CommitPhase implements Phase<Slot> {
     if (!slots.contains(seq)) return this.#around.pursue(seq);
     const slot = slots.claim(seq);
     if (slot.commit !== null) return;
-    const { signer } = present(openShare(vote.share), "a Commit that was checked");
+    const signer = present(signerOf(vote.share), "a Commit that was checked");
     // A trusted counter certifies one digest at one value, so a second one means a broken subsystem.
     if (slot.commits.add(signer, vote) === "conflict") context.port.report(signer, Misbehaviour.Equivocation);
     // Whoever certified has the Prepare. We do not: the one that was for us is lost, and nothing else would tell us.
-    if (!slot.proposals.some((proposal) => proposal.view === view)) this.#around.pursue(seq);
+    if (!slot.hasProposalOf(view)) this.#around.pursue(seq);
     this.conclude(slot);
   }
 

@@ -1,3 +1,4 @@
+import type { View } from "../../kernel/ids.ts";
 import type { Proposal, Vote } from "../../wire/messages.ts";
 import { TrustedSlot } from "../shared/trusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
@@ -10,5 +11,9 @@ export class Slot extends TrustedSlot {
   /** The proposals that are here, one of a view: of the base, of a later view, of an earlier one. */
   get proposals(): readonly Proposal[] {
     return [this.proposal, this.later, this.elder].filter((each) => each !== null);
+  }
+
+  hasProposalOf(view: View): boolean {
+    return this.proposal?.view === view || this.later?.view === view || this.elder?.view === view;
   }
 }

@@ -17,14 +17,19 @@ export class Slot extends UntrustedSlot {
   /** Our own votes of the present view, for who missed them. */
   ownPrepare: Vote | null = null;
   ownCommit: Vote | null = null;
-  /** By signer: the first that each sent for the decided digest, or for any while nothing is decided. */
-  readonly statements: Map<ReplicaId, CommitStatement> = new Map();
+  #statements: Map<ReplicaId, CommitStatement> | null = null;
   evidence: Certificate | null = null;
 
   /** Whether Prepares are shown to others: their signatures are. */
   constructor(seq: SequenceNumber, showsPrepares: boolean) {
     super(seq);
     this.prepares = new Votes(showsPrepares);
+  }
+
+  /** By signer: the first that each sent for the decided digest, or for any while nothing is decided. Most slots have none. */
+  get statements(): Map<ReplicaId, CommitStatement> {
+    this.#statements ??= new Map();
+    return this.#statements;
   }
 
   override mayReport(digest: Digest): boolean {

@@ -1,5 +1,6 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
+import { ReplicaSet } from "../../kernel/replica-set.ts";
 import { BOTH, ONE, type RoundVote, type Values, ZERO } from "./messages.ts";
 
 /** Rounds ahead of ours of which votes are kept. */
@@ -18,13 +19,44 @@ export interface BinaryConsensusOptions {
   readonly decided: (value: Values) => void;
 }
 
+/** The replicas that have said which values they support, and these values in the order in which they came. */
+class Supports extends ReplicaSet {
+  /** Where the values change: to which, and after how many supports. Without faults there is one entry. */
+  #runs: readonly { readonly values: Values; readonly from: number }[] = [];
+  #last: Values | 0 = 0;
+
+  /** The first of each replica counts. */
+  set(replica: ReplicaId, values: Values): void {
+    if (!this.add(replica) || values === this.#last) return;
+    this.#last = values;
+    this.#runs = this.#runs.concat({ values, from: this.size - 1 });
+  }
+
+  /**
+   * All that the first so many replicas support whose values are valid; 0 if there are too few. What others support that is not valid
+   * here does not count until it is: one faulty vote must not stop the round.
+   */
+  ofFirst(enough: number, valid: Values | 0): Values | 0 {
+    if (this.size < enough) return 0;
+    let count = 0;
+    let union = 0;
+    for (const [index, { values, from }] of this.#runs.entries()) {
+      if ((values & ~valid) !== 0) continue;
+      union |= values;
+      count += (this.#runs[index + 1]?.from ?? this.size) - from;
+      if (count >= enough) return union as Values;
+    }
+    return 0;
+  }
+}
+
 class Round {
   /** Who estimates 0, and who 1. */
-  readonly estimates: readonly [Set<ReplicaId>, Set<ReplicaId>] = [new Set(), new Set()];
+  readonly estimates: readonly [ReplicaSet, ReplicaSet] = [new ReplicaSet(), new ReplicaSet()];
   /** Values that a correct replica has proposed. */
   valid: Values | 0 = 0;
   suggestion: Values | 0 = 0;
-  readonly supports = new Map<ReplicaId, Values>();
+  readonly supports = new Supports();
   /** Ticks for which we have waited for the coordinator. */
   waited = 0;
   /** The estimate at its end; 0 until then. */
@@ -37,6 +69,9 @@ class Round {
  */
 export class BinaryConsensus {
   readonly #options: BinaryConsensusOptions;
+  readonly #available: number;
+  readonly #first = new Round();
+  /** By number, the rounds after the first. Without faults there are none. */
   readonly #rounds: Round[] = [];
   #round = 1;
   #hasStarted = false;
@@ -45,6 +80,7 @@ export class BinaryConsensus {
 
   constructor(options: BinaryConsensusOptions) {
     this.#options = options;
+    this.#available = options.faults.available;
   }
 
   /** {@link ZERO} or {@link ONE}; 0 while it is open. */
@@ -77,7 +113,9 @@ export class BinaryConsensus {
     const at = this.#at(round);
     if (type === "estimate") this.#onEstimate(from, round, values);
     else if (type === "support") {
-      if (!at.supports.has(from)) at.supports.set(from, values);
+      if (at.outcome !== 0) return;
+      at.supports.set(from, values);
+      if (at.supports.size < this.#available) return;
     } else if (from === this.#coordinatorOf(round) && at.suggestion === 0) at.suggestion = values;
     this.#advance();
   }
@@ -135,7 +173,7 @@ export class BinaryConsensus {
     }
     if (at.outcome === 0) {
       if (!at.supports.has(self)) return false;
-      const supported = supportedBy(faults.available, at);
+      const supported = at.supports.ofFirst(faults.available, at.valid);
       if (supported === 0) return false;
       this.#conclude(at, supported);
     }
@@ -185,6 +223,7 @@ export class BinaryConsensus {
   }
 
   #at(round: number): Round {
+    if (round === 1) return this.#first;
     let at = this.#rounds[round];
     if (at === undefined) {
       at = new Round();
@@ -192,21 +231,4 @@ export class BinaryConsensus {
     }
     return at;
   }
-}
-
-/**
- * All that the first so many replicas support whose values are valid; 0 if there are too few. What others support that is not valid
- * here does not count until it is: one faulty vote must not stop the round.
- */
-function supportedBy(enough: number, { supports, valid }: Round): Values | 0 {
-  if (supports.size < enough) return 0;
-  let count = 0;
-  let union = 0;
-  for (const values of supports.values()) {
-    if ((values & ~valid) !== 0) continue;
-    union |= values;
-    count += 1;
-    if (count === enough) return union as Values;
-  }
-  return 0;
 }

@@ -25,7 +25,7 @@ import type {
   Saved,
 } from "../orderer.ts";
 import { decodePart, encodePart } from "../single/single-part.ts";
-import { Epochs, OPEN_MAX } from "./epochs.ts";
+import { Epochs, pipelineOf } from "./epochs.ts";
 import { DISPEL_MESSAGES, DispelBatch, DispelDecided, DispelPull, DispelVotes } from "./messages.ts";
 import { Repair } from "./repair.ts";
 import { EpochRules } from "./rulebook.ts";
@@ -194,7 +194,10 @@ class Dispel implements Orderer {
   }
 
   get #mayPropose(): boolean {
-    const last = Math.min(this.#epochs.executed + OPEN_MAX, this.#low + proposalWindowOf(this.#window));
+    const last = Math.min(
+      this.#epochs.executed + pipelineOf(this.#context.faults.n),
+      this.#low + proposalWindowOf(this.#window),
+    );
     return this.#next <= last;
   }
 
@@ -234,9 +237,12 @@ class Dispel implements Orderer {
     for (const epoch of this.#epochs) {
       const fresh = epoch.takeVotes();
       if (fresh.length === 0) continue;
-      const common = { epoch: epoch.seq, decided: this.#epochs.decided, again: false };
-      this.#port.persist(epoch.seq, new DispelVotes({ ...common, votes: [...epoch.votes] }));
-      this.#port.broadcast(new DispelVotes({ ...common, votes: fresh }));
+      const [{ seq }, { decided }] = [epoch, this.#epochs];
+      this.#port.persist(
+        seq,
+        new DispelVotes({ epoch: seq, decided, again: false, votes: [...epoch.votes] }),
+      );
+      this.#port.broadcast(new DispelVotes({ epoch: seq, decided, again: false, votes: fresh }));
     }
   }
 

@@ -46,9 +46,12 @@ export class Epoch {
   #undecided: number;
   /** By proposer: whether its consensus knows that the batch is delivered. */
   readonly #delivered: boolean[];
+  /** Proposers whose batches may still have to be given up; all, while this is null. */
+  #awaited: readonly ReplicaId[] | null = null;
   /** Ticks since enough batches were in. */
   #patience = 0;
   #ticks = 0;
+  #hasBegun = false;
 
   constructor(options: EpochOptions) {
     const { seq, self, faults } = options;
@@ -70,8 +73,8 @@ export class Epoch {
         }),
     );
     this.#consensuses = replicas.map((proposer) => {
-      const vote = (given: Omit<RoundVote, "proposer">): void =>
-        void this.#votes.push({ ...given, proposer });
+      const vote = ({ type, round, values }: Omit<RoundVote, "proposer">): void =>
+        void this.#votes.push({ type, proposer, round, values });
       return new BinaryConsensus({ self, faults, coordinator: (seq + proposer) % faults.n, vote, decided });
     });
   }
@@ -88,7 +91,7 @@ export class Epoch {
 
   /** Whether anybody has proposed in it. */
   get hasBegun(): boolean {
-    return this.#broadcasts.some(({ first }) => first !== null);
+    return this.#hasBegun;
   }
 
   /** All votes that this replica has given in it. */
@@ -118,6 +121,7 @@ export class Epoch {
       if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;
     }
     broadcast.keep(batch);
+    this.#hasBegun = true;
     this.#options.persist(batch);
     if (!isWanted) broadcast.echo(batch);
     this.#follow(batch.proposer);
@@ -220,6 +224,7 @@ export class Epoch {
     for (const batch of batches) {
       const broadcast = this.#broadcasts[batch.proposer] as ReliableBroadcast<DispelBatch>;
       broadcast.keep(batch);
+      this.#hasBegun = true;
       broadcast.echo(batch);
     }
     for (const [proposer, consensus] of (this.#consensuses ?? []).entries()) {
@@ -249,9 +254,14 @@ export class Epoch {
   }
 
   #giveUpLate(consensuses: readonly BinaryConsensus[]): void {
-    for (const [proposer, consensus] of consensuses.entries()) {
-      if (this.#patience >= PATIENCE || this.#options.silent.has(proposer)) consensus.giveUp();
-    }
+    const { silent } = this.#options;
+    const isOver = this.#patience >= PATIENCE;
+    if (!isOver && silent.size === 0) return;
+    this.#awaited = (this.#awaited ?? [...consensuses.keys()]).filter((proposer) => {
+      if (!isOver && !silent.has(proposer)) return !this.#delivered[proposer];
+      consensuses[proposer]?.giveUp();
+      return false;
+    });
   }
 
   /**

@@ -5,7 +5,14 @@ import { Epoch } from "./epoch.ts";
 import type { DispelBatch } from "./messages.ts";
 
 /** Epochs that may be open at once. */
-export const OPEN_MAX = 32;
+const OPEN_MAX = 32;
+/** Batches in all open epochs together. Every replica votes three times on each, on the empty ones too. */
+const OPEN_BATCHES_MAX = 1_024;
+
+/** In how many epochs beyond the executed ones a replica proposes (dispel.md 7). */
+export function pipelineOf(n: number): number {
+  return Math.min(OPEN_MAX, Math.max(2, Math.floor(OPEN_BATCHES_MAX / n)));
+}
 
 /** The epochs that are kept: open ones, and those that peers may still need. */
 export class Epochs implements Iterable<Epoch> {
@@ -46,7 +53,8 @@ export class Epochs implements Iterable<Epoch> {
 
   begin(seq: SequenceNumber): Epoch {
     const persist = (batch: DispelBatch): void => this.batchPorts[batch.proposer]?.persist(seq, batch);
-    const epoch = new Epoch({ ...this.#context, seq, persist });
+    const { self, faults, hash, silent } = this.#context;
+    const epoch = new Epoch({ seq, self, faults, hash, silent, persist });
     this.#epochs.set(seq, epoch);
     return epoch;
   }

@@ -1,4 +1,5 @@
 import type { Agreement } from "../../agreement/agreement.ts";
+import { movesByVote } from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
@@ -139,17 +140,10 @@ class Dqbft implements Orderer {
     }
     const { instances } = this.#components;
     const agreement = instances.of(instance);
-    if (message instanceof Vote && !this.#moves(agreement, from, message)) return false;
     if (!(message instanceof Vote)) agreement.receive(from, message);
+    else if (!movesByVote(agreement, from, message) && !instances.hasNotices) return false;
     this.#components.settle(instance);
     return true;
-  }
-
-  /** Most messages are votes that are counted, and no more: where an instance is has changed for nobody then. */
-  #moves(agreement: Agreement, from: ReplicaId, vote: Vote): boolean {
-    const { view, active, known, decided } = agreement;
-    agreement.receive(from, vote);
-    return this.#hasMoved(agreement, { view, active, known, decided });
   }
 
   #hasMoved(agreement: Agreement, before: InstanceState): boolean {

@@ -2,6 +2,7 @@ import {
   type Agreement,
   type AgreementProtocol,
   type InstanceAddress,
+  movesByVote,
   type Standing,
   type Superior,
   Verdict,
@@ -184,7 +185,8 @@ class MirBft implements Orderer {
     if (message instanceof Complaint) this.#blame.receive(message);
     else if (isOwnVote(message)) {
       if (this.#beginnings.receive(from, message)) this.#agreement.reconsider();
-    } else this.#agreement.receive(from, message);
+    } else if (!(message instanceof Vote)) this.#agreement.receive(from, message);
+    else if (!movesByVote(this.#agreement, from, message) && this.#notices.length === 0) return false;
     this.#settle();
     return true;
   }

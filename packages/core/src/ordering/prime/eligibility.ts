@@ -35,12 +35,23 @@ export function areAhead(
   if (rows.some(({ signer, start }) => start - 1 > (numbers[signer] ?? 0))) return true;
   if (rows.length < quorum) return false;
   for (let coordinator = 0; coordinator < n; coordinator += 1) {
-    const number = numbers[coordinator] ?? 0;
-    let count = 0;
-    for (const { reached } of rows) if ((reached[coordinator] ?? 0) > number) count += 1;
-    if (count >= quorum) return true;
+    if (isAbove(rows, coordinator, numbers[coordinator] ?? 0, quorum)) return true;
   }
   return false;
+}
+
+/** Whether a quorum of the rows has more of a coordinator than this number. */
+function isAbove(
+  rows: readonly PrimeSummary[],
+  coordinator: ReplicaId,
+  number: SequenceNumber,
+  quorum: number,
+): boolean {
+  let spare = rows.length - quorum;
+  for (let row = 0; row < rows.length && spare >= 0; row += 1) {
+    if (((rows[row] as PrimeSummary).reached[coordinator] ?? 0) <= number) spare -= 1;
+  }
+  return spare >= 0;
 }
 
 /** The larger number of each coordinator. */

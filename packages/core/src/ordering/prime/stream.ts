@@ -17,7 +17,7 @@ export class BatchSlot {
   #body: PrimeBatch | null = null;
   /** Null once they have served their purpose. */
   #acks: Tally | null = new Tally();
-  #claims: Tally | null = new Tally();
+  #claims: Tally | null = null;
 
   constructor(number: SequenceNumber) {
     this.number = number;
@@ -35,7 +35,7 @@ export class BatchSlot {
 
   /** Whether this replica has said so, or is known to have said so. */
   isAcknowledgedBy(replica: ReplicaId): boolean {
-    return this.#acks?.of(replica) !== undefined;
+    return this.#acks?.has(replica) ?? false;
   }
 
   /** This replica's word on it, if it has one. */
@@ -48,13 +48,14 @@ export class BatchSlot {
   /** A replica has acknowledged the batch with this digest: a quorum certifies it. */
   onAck(from: ReplicaId, digest: Digest, { quorum }: FaultModel): void {
     this.#compare(digest);
-    if ((this.#acks?.add(from, digest) ?? 0) >= quorum) this.certify(digest);
+    if ((this.#acks?.count(from, digest) ?? 0) >= quorum) this.certify(digest);
   }
 
   /** A replica has seen a quorum acknowledge it: so has a correct one, if enough say so. */
   onClaim(from: ReplicaId, digest: Digest, { oneCorrect }: FaultModel): void {
     this.#compare(digest);
-    if ((this.#claims?.add(from, digest) ?? 0) >= oneCorrect) this.certify(digest);
+    if (this.#certified === null) this.#claims ??= new Tally();
+    if ((this.#claims?.count(from, digest) ?? 0) >= oneCorrect) this.certify(digest);
   }
 
   certify(digest: Digest): void {
@@ -79,6 +80,8 @@ export class Stream {
   readonly coordinator: ReplicaId;
   readonly #window: number;
   readonly #slots = new Map<SequenceNumber, BatchSlot>();
+  /** The slot that was asked for last: acknowledgements of one batch come in hundreds. */
+  #recent: BatchSlot | undefined;
   /** Up to here a stable checkpoint covers the stream. */
   #low: SequenceNumber = 0;
   /** Up to here everything is certified and here, or executed, or void. */
@@ -113,7 +116,9 @@ export class Stream {
 
   /** The slot, made if need be; undefined outside of the window. */
   at(number: SequenceNumber): BatchSlot | undefined {
+    if (this.#recent?.number === number) return this.#recent;
     const found = this.#slots.get(number);
+    this.#recent = found;
     if (found !== undefined || number <= this.#low || number > this.#low + WINDOWS * this.#window)
       return found;
     const slot = new BatchSlot(number);
@@ -138,6 +143,7 @@ export class Stream {
   cover(number: SequenceNumber): void {
     if (number <= this.#low) return;
     for (const old of this.#slots.keys()) if (old <= this.#low) this.#slots.delete(old);
+    this.#recent = undefined;
     this.#low = number;
     this.pass(number);
   }

@@ -1,4 +1,5 @@
 import type { Agreement, AgreementProtocol, Standing } from "../../agreement/agreement.ts";
+import { movesByVote } from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
@@ -161,9 +162,9 @@ class Rcc implements Orderer {
       this.#settle(null);
       return true;
     }
-    const moved = this.#watched(instance, (agreement) => agreement.receive(from, message));
-    // Most messages are votes that are counted, and no more.
-    if (message instanceof Vote && !moved) return false;
+    const agreement = this.#instances.of(instance);
+    if (!(message instanceof Vote)) agreement.receive(from, message);
+    else if (!movesByVote(agreement, from, message) && !this.#instances.hasNotices) return false;
     this.#settle(instance);
     return true;
   }

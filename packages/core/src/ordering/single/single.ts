@@ -2,6 +2,7 @@ import {
   type Agreement,
   type AgreementProtocol,
   type InstanceAddress,
+  movesByVote,
   type Standing,
   type Superior,
   Verdict,
@@ -23,7 +24,7 @@ import type { Anchor } from "../../wire/anchor.ts";
 import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
-import type { Message, Status } from "../../wire/messages.ts";
+import { type Message, type Status, Vote } from "../../wire/messages.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
 import { batchChecks, judgeBatch } from "../batch-gate.ts";
@@ -156,7 +157,8 @@ class Single implements Orderer {
   receive(from: ReplicaId, _instance: InstanceId, message: Message): boolean {
     if (message instanceof Complaint) this.#blame.receive(message);
     else if (message instanceof Contradiction) this.#blame.convict(message);
-    else this.#agreement.receive(from, message);
+    else if (!(message instanceof Vote)) this.#agreement.receive(from, message);
+    else if (!movesByVote(this.#agreement, from, message) && this.#notices.length === 0) return false;
     this.#settle();
     return true;
   }

@@ -19,7 +19,8 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     title: "counts echoes by message, not by sender",
     source: "dispel.md 9",
     file: "packages/core/src/ordering/reliable-broadcast.ts",
-    find: "if (this.#votes[from] !== undefined) return 0;",
+    find: "if (!this.add(from)) return 0;",
+    replace: "this.add(from);",
     test: [BROADCAST_TEST, "3: of each replica one vote counts"],
   },
   "dispel-all-supports": {

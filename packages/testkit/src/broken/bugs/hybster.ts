@@ -100,7 +100,7 @@ export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {
     title: "does not ask for the Prepare that a Commit speaks of",
     source: "hybster.md 4 and 11.4",
     file: PHASE,
-    find: "if (!slot.proposals.some((proposal) => proposal.view === view)) this.#around.pursue(seq);",
+    find: "if (!slot.hasProposalOf(view)) this.#around.pursue(seq);",
     test: [RULES_TEST, "hybster.md 4 and 11.4, n = 3"],
   },
 });

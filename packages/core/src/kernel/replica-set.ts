@@ -1,0 +1,39 @@
+import type { ReplicaId } from "./ids.ts";
+
+/** Bits in a word: as many as fit into a small integer of every JavaScript engine. */
+const BITS = 30;
+
+/** A set of replicas, one bit for each: a replica of a large cluster counts hundreds of votes in each of thousands of slots. */
+export class ReplicaSet {
+  /** Allocated at once for 330 replicas: an array that grows later lies elsewhere in memory. */
+  readonly #words: number[] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  has(replica: ReplicaId): boolean {
+    return ((this.#words[(replica / BITS) | 0] ?? 0) & (1 << (replica % BITS))) !== 0;
+  }
+
+  /** False if it was in the set already. */
+  add(replica: ReplicaId): boolean {
+    const words = this.#words;
+    const place = (replica / BITS) | 0;
+    while (words.length <= place) words.push(0);
+    const word = words[place] as number;
+    const bit = 1 << (replica % BITS);
+    if ((word & bit) !== 0) return false;
+    words[place] = word | bit;
+    this.#size += 1;
+    return true;
+  }
+
+  delete(replica: ReplicaId): void {
+    if (!this.has(replica)) return;
+    const place = (replica / BITS) | 0;
+    this.#words[place] = (this.#words[place] as number) & ~(1 << (replica % BITS));
+    this.#size -= 1;
+  }
+}
