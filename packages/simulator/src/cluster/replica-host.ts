@@ -179,6 +179,14 @@ export class ReplicaHost {
     else this.#errands.ready(ready, shipment, from);
   }
 
+  /** So many votes like this one have arrived and were counted: they only take the machine's time. */
+  onCounted(vote: Shipment, count: number): void {
+    if (this.#driven === null) return;
+    const { trace, engine, machine } = this.#options;
+    trace.mix(engine.now, this.self, count);
+    machine.handleCounted?.(vote, count, engine.now);
+  }
+
   /** Lets something happen to the replica, as one event. */
   act(event: (driven: Driven) => void, spend: (now: Micros) => Instant = (now) => this.#spend(now)): void {
     const driven = this.#driven;
@@ -288,7 +296,8 @@ export class ReplicaHost {
     if (this.#early) {
       for (let place = 0; place < effects.length; place += 1)
         this.#performer.perform(effects[place] as Effect, done);
-      effects.length = 0;
+      // Setting the length would free the array's memory, and the next effect allocate it again.
+      while (effects.length > 0) effects.pop();
       return;
     }
     const taken = effects.splice(0);

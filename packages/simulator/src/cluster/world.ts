@@ -49,6 +49,8 @@ export interface WorldOptions {
    * clusters, for runs over {@link links} without {@link durable} in which replicas do no worse than to crash.
    */
   readonly aggregated?: boolean;
+  /** Whether replicas run in time slices (`time-slices.ts`): over {@link links}, on machines that share nothing. Such a world never comes to rest. */
+  readonly sliced?: boolean;
 }
 
 /** What may differ from one host to another. */
@@ -104,6 +106,9 @@ export class World {
       engine: this.engine,
       latency,
       n: faults.n,
+      ...(options.sliced === true && {
+        sliced: { chargeVotes: (vote, count, to) => this.hosts[to]?.onCounted(vote, count) },
+      }),
       ...(options.links !== undefined && { links: options.links(this.random.fork(2)), printOf }),
       ...(options.aggregated === true && { ballots: new Ballots(faults.n, voteThresholds(faults)) }),
       deliver: (shipment, from, to) => this.#deliver(shipment, from, to),
@@ -113,12 +118,12 @@ export class World {
 
   #createHost(self: ReplicaId, { create, tap, subsystem }: HostTraits): ReplicaHost {
     const options = this.#options;
-    const { engine, trace, trust, network } = this;
+    const { trace, trust, network } = this;
     const delays = { ...DELAYS, ...options.delays };
     // Spreads last: else every host has options of a shape of its own, and each access to them costs a search.
     return new ReplicaHost({
       self,
-      engine,
+      engine: network.engineOf(self),
       trace,
       trust,
       network,

@@ -76,7 +76,7 @@ const ANNOUNCED = 16;
  */
 export class Engine {
   /** The near future; and what was further away when it was scheduled, so that at one time it comes before the wheel's. */
-  readonly #wheel = new TimeWheel();
+  readonly #wheel: TimeWheel | null;
   readonly #heap = new EventHeap<number>();
   /** What queues are numbers: even ones of tickets, by their place here; odd ones of members of the fleet. */
   readonly #tickets: (Ticket | null)[] = [];
@@ -88,6 +88,11 @@ export class Engine {
   #now: Micros = 0;
   #pressing = 0;
   #happened = 0;
+
+  /** `small`: without the time wheel, which takes half a megabyte, for an engine that is one of hundreds. */
+  constructor({ small }: { readonly small: boolean } = { small: false }) {
+    this.#wheel = small ? null : new TimeWheel();
+  }
 
   get now(): Micros {
     return this.#now;
@@ -151,17 +156,27 @@ export class Engine {
     if (!ticket.background) this.#pressing -= 1;
   }
 
+  /** Nothing happens before this time; infinity if nothing is scheduled. */
+  get next(): Micros {
+    return Math.min(this.#heap.firstTime, this.#near);
+  }
+
+  get #near(): Micros {
+    return this.#wheel === null ? Number.POSITIVE_INFINITY : this.#wheel.firstTime(this.#now);
+  }
+
   /** Runs until `end`, and stops there, or before if `enough` says so after an event. */
-  run(end: Micros, enough: () => boolean = () => false): void {
+  run(end: Micros, enough?: () => boolean): void {
+    const wheel = this.#wheel;
     for (;;) {
       const far = this.#heap.firstTime;
-      const near = this.#wheel.firstTime(this.#now);
+      const near = this.#near;
       const at = Math.min(far, near);
       if (at > end) break;
-      const number = far <= near ? this.#heap.pop() : this.#take(near);
+      const number = wheel === null || far <= near ? this.#heap.pop() : this.#take(wheel, near);
       this.#now = at;
       const happened = (number & 1) === 1 ? this.#sail(number >>> 1) : this.#happen(at, number >>> 1);
-      if (happened && enough()) return;
+      if (happened && enough?.()) return;
     }
     this.#now = Math.max(this.#now, end);
   }
@@ -174,18 +189,18 @@ export class Engine {
   }
 
   #queue(at: Micros, number: number): void {
-    if (at - this.#now < HORIZON) this.#wheel.push(at, number);
+    if (this.#wheel !== null && at - this.#now < HORIZON) this.#wheel.push(at, number);
     else this.#heap.push(at, number);
   }
 
-  #take(at: Micros): number {
-    if (this.#announcedCount === 0) this.#announce(at);
+  #take(wheel: TimeWheel, at: Micros): number {
+    if (this.#announcedCount === 0) this.#announce(wheel, at);
     this.#announcedCount -= 1;
-    return this.#wheel.pop(at);
+    return wheel.pop(at);
   }
 
-  #announce(at: Micros): void {
-    const count = this.#wheel.peek(at, this.#announced);
+  #announce(wheel: TimeWheel, at: Micros): void {
+    const count = wheel.peek(at, this.#announced);
     this.#announcedCount = count;
     if (count < 2 || this.#fleet === null) return;
     for (let i = 0; i < count; i += 1) {

@@ -47,6 +47,8 @@ export interface Machine {
   handleFromClient(message: ClientMessage, bytes: number, effects: readonly Effect[], now: Micros): Instant;
   /** The same of what the machine tells itself: it has started, a timer has expired, a job is done. */
   handleOwn(event: OwnEvent, effects: readonly Effect[], now: Micros): Instant;
+  /** {@link Machine.arrive} and {@link Machine.handle} for so many messages that lead to nothing. Absent if they delay nothing else. */
+  handleCounted?(message: Incoming, count: number, now: Micros): void;
   /** During a handler, before the call of {@link Machine.handle} that is for it: so many commands were executed, of so many bytes. */
   execute(commands: number, bytes: number): void;
   /** A claim goes to whom it is signed by: the trusted subsystem's lane, or a worker. When it is signed. */

@@ -109,6 +109,13 @@ export class ModelledMachine implements Machine {
     return this.#turn(duration, effects, now);
   }
 
+  handleCounted({ kind, bytes }: Incoming, count: number, now: Micros): void {
+    const { loop, before, beside } = this.#options.prices.receive[kind] as Tariff;
+    const work = count * (this.#cost(before, bytes) + this.#cost(beside, bytes));
+    this.#workers.spread(now, this.#spend(Activity.Receive, work));
+    this.#loop.serve(now, this.#spend(Activity.Receive, count * this.#cost(loop, bytes)));
+  }
+
   execute(commands: number, bytes: number): void {
     this.#executed += commands;
     this.#executedBytes += bytes;
@@ -152,10 +159,11 @@ export class ModelledMachine implements Machine {
     if (this.#executed === 0) return 0;
     const { loop, beside } = this.#options.prices.execute;
     const quantity = {
-      ...NOTHING,
       bytes: this.#executedBytes,
       requests: this.#executed / this.#options.bundle,
       commands: this.#executed,
+      shares: 0,
+      receivers: 0,
     };
     this.#executed = 0;
     this.#executedBytes = 0;

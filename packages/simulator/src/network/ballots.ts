@@ -1,12 +1,13 @@
 import { MESSAGES } from "@destiny/core/frames";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { Digest, InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
 import { Vote } from "@destiny/core/wire/messages";
 import type { Shipment, VoteCounter } from "./shipment.ts";
 
-/** Votes that all replicas cast for one digest at one slot, and how many of them each has got. */
+/** Votes that all replicas cast for one digest at one slot in one view, and how many of them each has got. */
 export class Ballot implements VoteCounter {
+  readonly view: View;
   readonly digest: Digest;
   /** So many votes, one's own among them, are what the protocol waits for. */
   readonly threshold: number;
@@ -18,7 +19,8 @@ export class Ballot implements VoteCounter {
   readonly #voted: Uint8Array;
   readonly #arrived: Uint16Array;
 
-  constructor(n: number, digest: Digest, threshold: number) {
+  constructor(n: number, { view, digest }: Vote, threshold: number) {
+    this.view = view;
     this.digest = digest;
     this.threshold = threshold;
     this.#voters = new Uint16Array(n);
@@ -31,7 +33,8 @@ export class Ballot implements VoteCounter {
     if (this.#voted[from] === 1) return false;
     this.#voted[from] = 1;
     this.#voters[this.#votes.length] = from;
-    this.#votes.push(vote);
+    // Unsigned votes are all equal, and one object stays in the processor's cache.
+    this.#votes.push(vote.share.length === 0 ? (this.#votes[0] ?? vote) : vote);
     return true;
   }
 
@@ -44,6 +47,13 @@ export class Ballot implements VoteCounter {
     this.#arrived[to] = arrived;
     if (arrived === this.threshold - 1) this.#hand(0, to, driven, instance);
     else if (arrived === this.threshold) this.#hand(arrived - 1, to, driven, instance);
+  }
+
+  count(to: ReplicaId): boolean {
+    const arrived = (this.#arrived[to] as number) + 1;
+    if (arrived === this.threshold - 1 || arrived === this.threshold) return false;
+    this.#arrived[to] = arrived;
+    return true;
   }
 
   /** Hands over what others voted, from the `first` on. */
@@ -59,20 +69,20 @@ export class Ballot implements VoteCounter {
   }
 }
 
-/** Slots of which votes are under way, for each instance and kind: more than any window holds. */
+/** Slots of which votes are under way, for each instance and kind: more than the window of an instance with one primary. */
 const SLOTS_MAX = 1_024;
+/** More for each replica in the first instance, which all may lead together. */
+const SLOTS_OF_LEADER = 64;
 
 /**
  * Counts votes that go from all to all, in place of the replicas that get them: a replica is handed what it has got when that may
  * be enough, and nothing of what comes after. When each vote arrives, what it costs, and when there are enough is exact; that
  * there are any is known later. Meant for runs in which replicas do no worse than to crash: whose votes they are is made up.
- *
- * Only first views are counted so: after a view change, votes of that instance go one by one.
  */
 export class Ballots {
   readonly #n: number;
   readonly #thresholds: ReadonlyMap<number, number>;
-  /** By kind and instance, then by slot, the oldest first. */
+  /** By kind and instance, then by slot. */
   readonly #open = new Map<number, Map<SequenceNumber, Ballot>>();
 
   constructor(n: number, thresholds: ReadonlyMap<number, number>) {
@@ -82,14 +92,16 @@ export class Ballots {
 
   /** The ballot in which a broadcast is a vote; null if it is none, or has to be handed over by itself. */
   cast(from: ReplicaId, instance: InstanceId, content: object): Ballot | null {
-    if (!(content instanceof Vote) || content.view !== 0) return null;
+    if (!(content instanceof Vote)) return null;
     const threshold = this.#thresholds.get(content.kind);
     if (threshold === undefined || threshold < 3) return null;
     const ballot = this.#claim(content, instance, threshold);
-    return ballot.digest === content.digest && ballot.cast(from, content) ? ballot : null;
+    const isSame = ballot.view === content.view && ballot.digest === content.digest;
+    return isSame && ballot.cast(from, content) ? ballot : null;
   }
 
-  #claim({ kind, seq, digest }: Vote, instance: InstanceId, threshold: number): Ballot {
+  #claim(vote: Vote, instance: InstanceId, threshold: number): Ballot {
+    const { kind, seq, view } = vote;
     const key = kind * 0x1_0000 + instance;
     let slots = this.#open.get(key);
     if (slots === undefined) {
@@ -97,11 +109,10 @@ export class Ballots {
       this.#open.set(key, slots);
     }
     let ballot = slots.get(seq);
-    if (ballot === undefined) {
-      ballot = new Ballot(this.#n, digest, threshold);
+    if (ballot === undefined || ballot.view < view) {
+      ballot = new Ballot(this.#n, vote, threshold);
       slots.set(seq, ballot);
-      const [oldest] = slots.keys();
-      if (slots.size > SLOTS_MAX && oldest !== undefined) slots.delete(oldest);
+      slots.delete(seq - SLOTS_MAX - (instance === 0 ? this.#n * SLOTS_OF_LEADER : 0));
     }
     return ballot;
   }

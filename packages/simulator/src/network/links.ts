@@ -53,8 +53,9 @@ export class Links {
   readonly #lags: Float64Array;
   readonly #egressFree: Float64Array;
   readonly #ingressFree: Float64Array;
-  /** By replica: when it has crashed, once for each of its lives that has ended. */
+  /** By replica: when it has crashed, once for each of its lives that has ended; and how often. */
   readonly #crashes: readonly Micros[][];
+  readonly #lives: Int32Array;
   /** By pair of replicas, `from * n + to`: distance; when the link is free again; when the last message arrives. */
   readonly #delays: Int32Array;
   readonly #linkFree: Float64Array;
@@ -81,6 +82,7 @@ export class Links {
     this.#egressFree = new Float64Array(n);
     this.#ingressFree = new Float64Array(n);
     this.#crashes = Array.from({ length: n }, () => []);
+    this.#lives = new Int32Array(n);
     this.#linkFree = new Float64Array(n * n);
     this.#lastArrival = new Float64Array(n * n).fill(-1);
     this.#linkCost = Float64Array.from(wan.rates.flat(), (rate) =>
@@ -124,7 +126,7 @@ export class Links {
   /** A replica crashes: whatever has not left its network interface by now never does. */
   crash(replica: ReplicaId, now: Micros): void {
     const { n } = this;
-    (this.#crashes[replica] as Micros[]).push(now);
+    this.#lives[replica] = (this.#crashes[replica] as Micros[]).push(now);
     this.#egressFree[replica] = Math.min(this.#egressFree[replica] as number, now);
     for (let to = 0; to < n; to += 1) {
       const pair = replica * n + to;
@@ -136,7 +138,7 @@ export class Links {
 
   /** How often a replica has crashed: what it sends belongs to the life after that. Clients never do. */
   lifeOf(address: Address): number {
-    return address < this.n ? (this.#crashes[address] as Micros[]).length : 0;
+    return address < this.n ? (this.#lives[address] as number) : 0;
   }
 
   /** When the last bit of all that somebody has sent so far leaves the interface. */
@@ -209,11 +211,11 @@ export class Links {
     this.#traffic?.onEgress(from, copies * bytes, wait, { from: first, to: start });
   }
 
-  /** A message's last bit comes to a replica. When it is through its network interface: `now`, unless others are before it. */
-  ingress(to: ReplicaId, bytes: number, now: Micros): Instant {
-    const done = Math.max(now, (this.#ingressFree[to] as number) + bytes * this.#interfaceCost);
+  /** The last bit of `count` messages comes to a replica. When they are through its network interface: `now`, unless others are before it. */
+  ingress(to: ReplicaId, bytes: number, now: Micros, count = 1): Instant {
+    const done = Math.max(now, (this.#ingressFree[to] as number) + count * bytes * this.#interfaceCost);
     this.#ingressFree[to] = done;
-    this.#traffic?.onIngress(to, bytes, done - now);
+    this.#traffic?.onIngress(to, bytes, done - now, count);
     return done;
   }
 

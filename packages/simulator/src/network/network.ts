@@ -1,4 +1,5 @@
 import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { invariant } from "@destiny/core/kernel/invariant";
 import type { Message } from "@destiny/core/wire/messages";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Instant } from "../machine/machine.ts";
@@ -6,7 +7,8 @@ import type { Ballot, Ballots } from "./ballots.ts";
 import { Flights } from "./flights.ts";
 import type { Address, LatencyModel } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
-import type { Deliver, Sending, Shipment, Way } from "./shipment.ts";
+import type { ChargeVotes, Deliver, Sending, Shipment, Way } from "./shipment.ts";
+import { TimeSlices } from "./time-slices.ts";
 
 /** Something on its way. */
 export interface Parcel {
@@ -64,6 +66,8 @@ export interface NetworkOptions {
   readonly latency: LatencyModel;
   /** What carries in place of the latency model, if anything does. */
   readonly links?: Links;
+  /** If given, links carry in {@link TimeSlices}. Nobody can see or change single parcels then. */
+  readonly sliced?: { readonly chargeVotes: ChargeVotes };
   /** Counts votes among all in place of their receivers, as long as nobody wants to see single parcels; nobody does if absent. */
   readonly ballots?: Ballots;
   /** Makes the print of what one replica tells another; shipments have none if absent. */
@@ -78,7 +82,7 @@ const UNCHANGED = (parcel: Parcel): Parcel => parcel;
  */
 export class Network {
   readonly #options: NetworkOptions;
-  readonly #flights: Flights | null;
+  readonly #flights: Flights | TimeSlices | null;
   /** When the last parcel of a link arrives. */
   readonly #lastArrival = new Map<number, Micros>();
   readonly #drops = new Set<ParcelRule>();
@@ -89,8 +93,16 @@ export class Network {
 
   constructor(options: NetworkOptions) {
     this.#options = options;
-    const { engine, links, deliver } = options;
-    this.#flights = links === undefined ? null : new Flights(engine, links, deliver);
+    const { engine, links, deliver, sliced } = options;
+    if (links === undefined) this.#flights = null;
+    else if (sliced === undefined) this.#flights = new Flights(engine, links, deliver);
+    else this.#flights = new TimeSlices(engine, links, deliver, sliced.chargeVotes);
+  }
+
+  /** The engine on whose time messages come to a replica. */
+  engineOf(replica: ReplicaId): Engine {
+    const own = this.#flights instanceof TimeSlices ? this.#flights.engines[replica] : undefined;
+    return own ?? this.#options.engine;
   }
 
   /** Is shown every parcel that is sent, the held and the dropped too. */
@@ -159,9 +171,9 @@ export class Network {
 
   /** A replica crashes: what queues in front of its network interface is gone too, where links have such queues. */
   crash(replica: ReplicaId): void {
-    const { links, engine, n } = this.#options;
+    const { links, n } = this.#options;
     if (links === undefined) return;
-    links.crash(replica, engine.now);
+    links.crash(replica, this.engineOf(replica).now);
     for (let to = 0; to < n; to += 1) this.#lastArrival.delete(linkOf(replica, to));
   }
 
@@ -204,11 +216,13 @@ export class Network {
     const { links, deliver } = this.#options;
     const life = links?.lifeOf(parcel.from) ?? 0;
     const departure = links?.departure(parcel.from) ?? 0;
+    const flights = this.#flights;
+    invariant(!(flights instanceof TimeSlices), "single parcels only where all replicas have one engine");
     const arrive: Deliver =
-      this.#flights === null
+      flights === null
         ? deliver
         : (shipment, from, to) => {
-            if (links?.isTakenBack(from, life, departure) !== true) this.#flights?.arrive(shipment, from, to);
+            if (links?.isTakenBack(from, life, departure) !== true) flights.arrive(shipment, from, to);
           };
     const shipment = this.#shipment(parcel, bytes, parcel);
     this.#options.engine.schedule(at, new Arrival(shipment, parcel, arrive));

@@ -15,6 +15,8 @@ export interface Way {
 export interface VoteCounter {
   /** One more comes to a replica, which is handed those that it needs now. */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void;
+  /** The same if the replica needs none now. Otherwise false, and nothing is counted. */
+  count(to: ReplicaId): boolean;
 }
 
 /** What somebody sends, to one or to all. */
@@ -38,6 +40,9 @@ export interface Shipment extends Sending {
 
 /** Hands over what has come off the wire. */
 export type Deliver = (shipment: Shipment, from: Address, to: Address) => void;
+
+/** Charges a replica for so many votes like this one, which were counted for it. */
+export type ChargeVotes = (vote: Shipment, count: number, to: ReplicaId) => void;
 
 /** How many bytes things are on the wire, frames and headers of the transport included. Asked once for every send or broadcast. */
 export interface Sizes {

@@ -57,10 +57,10 @@ export class Traffic {
     this.linkWait[from] = (this.linkWait[from] as number) + wait;
   }
 
-  onIngress(to: ReplicaId, bytes: number, wait: Micros): void {
-    this.received[to] = (this.received[to] as number) + 1;
-    this.receivedBytes[to] = (this.receivedBytes[to] as number) + bytes;
-    this.ingressWait[to] = (this.ingressWait[to] as number) + wait;
+  onIngress(to: ReplicaId, bytes: number, wait: Micros, count: number): void {
+    this.received[to] = (this.received[to] as number) + count;
+    this.receivedBytes[to] = (this.receivedBytes[to] as number) + count * bytes;
+    this.ingressWait[to] = (this.ingressWait[to] as number) + count * wait;
   }
 
   /** What is handed over near the ends of the span may have left before it, or leave after it. */
