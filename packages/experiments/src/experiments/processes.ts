@@ -19,6 +19,14 @@ export type RunScenario = (scenario: Scenario, onProgress: (share: number) => vo
 /** A process that has grown beyond it is not used again. */
 const KEPT_BYTES_MAX = 1_073_741_824;
 
+/** Every processor has a run of its own, so helper threads gain nothing. A run with 301 replicas can exceed the default heap. */
+const RUNTIME_OPTIONS = [
+  "--single-threaded-gc",
+  "--max-semi-space-size=32",
+  "--initial-old-space-size=1000",
+  "--max-old-space-size=8000",
+];
+
 /** Processes that run scenarios, made when wanted and used again. */
 export class Processes {
   readonly #entry: URL;
@@ -63,6 +71,7 @@ export class Processes {
 
   #launch(): ChildProcess {
     const worker = fork(this.#entry, [], {
+      execArgv: [...process.execArgv, ...RUNTIME_OPTIONS],
       serialization: "advanced",
       stdio: ["ignore", "ignore", "inherit", "ipc"],
     });

@@ -43,13 +43,18 @@ export function paperScenario({ wan, profile }: Surroundings, choice: Choice): S
   };
 }
 
+/** Replicas go round the paper's ten regions, so ten neighbours are one in each. */
+const BLOCK = 10;
+
 /**
- * The replicas that stop when f are to: the last ones. Replicas go round the regions, so these are spread evenly, and the
- * first, who presides at the start, is not among them.
+ * The replicas that stop when f are to: every second or third block of ten, from the last. Every region loses its share, no replica is the
+ * substitute for all of them, and the first primary is not among them.
  */
 export function crashedReplicas(protocol: string, replicas: number): number[] {
-  const { f, available } = present(findSimulated(protocol), `a protocol called ${protocol}`).faults(replicas);
-  return Array.from({ length: f }, (_, index) => available + index);
+  const { f } = present(findSimulated(protocol), `a protocol called ${protocol}`).faults(replicas);
+  const period = BLOCK * Math.floor(replicas / f);
+  const fromLast = (index: number): number => Math.floor(index / BLOCK) * period + (index % BLOCK);
+  return Array.from({ length: f }, (_, index) => replicas - 1 - fromLast(index)).reverse();
 }
 
 /** How far a second may be from the mean before answers are said to come in waves, as a share. */
@@ -59,8 +64,15 @@ const WAVE_SHARE = 0.5;
 export function loadPointOf(outcome: RunResult): LoadPoint {
   const { scenario, latencyMs } = outcome;
   const throughput = Math.min(outcome.throughput, sustained(outcome));
-  const settled = latencyMs.mean * MICROS_PER_MILLI <= scenario.warmUp && !inWaves(outcome);
-  return { load: loadOf(scenario), throughput, latencyMs: latencyMs.mean, settled };
+  const settled =
+    latencyMs.mean * MICROS_PER_MILLI <= scenario.warmUp - (scenario.loadFrom ?? 0) && !inWaves(outcome);
+  return {
+    load: loadOf(scenario),
+    throughput,
+    latencyMs: latencyMs.mean,
+    settled,
+    busy: outcome.bottleneck.busy,
+  };
 }
 
 /**

@@ -34,6 +34,8 @@ export interface Effort {
   readonly replicasMax: number;
   /** Batches of so many commands at most; of any size without. */
   readonly batchMax?: number;
+  /** See `Scenario.loadFrom`. The warm-up counts from there. */
+  readonly loadFrom?: Micros;
   readonly warmUp: Micros;
   readonly measured: Micros;
   readonly seeds: readonly number[];
@@ -49,6 +51,8 @@ export interface LoadSteps {
    * whose run has not settled.
    */
   readonly gain: number;
+  /** Nor after one at which some resource is at least so busy, as a share. */
+  readonly saturation?: number;
   /** Loads between the best and its neighbour below that are tried at the end. */
   readonly refinements: number;
 }

@@ -56,7 +56,7 @@ class Sweep implements Course {
     this.protocol = protocol;
     this.label = `${shownAs(protocol).label}, N = ${replicas}, ${batch} x ${payloadBytes} B`;
     this.weight = (replicas * replicas * (this.#effort.warmUp + this.#effort.measured)) / batch;
-    this.expectedRuns = Math.ceil(this.#effort.steps.loads.length * 0.8) + this.#effort.seeds.length;
+    this.expectedRuns = Math.ceil(this.#effort.steps.loads.length / 2) + this.#effort.seeds.length - 1;
   }
 
   next(outcomeOf: Lookup): readonly Scenario[] {
@@ -80,10 +80,11 @@ class Sweep implements Course {
   }
 
   #scenario(load: number, seed: number): Scenario {
-    const { warmUp, measured } = this.#effort;
+    const { loadFrom = 0, measured } = this.#effort;
+    const warmUp = loadFrom + this.#effort.warmUp;
     const { crashed } = this.#specification;
     const { protocol, replicas } = this.#line;
-    return paperScenario(this.#specification, {
+    const scenario = paperScenario(this.#specification, {
       ...this.#line,
       load,
       seed,
@@ -92,6 +93,7 @@ class Sweep implements Course {
       events:
         crashed === "none" ? [] : [{ at: 0, type: "crash", replicas: crashedReplicas(protocol, replicas) }],
     });
+    return loadFrom === 0 ? scenario : { ...scenario, loadFrom };
   }
 }
 
@@ -113,7 +115,11 @@ function climb(steps: LoadSteps, pointAt: PointAt): number | undefined {
 }
 
 /** The next load after these, if the sweep goes on; the points of those before are added to `points`. */
-function nextStep({ loads, gain }: LoadSteps, pointAt: PointAt, points: LoadPoint[]): number | undefined {
+function nextStep(
+  { loads, gain, saturation = Number.POSITIVE_INFINITY }: LoadSteps,
+  pointAt: PointAt,
+  points: LoadPoint[],
+): number | undefined {
   let best = 0;
   let vain = 0;
   for (const load of loads) {
@@ -122,7 +128,7 @@ function nextStep({ loads, gain }: LoadSteps, pointAt: PointAt, points: LoadPoin
     points.push(point);
     vain = point.throughput > best * (1 + gain) ? 0 : vain + 1;
     best = Math.max(best, point.throughput);
-    if (vain === PATIENCE || !point.settled) return undefined;
+    if (vain === PATIENCE || !point.settled || (point.busy ?? 0) >= saturation) return undefined;
   }
   return undefined;
 }

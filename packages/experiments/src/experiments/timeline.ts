@@ -5,8 +5,8 @@ import { exists, shownAs } from "./protocols.ts";
 import { paperScenario } from "./scenarios.ts";
 import { SECOND, type TimelineCluster, type TimelineSpecification } from "./specification.ts";
 
-/** How long nobody is suspected of being slow, and how long a view change may take, before compression. */
-const PATIENCE: Micros = 10 * SECOND;
+/** How long nobody is suspected of being slow, and how long a view change may take. Not compressed: round trips are not either. */
+const TIME_OUTS = { suspicionDelay: 2 * SECOND, viewChangeDelay: 2 * SECOND } as const;
 
 /** The replica that presides over a protocol with one primary when a run begins. */
 const FIRST_PRIMARY = 0;
@@ -46,15 +46,14 @@ function killCourse(specification: TimelineSpecification, protocol: string): Cou
 
 /** A run that is measured from the kill on. */
 function killScenario(specification: TimelineSpecification, protocol: string, at: Micros): Scenario {
-  const { batch, payloadBytes, seed, compression, kills } = specification;
+  const { batch, payloadBytes, seed, kills } = specification;
   const { replicas, load, victim } = kills.cluster;
-  const patience = Math.round(PATIENCE / compression);
   const scenario = paperScenario(specification, {
     ...{ protocol, replicas, batch, payloadBytes, seed, load },
     ...{ warmUp: at, duration: at + kills.watched },
     events: [{ at, type: "crash", replicas: [killedOf(protocol, victim)] }],
   });
-  return { ...scenario, parameters: { suspicionDelay: patience, viewChangeDelay: patience } };
+  return { ...scenario, parameters: TIME_OUTS };
 }
 
 /** Who is killed where the specification names a victim. */
@@ -73,7 +72,6 @@ function timelineScenario(
     { at: compressed(doubling.at), type: "scale-load", factor: 2, regions: doubling.regions },
     { at: compressed(killedAt), type: "crash", replicas: [killedOf(protocol, victim)] },
   ];
-  const patience = compressed(PATIENCE);
   const scenario = paperScenario(specification, {
     protocol,
     replicas,
@@ -81,9 +79,10 @@ function timelineScenario(
     payloadBytes,
     seed,
     load,
-    warmUp: 0,
+    // New requests are spread over half of it.
+    warmUp: compressed(doubling.at / 4),
     duration: compressed(duration),
     events,
   });
-  return { ...scenario, parameters: { suspicionDelay: patience, viewChangeDelay: patience } };
+  return { ...scenario, parameters: TIME_OUTS };
 }

@@ -14,7 +14,9 @@ export class RegionLoad {
   readonly #rate: number | null;
   readonly #perClient: number;
   #factor = 1;
-  /** Closed: requests that each client keeps under way. */
+  /** Closed: by client, answers after which it does not ask again. */
+  readonly #surplus = new Map<LoadClient, number>();
+  /** Open: requests so far. */
   #next = 0;
 
   constructor(plan: LoadPlan, clients: readonly LoadClient[], regions: number, context: LoadContext) {
@@ -29,6 +31,16 @@ export class RegionLoad {
   start(): void {
     if (this.#rate !== null) return this.#schedule();
     for (const client of this.#clients) this.#add(client, this.#perClient);
+  }
+
+  /** Two requests of one client, one after the other, and no more. False if the region has no client. */
+  probe(): boolean {
+    const [client] = this.#clients;
+    if (client === undefined) return false;
+    this.#surplus.set(client, 2);
+    client.submit();
+    client.submit();
+    return true;
   }
 
   /** Multiplies the load by a factor from now on; a closed loop grows by more requests under way. */
@@ -50,8 +62,6 @@ export class RegionLoad {
     if (surplus > 0) this.#surplus.set(client, surplus - 1);
     else client.submit();
   }
-
-  readonly #surplus = new Map<LoadClient, number>();
 
   #add(client: LoadClient, requests: number): void {
     for (let i = 0; i < requests; i += 1) {

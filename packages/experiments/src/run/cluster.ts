@@ -12,6 +12,7 @@ import { ModelledSizes } from "@destiny/simulator/machine/modelled-sizes";
 import { Pool } from "@destiny/simulator/machine/processors";
 import { priceList } from "@destiny/simulator/machine/tariff";
 import { type Jitter, Links, type LinksOptions } from "@destiny/simulator/network/links";
+import { suitsTimeSlices } from "@destiny/simulator/network/time-slices";
 import { Traffic } from "@destiny/simulator/network/traffic";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { CrashTrust } from "@destiny/simulator/trust/crash-trust";
@@ -71,6 +72,7 @@ export class EvaluationCluster {
       durable: profile.disk !== undefined,
       oneDisk: profile.processors.shared,
       aggregated: !scenario.exact && profile.disk === undefined,
+      sliced: !scenario.exact && !needsOneEngine(profile) && suitsTimeSlices(this.links),
       ...(profile.disk !== undefined && { delays: { diskMicros: profile.disk.micros } }),
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
       create: (self, outbox) => {
@@ -158,4 +160,9 @@ export class EvaluationCluster {
         }),
     );
   }
+}
+
+/** Whether replicas share processors, or the cost of a message depends on those that came just before it. */
+function needsOneEngine({ processors, other }: CostProfile): boolean {
+  return processors.shared || "wake" in other || "read" in other;
 }

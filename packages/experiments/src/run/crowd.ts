@@ -19,7 +19,7 @@ export class Crowd {
     const { scenario, cluster, wan } = scene;
     this.#regions = wan.regions;
     const random = cluster.world.random.fork(2);
-    const spread = Math.max(1, Math.round(scenario.warmUp / 2));
+    const spread = Math.max(1, Math.round((scenario.warmUp - (scenario.loadFrom ?? 0)) / 2));
     const context = { engine: cluster.world.engine, random, spread };
     const populations = wan.regions.map((_, region) => populate(scene, region));
     this.#loads = populations.map(
@@ -32,6 +32,11 @@ export class Crowd {
 
   start(): void {
     for (const load of this.#loads) load.start();
+  }
+
+  /** One client makes two requests: where leaders take turns, every leader has a slot between them. */
+  probe(): void {
+    this.#loads.some((load) => load.probe());
   }
 
   /** The load of these regions, or of all, is multiplied. */

@@ -29,7 +29,7 @@ export function evaluationParameters(scenario: Scenario, requestBytes: number): 
     most = Math.max(most, factor);
   }
   return defaultParameters(replicas, {
-    disseminationWindow: 64,
+    disseminationWindow: windowOf(replicas),
     orderEntriesMax: ORDER_BATCH.entries,
     orderBatchDelay: ORDER_BATCH.delay,
     batchBytes: Math.max(1, Math.round(batch / bundle)) * requestBytes,
@@ -41,4 +41,10 @@ export function evaluationParameters(scenario: Scenario, requestBytes: number): 
     pipeline: Math.ceil(inFlight * most),
     ...scenario.parameters,
   });
+}
+
+/** Slots of one coordinator. Where few share the load, a window of 64 would be the limit before any machine is. */
+function windowOf(replicas: number): number {
+  if (replicas <= 32) return 256;
+  return replicas <= 64 ? 128 : 64;
 }

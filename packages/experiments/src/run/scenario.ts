@@ -1,6 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import { openWan } from "@destiny/simulator/network/wan";
+import type { Factors } from "../profiles/scale-profile.ts";
 
 /** What a scenario leaves out of its model, for ablation. Everything is in unless it stands here. */
 export type ModelPart =
@@ -55,10 +56,17 @@ export interface Scenario {
   /** Virtual; measured from `warmUp` to `duration`. */
   readonly duration: Micros;
   readonly warmUp: Micros;
+  /**
+   * When clients begin, within the warm-up; at once if absent. Until then there are two requests in all, by which replicas find out who is
+   * down. Clients that had all waited for that would be answered together, and stay in step.
+   */
+  readonly loadFrom?: Micros;
   /** `azure`, `aws`, `lan`, or the path of a matrix (CSV or JSON). Replicas go round its regions. */
   readonly wan: string;
   /** The machine: `paper-2022`, `modern`, or the path of a profile (JSON). */
   readonly profile: string;
+  /** Parts of the profile that are multiplied, to see what they cause. */
+  readonly scale?: Factors;
   readonly without: readonly ModelPart[];
   /** Commands in one proposal: whole bundles. */
   readonly batch: number;
@@ -69,7 +77,7 @@ export interface Scenario {
   readonly events: readonly ScenarioEvent[];
   /** What is other than in `evaluationParameters`, for all protocols the same: no batching delay, shorter time-outs. */
   readonly parameters?: Partial<Parameters>;
-  /** Whether every vote is an event of its own; else votes among all are counted for their receivers, unless machines have disks. */
+  /** Whether the simulator takes no short cuts: neither counted votes nor time slices (see its README). */
   readonly exact: boolean;
 }
 

@@ -75,7 +75,7 @@ test("a coordinator killed while it sends leaves a batch that is ordered and not
   const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;
   // Batches of 4 MB: three copies take 16 ms to leave, the first of them to the replica that orders.
   const large = { protocol: "dqpbft", payloadBytes: 20_000, load, without: ["cpu"] } as const;
-  const pauses = [2_022_000, 2_033_000, 2_044_000, 2_055_000].map((at) => {
+  const pauses = Array.from({ length: 16 }, (_, moment) => 1_500_000 + moment * 7_000).map((at) => {
     const events = [{ type: "crash", at, replicas: [3] }] as const;
     return simulate(scenario({ ...large, duration: at + 2 * SECOND, events })).pauseMs;
   });

@@ -6,6 +6,7 @@ import { openWan } from "@destiny/simulator/network/wan";
 import { Measurement } from "../measure/measurement.ts";
 import { bottleneckOf, RoleMeter } from "../measure/roles.ts";
 import { openProfile } from "../profiles/open-profile.ts";
+import { scaleProfile } from "../profiles/scale-profile.ts";
 import { EvaluationCluster } from "./cluster.ts";
 import { Crowd } from "./crowd.ts";
 import { findSimulated } from "./protocols.ts";
@@ -34,7 +35,8 @@ export interface Setting {
  * Throws ConfigurationError if the scenario names what there is not.
  */
 export function simulate(scenario: Scenario, onProgress?: (progress: RunProgress) => void): RunResult {
-  return simulateWith({ profile: openProfile(scenario.profile), together: false }, scenario, onProgress);
+  const profile = scaleProfile(openProfile(scenario.profile), scenario.scale ?? {});
+  return simulateWith({ profile, together: false }, scenario, onProgress);
 }
 
 /** The same with a machine at hand, whatever the scenario calls it. */
@@ -53,11 +55,17 @@ export function simulateWith(
   const measurement = new Measurement(scenario, wan.regions);
   const crowd = new Crowd({ scenario, cluster, wan, measurement, together });
   schedule(scenario.events, cluster, crowd);
-  crowd.start();
+  const { loadFrom = 0 } = scenario;
+  if (loadFrom === 0) crowd.start();
+  else {
+    crowd.probe();
+    world.engine.after(loadFrom, () => crowd.start());
+  }
   const meter = new RoleMeter(scenario, cluster);
   world.engine.after(scenario.warmUp, () => meter.begin());
-  for (let virtual = STEP; virtual <= scenario.duration; virtual += STEP) {
-    world.engine.run(Math.min(virtual, scenario.duration));
+  for (let virtual = 0; virtual < scenario.duration; ) {
+    virtual = Math.min(virtual + STEP, scenario.duration);
+    world.engine.run(virtual);
     const executed = measurement.timeline.reduce((sum, each) => sum + each, 0);
     onProgress?.({ virtual, duration: scenario.duration, executed });
   }
@@ -85,10 +93,11 @@ function protocolOf({ protocol: name, replicas }: Scenario): Protocol {
   return protocol;
 }
 
-function check({ batch, bundle, warmUp, duration }: Scenario): void {
+function check({ batch, bundle, warmUp, duration, loadFrom = 0 }: Scenario): void {
   if (batch < bundle || batch % bundle !== 0) {
     throw new ConfigurationError(`a batch of ${batch} commands is not made of whole bundles of ${bundle}`);
   }
+  if (loadFrom > warmUp) throw new ConfigurationError("the warm-up ends before clients begin");
   if (warmUp >= duration) throw new ConfigurationError("the run ends before its warm-up does");
 }
 

@@ -13,6 +13,8 @@ export interface LoadPoint {
    * came evenly. Queues of a saturated primary let through more in a second than they can for long, and in waves.
    */
   readonly settled: boolean;
+  /** Of the busiest resource, as a share. */
+  readonly busy?: number;
 }
 
 /** The knee is where so much of the highest throughput is reached: beyond it only latency rises. */

@@ -36,8 +36,8 @@ const FULL: TimelineSpecification = {
   batch: 200,
   payloadBytes: PAYLOAD_BYTES,
   seed: 1,
-  // A fifth of the time shows the same course: what happens settles in seconds.
-  compression: 5,
+  // An eighth of the time shows the same course: what happens settles in seconds.
+  compression: 8,
   duration: 200 * SECOND,
   doubling: { at: 50 * SECOND, regions: DOUBLED_REGIONS },
   killedAt: 140 * SECOND,

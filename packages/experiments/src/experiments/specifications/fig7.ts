@@ -1,5 +1,6 @@
 import type { Specifications, SweepSpecification } from "../specification.ts";
-import { ALL_PROTOCOLS, EFFORTS, MENTIONED, PAPER, PAYLOAD_BYTES, QUICK_EFFORTS } from "./common.ts";
+import { ALL_PROTOCOLS, MENTIONED, PAPER, PAYLOAD_BYTES } from "./common.ts";
+import { EFFORTS, QUICK_EFFORTS } from "./efforts.ts";
 
 const REPLICAS = [97];
 
