@@ -10,8 +10,7 @@ const CONTRIBUTION_TEST = `${FOLDER}/contribution.test.ts`;
 const ROUNDS_TEST = `${FOLDER}/rounds.test.ts`;
 const CLUSTER = "packages/testkit/src/rcc.test.ts";
 
-/** RCC, over PBFT and over SBFT. */
-export const RCC_BUGS: readonly PlantedBug[] = plant("rcc", 4, {
+const OVER_PBFT = plant("rcc", 4, {
   "rcc-round-early": {
     title:
       "executes a round without the instances that have not decided their part of it, once the first one has",
@@ -19,14 +18,6 @@ export const RCC_BUGS: readonly PlantedBug[] = plant("rcc", 4, {
     file: ROUNDS,
     find: "if (value === null) {",
     replace: "if (value === null && turns.length > 0) continue;\n      if (value === null) {",
-  },
-  "rcc-sbft-round-early": {
-    title: "the same over SBFT",
-    source: "rcc.md 3",
-    file: ROUNDS,
-    find: "if (value === null) {",
-    replace: "if (value === null && turns.length > 0) continue;\n      if (value === null) {",
-    protocol: "rcc-sbft",
   },
   "rcc-order-of-homes": {
     title:
@@ -76,14 +67,20 @@ export const RCC_BUGS: readonly PlantedBug[] = plant("rcc", 4, {
     replace: "return !waiting && !this.#away.has(self) && this.#fill(self,",
     test: [CLUSTER, "rcc rcc.md 3: a coordinator whose commands wait"],
   },
-  "rcc-sbft-no-substitute": {
+  "rcc-no-substitute": {
     title: "a substitute fills nothing: with one replica crashed no command is ever executed",
     source: "rcc.md 5",
     file: PROPOSING,
     find: "for (const instance of this.#substituted) {",
     replace: "for (const instance of [] as ReplicaId[]) {",
-    test: [CLUSTER, "rcc-sbft with replica"],
-    protocol: "rcc-sbft",
+    test: [CLUSTER, "rcc with replica"],
+  },
+  "rcc-view-unnoticed": {
+    title: "does not note that an instance has left its home, so nobody stands in for it",
+    source: "rcc.md 5",
+    file: PROPOSING,
+    find: "else this.#away.add(instance);",
+    test: [CLUSTER, "rcc with replica"],
   },
   "rcc-silence-unnoticed": {
     title: "does not notice an instance that has stopped while others go on",
@@ -127,3 +124,16 @@ export const RCC_BUGS: readonly PlantedBug[] = plant("rcc", 4, {
     test: [CLUSTER, "rcc rcc.md 7: who gets a client's wish"],
   },
 });
+
+/** Those that a whole cluster has to show are looked for over SBFT too. The other tests run no agreement protocol. */
+const OVER_SBFT = OVER_PBFT.filter(({ test }) => test === undefined || test[0] === CLUSTER).map(
+  (bug): PlantedBug => ({
+    ...bug,
+    id: bug.id.replace("rcc", "rcc-sbft"),
+    protocol: "rcc-sbft",
+    ...(bug.test !== undefined && { test: [CLUSTER, bug.test[1].replace("rcc", "rcc-sbft")] }),
+  }),
+);
+
+/** RCC, over PBFT and over SBFT. */
+export const RCC_BUGS: readonly PlantedBug[] = [...OVER_PBFT, ...OVER_SBFT];
