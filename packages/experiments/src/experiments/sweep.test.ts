@@ -4,7 +4,7 @@ import { keyOf } from "../records/record.ts";
 import type { RunResult } from "../run/run-result.ts";
 import { linesOf } from "../statistics/line.ts";
 import { type Course, usedBy } from "./course.ts";
-import { crashedAtStart, loadOf, loadPointOf } from "./scenarios.ts";
+import { crashedAtStart, crashedReplicas, loadOf, loadPointOf } from "./scenarios.ts";
 import { SECOND, type SweepSpecification } from "./specification.ts";
 import { sweepCourses } from "./sweep.ts";
 
@@ -113,3 +113,25 @@ test("with failures, f replicas are down from the start, never the first, spread
   });
   expect(Math.max(...perRegion) - Math.min(...perRegion)).toBeLessThanOrEqual(1);
 });
+
+test("a sweep ends at the first load that saturates a resource", () => {
+  const loadsWith = (saturation: number): number[] => {
+    const steps = { loads: [1, 2, 4], gain: 0.02, refinements: 0, saturation };
+    const efforts = [{ ...only(SPECIFICATION.efforts), seeds: [1], steps }];
+    return follow(only(sweepCourses({ ...SPECIFICATION, efforts })), 50_000).map(({ scenario }) =>
+      loadOf(scenario),
+    );
+  };
+  // The fake's busiest resource is at 0.95.
+  expect([loadsWith(0.9), loadsWith(0.97)]).toEqual([[1], [1, 2, 4]]);
+});
+
+test.each(["destiny", "dqpbft"])(
+  "%s: at any size, different replicas are down, and never the first",
+  (protocol) => {
+    for (let n = 4; n <= 301; n += 1) {
+      const down = crashedReplicas(protocol, n);
+      expect(new Set(down.filter((replica) => replica > 0 && replica < n)).size).toBe(down.length);
+    }
+  },
+);

@@ -95,3 +95,29 @@ test.each(["single-pbft", "single-linear-hybster", "dqpbft", "destiny"])(
     expect(timeline.at(-1)).toBeGreaterThan((timeline[1] ?? 0) / 2);
   },
 );
+
+test.each(["destiny", "dqpbft"])(
+  "%s: time slices and counted votes change little, also with a crash",
+  (protocol) => {
+    const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;
+    const events = [{ type: "crash", at: 0, replicas: [17, 18] }] as const;
+    const changes = { protocol, replicas: 19, load, events };
+    const [fast, exact] = [simulate(scenario(changes)), simulate(scenario({ ...changes, exact: true }))];
+    expect(fast.traceHash).not.toBe(exact.traceHash);
+    expect(fast.traceHash).toBe(simulate(scenario(changes)).traceHash);
+    expect(fast.throughput / exact.throughput).toBeCloseTo(1, 1);
+    expect(fast.latencyMs.mean / exact.latencyMs.mean).toBeCloseTo(1, 1);
+    expect((fast.roles[1]?.busy.loop ?? 0) / (exact.roles[1]?.busy.loop ?? 0)).toBeCloseTo(1, 1);
+  },
+);
+
+test.each(["rcc", "mirbft-static"])(
+  "%s: two early requests get a crashed replica replaced before clients begin",
+  (protocol) => {
+    const events = [{ type: "crash", at: 0, replicas: [3] }] as const;
+    const times = { loadFrom: 18 * SECOND, warmUp: 19 * SECOND, duration: 20 * SECOND };
+    const { timeline, throughput } = simulate(scenario({ protocol, events, ...times }));
+    expect(timeline.slice(0, 18).reduce((sum, each) => sum + each)).toBe(2 * 200);
+    expect(throughput).toBeGreaterThan(10_000);
+  },
+);

@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { Random } from "../../kernel/random.ts";
+import { type Counted, Votes } from "./votes.ts";
+
+interface Vote {
+  readonly view: number;
+  readonly digest: string;
+}
+
+function expected(before: Vote | undefined, { view, digest }: Vote): Counted {
+  if (before === undefined || before.view < view) return "counted";
+  return before.view === view && before.digest !== digest ? "conflict" : "known";
+}
+
+test("of each sender the first vote of its newest view counts, as in a plain map", () => {
+  const random = new Random(1);
+  const senders = [0, 1, 29, 30, 31, 329, 330, 1_000];
+  const votes = new Votes<Vote>();
+  const model = new Map<number, Vote>();
+  for (let step = 0; step < 2_000; step += 1) {
+    const from = senders[random.below(senders.length)] ?? 0;
+    const vote = { view: Math.floor(step / 40) + random.below(2), digest: random.chance(0.8) ? "a" : "b" };
+    const counted = expected(model.get(from), vote);
+    expect(votes.add(from, vote)).toBe(counted);
+    if (counted === "counted") model.set(from, vote);
+    const same = [...model].filter(([, { view, digest }]) => view === vote.view && digest === vote.digest);
+    expect(votes.supporting(vote.digest, vote.view)).toEqual(same.sort(([a], [b]) => a - b));
+    expect([votes.size, votes.count(vote.view, vote.digest)]).toEqual([model.size, same.length]);
+    expect(votes.reached(5, vote.view)?.digest === vote.digest).toBe(same.length >= 5);
+  }
+});

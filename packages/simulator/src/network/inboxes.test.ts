@@ -1,0 +1,25 @@
+import { Random } from "@destiny/core/kernel/random";
+import { expect, test } from "vitest";
+import { Inboxes, SLICE } from "./inboxes.ts";
+
+test("each replica reads its items by time, then in the order of adding; what comes too late is first in the next slice", () => {
+  const random = new Random(1);
+  const inboxes = new Inboxes<number>(3);
+  const added: [number, number][][] = [[], [], []];
+  const read: [number, number][][] = [[], [], []];
+  let item = 0;
+  for (const [slice, count] of [70_000, 0, 1, 500, 63, 0, 0, 0, 0, 0].entries()) {
+    for (const end = item + count; item < end; item += 1) {
+      const [to, at] = [random.below(3), (slice - 1) * SLICE + random.below(5 * SLICE)];
+      inboxes.add(to, at, item);
+      added[to]?.push([Math.max(at, slice * SLICE), item]);
+    }
+    inboxes.close();
+    for (const [to, own] of read.entries()) {
+      const length = inboxes.read(to);
+      for (let place = 0; place < length; place += 1)
+        own.push([inboxes.timeAt(place), inboxes.itemAt(place)]);
+    }
+  }
+  expect(read).toEqual(added.map((own) => own.sort(([a], [b]) => a - b)));
+});
