@@ -1,9 +1,15 @@
 import { availableParallelism } from "node:os";
 import { basename, extname, join } from "node:path";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { ABLATIONS } from "@destiny/experiments/claims/ablation";
+import { runAblations } from "@destiny/experiments/claims/run-ablations";
 import { FIGURES, type FigureName } from "@destiny/experiments/experiments/catalogue";
 import { Processes } from "@destiny/experiments/experiments/processes";
-import { type FigureResult, runFigure } from "@destiny/experiments/experiments/run-figure";
+import {
+  type FigureOptions,
+  type FigureResult,
+  runFigure,
+} from "@destiny/experiments/experiments/run-figure";
 import { writeWebPage } from "@destiny/experiments/figures/web-page";
 import { codeVersion } from "@destiny/experiments/records/code-version";
 import { findSimulated, SIMULATED } from "@destiny/experiments/run/protocols";
@@ -21,10 +27,12 @@ Examples:
   destiny experiment fig8 --quick
   destiny experiment fig10 --protocols destiny,dqpbft --replicas 20
   destiny experiment fig8 --quick --wan offices.csv
+  destiny experiment ablations
 
 Runs what a figure of the paper needs in the simulator, and writes records (JSON lines), tables and SVG into a folder of its
 own. What the records show already is not run again, unless the code that a run depends on has changed; so it can be broken
-off with Ctrl-C and gone on with. Exit status 1 if safety was violated in any run.`;
+off with Ctrl-C and gone on with. Exit status 1 if safety was violated in any run. "ablations" repeats runs of the
+recorded figures with one thing changed, to test why a claim of the paper fails.`;
 
 const JOBS_MAX = 256;
 
@@ -44,7 +52,7 @@ interface ExperimentOptions {
 export function experimentCommand(): Command {
   return new Command("experiment")
     .description("regenerate a figure of the paper: records, tables, SVG")
-    .addArgument(new Argument("<figure>", "which").choices(FIGURES))
+    .addArgument(new Argument("<figure>", "which").choices([...FIGURES, ABLATIONS]))
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
     .addOption(
       new Option(
@@ -77,7 +85,7 @@ export function experimentCommand(): Command {
     .addCommand(calibrateCommand());
 }
 
-async function experiment(figure: FigureName, options: ExperimentOptions): Promise<void> {
+async function experiment(figure: FigureName | typeof ABLATIONS, options: ExperimentOptions): Promise<void> {
   const { quick = false, jobs, anyVersion = false, draw = false, json } = options;
   const { wan } = options;
   const all =
@@ -86,8 +94,7 @@ async function experiment(figure: FigureName, options: ExperimentOptions): Promi
   const processes = new Processes();
   const progress = new Progress();
   try {
-    const result = await runFigure({
-      figure,
+    const common: Omit<FigureOptions, "figure"> = {
       quick,
       folder,
       ...(wan !== undefined && { wan }),
@@ -102,7 +109,8 @@ async function experiment(figure: FigureName, options: ExperimentOptions): Promi
       run: processes.run,
       signal: interruption(),
       observe: (courses, outcomeOf) => watchExperiment({ figure, courses, outcomeOf, jobs, progress }),
-    });
+    };
+    const result = await (figure === ABLATIONS ? runAblations(common) : runFigure({ figure, ...common }));
     progress.clear();
     report({ figure, folder, page: writeWebPage(all) }, result, json);
   } finally {
@@ -112,7 +120,7 @@ async function experiment(figure: FigureName, options: ExperimentOptions): Promi
 }
 
 function report(
-  { figure, folder, page }: { readonly figure: FigureName; readonly folder: string; readonly page: string },
+  { figure, folder, page }: { readonly figure: string; readonly folder: string; readonly page: string },
   { report: made, records }: FigureResult,
   json?: true,
 ): void {

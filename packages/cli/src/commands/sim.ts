@@ -1,3 +1,4 @@
+import type { Factors } from "@destiny/experiments/profiles/scale-profile";
 import { readEvents } from "@destiny/experiments/run/events-file";
 import { closedLoad, type ModelPart, type Scenario } from "@destiny/experiments/run/scenario";
 import { type RunProgress, simulate } from "@destiny/experiments/run/simulate";
@@ -13,6 +14,7 @@ const EXAMPLES = `
 Examples:
   destiny sim --protocol destiny --replicas 97 --wan azure --clients 400 --duration 10 --seed 1
   destiny sim --protocol dqpbft --replicas 19 --without cpu,bandwidth --order-delay 0 --json
+  destiny sim --replicas 19 --clients 600 --scale combine=0 --scale receive.Commit=0.5
 
 The protocol is the production code; machines and network are modelled. A client sends one request at a time unless
 --in-flight says more, to a replica of its region; a request is a bundle of commands. --faults is a JSON file, a list such as
@@ -40,6 +42,7 @@ interface SimOptions {
   readonly faults?: string;
   readonly profile: string;
   readonly without: readonly ModelPart[];
+  readonly scale?: Factors;
   readonly orderDelay?: number;
   readonly exact?: true;
   readonly json?: true;
@@ -62,10 +65,8 @@ export function simCommand(): Command {
         .default([], "nothing"),
     )
     .option("--faults <file>", "what happens during the run: a JSON list of events")
-    .option(
-      "--exact",
-      "simulate each vote as an event of its own, not all votes for a receiver together: slower",
-    );
+    .option("--scale <part=factor>", "multiply a part of the profile; may be repeated", factors)
+    .option("--exact", "simulate every message as an event of its own, on one clock: slower");
   const numeric = (flags: string, text: string, read: (text: string) => number, value?: number): void => {
     const option = new Option(flags, text).argParser(read);
     command.addOption(value === undefined ? option : option.default(value));
@@ -126,6 +127,7 @@ function scenarioOf(options: SimOptions): Scenario {
         ? closedLoad(clients, inFlight, wan)
         : { type: "open", requestsPerSecond: rate / bundle },
     events: faults === undefined ? [] : readEvents(faults, replicas),
+    ...(options.scale !== undefined && { scale: options.scale }),
     exact: options.exact ?? false,
     parameters: {
       slowReplicas: slow,
@@ -139,6 +141,14 @@ function progressLine({ virtual, duration, executed }: RunProgress, startedAt: n
   const left = (seconds / virtual) * (duration - virtual);
   const at = `${(virtual / SECOND).toFixed(1)} of ${(duration / SECOND).toFixed(1)} virtual s`;
   return `${at}, ${executed} commands, ${left.toFixed(0)} s left`;
+}
+
+function factors(text: string, earlier: Factors | undefined): Factors {
+  const [, part, factor] = /^\s*([^=\s]+)\s*=\s*(\S+)\s*$/.exec(text) ?? [];
+  if (part === undefined || factor === undefined) {
+    throw new InvalidArgumentError("Give a part and a factor, such as combine=0.5.");
+  }
+  return { ...earlier, [part]: decimal(0, 1_000)(factor) };
 }
 
 function parts(text: string): readonly ModelPart[] {

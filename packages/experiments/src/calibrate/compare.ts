@@ -49,6 +49,9 @@ export const CONFIGURATIONS: readonly Configuration[] = [
   { protocol: "dqpbft", replicas: 7, clients: 16, bundle: 50, payloadBytes: 512 },
   { protocol: "single-sbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
   { protocol: "dqsbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
+  ...["mirbft", "prime", "dispel"].flatMap((protocol) =>
+    [4, 7].map((replicas) => ({ protocol, replicas, clients: 16, bundle: 50, payloadBytes: 512 })),
+  ),
 ];
 
 const SECOND = 1_000_000;

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import type { Ablation } from "./ablation.ts";
 
 /** What the paper says and how it is measured: one entry of the package's `data/claims.json`. */
 export interface Claim {
@@ -22,9 +23,15 @@ export function readClaims(): Claim[] {
   return (readData("claims.json") as { readonly claims: Claim[] }).claims;
 }
 
-/** Why claims fail that do, by their ids: what was found, not a way around it. */
-export function readReasons(): Readonly<Record<string, string>> {
-  return readData("reasons.json") as Record<string, string>;
+/** Why a claim fails, and the experiments that test it. */
+export interface Reason {
+  readonly text: string;
+  readonly ablations?: readonly Ablation[];
+}
+
+/** By the ids of claims that fail. */
+export function readReasons(): Readonly<Record<string, Reason>> {
+  return readData("reasons.json") as Record<string, Reason>;
 }
 
 function readData(file: string): unknown {

@@ -1,6 +1,7 @@
 import type { FigureName } from "../experiments/catalogue.ts";
 import { exists, shownAs } from "../experiments/protocols.ts";
-import type { PointRecord } from "../records/record.ts";
+import { keyOf, type PointRecord } from "../records/record.ts";
+import type { Scenario } from "../run/scenario.ts";
 import { type Count, countOf } from "../statistics/counts.ts";
 import { type Line, linesOf } from "../statistics/line.ts";
 import { isKillAlone } from "../statistics/outages.ts";
@@ -27,17 +28,26 @@ export interface LineName {
   readonly payloadBytes?: number;
 }
 
+/** The same, or a timeline. */
+export interface RunName extends Omit<LineName, "figure"> {
+  readonly figure: LineName["figure"] | "fig10";
+}
+
+type Records = Readonly<Partial<Record<FigureName | "ablations", readonly PointRecord[]>>>;
+
 const USUAL_BATCH = 200;
 const USUAL_PAYLOAD_BYTES = 512;
 
 /** The records of all experiments, as claims ask for them. Everything throws {@link MissingEvidence} for what it does not have. */
 export class Evidence {
+  readonly #records: Records;
   readonly #lines: Readonly<Record<LineName["figure"], readonly Line[]>>;
   readonly #counts: readonly Count[];
   readonly #timelines: readonly Timeline[];
   readonly #passedOver = new Set<string>();
 
-  constructor(records: Readonly<Partial<Record<FigureName, readonly PointRecord[]>>>) {
+  constructor(records: Records) {
+    this.#records = records;
     const outcomes = (figure: FigureName) => (records[figure] ?? []).map(({ outcome }) => outcome);
     this.#lines = {
       fig7: linesOf(outcomes("fig7")),
@@ -52,13 +62,7 @@ export class Evidence {
 
   line(name: LineName): Line {
     const { figure, protocol, replicas, batch = USUAL_BATCH, payloadBytes = USUAL_PAYLOAD_BYTES } = name;
-    const found = this.#lines[figure].find(
-      (line) =>
-        line.protocol === protocol &&
-        line.replicas === replicas &&
-        line.batch === batch &&
-        line.payloadBytes === payloadBytes,
-    );
+    const found = this.#lines[figure].find((line) => isNamed(line, name));
     return found ?? missing(protocol, `${figure} at N = ${replicas}, ${batch} x ${payloadBytes} B`);
   }
 
@@ -74,6 +78,27 @@ export class Evidence {
     return found === undefined ? missing(protocol, `fig10 at N = ${replicas}`) : reactionOf(found);
   }
 
+  /** Of the peak of a sweep, or of a timeline. */
+  scenario(name: RunName): Scenario {
+    const { figure, protocol, replicas } = name;
+    if (figure !== "fig10") return this.line({ ...name, figure }).peak.outcome.scenario;
+    const found = this.#records.fig10?.find(({ outcome }) => isNamed(outcome.scenario, name));
+    return found?.outcome.scenario ?? missing(protocol, `fig10 at N = ${replicas}`);
+  }
+
+  /** The same evidence with the ablations' runs of these scenarios in place of what is named. */
+  replacing(changes: readonly (readonly [RunName, Scenario])[]): Evidence {
+    const records = { ...this.#records };
+    for (const [name, scenario] of changes) {
+      const changed =
+        records.ablations?.find(({ outcome }) => keyOf(outcome.scenario) === keyOf(scenario)) ??
+        missing(name.protocol, "an ablation");
+      const others = (records[name.figure] ?? []).filter(({ outcome }) => !isNamed(outcome.scenario, name));
+      records[name.figure] = [...others, changed];
+    }
+    return new Evidence(records);
+  }
+
   /** Something was measured without these. */
   passOver(what: readonly string[]): void {
     for (const each of what) this.#passedOver.add(each);
@@ -85,6 +110,16 @@ export class Evidence {
     this.#passedOver.clear();
     return what;
   }
+}
+
+function isNamed(run: Required<Omit<RunName, "figure">>, name: RunName): boolean {
+  const { protocol, replicas, batch = USUAL_BATCH, payloadBytes = USUAL_PAYLOAD_BYTES } = name;
+  return (
+    run.protocol === protocol &&
+    run.replicas === replicas &&
+    run.batch === batch &&
+    run.payloadBytes === payloadBytes
+  );
 }
 
 function missing(protocol: string, run: string): never {

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { FIGURES } from "../experiments/catalogue.ts";
 import type { PointRecord } from "../records/record.ts";
 import { readRecords } from "../records/record-store.ts";
+import { ABLATIONS } from "./ablation.ts";
 import { Evidence } from "./evidence.ts";
 
 /** Records of all figures under a folder. */
@@ -14,7 +15,7 @@ export interface FolderEvidence {
 
 /** Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file is no such file. */
 export function evidenceFrom(folder: string): FolderEvidence {
-  const entries = FIGURES.map((figure): [string, PointRecord[]] => [
+  const entries = [...FIGURES, ABLATIONS].map((figure): [string, PointRecord[]] => [
     figure,
     readRecords(join(folder, figure)),
   ]);

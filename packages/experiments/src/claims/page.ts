@@ -33,9 +33,38 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
   };
 }
 
+/** Numbers of claims that fail, as they are and with one thing changed. */
+export function ablationsTable(verdicts: readonly ClaimResult[]): Table {
+  return {
+    title: "Ablations",
+    headings: ["id", "of", "change", "without it", "with it", "accepted", ""],
+    rows: verdicts.flatMap(({ id, measured, ablated }) =>
+      ablated.map(({ label, change, value, accept, within }) => [
+        ...[id, label, change],
+        significant(measured.find((each) => each.label === label)?.value ?? Number.NaN),
+        ...[significant(value), rangeText(accept), within ? "in range" : "out of range"],
+      ]),
+    ),
+  };
+}
+
+/** Why a claim fails, and what its ablations show. */
+export function reasonText({ reason, ablated }: ClaimResult): string {
+  const results = [...new Set(ablated.map(({ change }) => change))].map((change) => {
+    const numbers = ablated
+      .filter((each) => each.change === change)
+      .map(
+        ({ label, value, within }) =>
+          `${significant(value)} (${label === "" ? "" : `${label}, `}${within ? "in" : "out of"} range)`,
+      );
+    return `If ${change}: ${numbers.join(", ")}.`;
+  });
+  return [reason ?? NOT_FOUND, ...results].join(" ");
+}
+
 /** Why claims fail, a line each. */
 export function explanations(verdicts: readonly ClaimResult[]): string[] {
-  return verdicts.filter(isOutside).map(({ id, reason }) => `${id} is out of range: ${reason ?? NOT_FOUND}`);
+  return verdicts.filter(isOutside).map((each) => `${each.id} is out of range: ${reasonText(each)}`);
 }
 
 /** The claims as a page in Markdown. */
@@ -61,6 +90,7 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: string): st
       ]),
     }),
     "## What is out of range, and why",
+    'A sentence with "If" is the result of an ablation: `destiny experiment ablations` repeats the runs with that change. It changes no verdict.',
     ...(failing.length === 0 ? ["Nothing."] : failing.map(explanation)),
     "## Every number",
     markdownTable({
@@ -85,9 +115,10 @@ function verdictText({ verdict, missing }: ClaimResult): string {
   return missing.length === 0 ? of : `${of}; not run: ${missingText(missing)}`;
 }
 
-function explanation({ id, claim, measured, reason }: ClaimResult): string {
+function explanation(result: ClaimResult): string {
+  const { id, claim, measured } = result;
   const outside = measured.filter(({ within }) => !within);
-  return `**${id}** (${claim}): ${measuredText(outside)}. ${reason ?? NOT_FOUND}`;
+  return `**${id}** (${claim}): ${measuredText(outside)}. ${reasonText(result)}`;
 }
 
 function isOutside({ measured }: ClaimResult): boolean {

@@ -1,4 +1,6 @@
-import { type Claim, type Range, readClaims, readReasons } from "./claim.ts";
+import { present } from "@destiny/core/kernel/invariant";
+import { type Ablation, ablated } from "./ablation.ts";
+import { type Claim, type Range, type Reason, readClaims, readReasons } from "./claim.ts";
 import type { Evidence } from "./evidence.ts";
 import { ANALYSIS } from "./metrics/analysis.ts";
 import { BATCHING } from "./metrics/batching.ts";
@@ -26,6 +28,11 @@ export interface Measured {
   readonly within: boolean;
 }
 
+/** One number of a claim, with something changed. */
+export interface Ablated extends Measured {
+  readonly change: string;
+}
+
 /** What came of a claim. */
 export interface ClaimResult extends Claim {
   /** Of what was run; `not yet` if nothing was. */
@@ -35,15 +42,19 @@ export interface ClaimResult extends Claim {
   readonly missing: readonly string[];
   /** Why it fails, if it does and that was found out. */
   readonly reason: string | null;
+  /** What the ablations for that reason show, as far as they were run. They change no verdict. */
+  readonly ablated: readonly Ablated[];
 }
 
 /** Every claim against the evidence. */
-export function judgeClaims(evidence: Evidence): ClaimResult[] {
-  const reasons = readReasons();
+export function judgeClaims(
+  evidence: Evidence,
+  reasons: Readonly<Record<string, Reason>> = readReasons(),
+): ClaimResult[] {
   return readClaims().map((claim) => judge(claim, evidence, reasons[claim.id]));
 }
 
-function judge(claim: Claim, evidence: Evidence, reason: string | undefined): ClaimResult {
+function judge(claim: Claim, evidence: Evidence, reason: Reason | undefined): ClaimResult {
   const measured: Measured[] = [];
   const missing = new Set<string>();
   for (const { label, quantity, accept = claim.accept } of METRICS[claim.id] ?? []) {
@@ -52,14 +63,25 @@ function judge(claim: Claim, evidence: Evidence, reason: string | undefined): Cl
     if (typeof value === "number") measured.push({ label, value, accept, within: isWithin(value, accept) });
     for (const what of typeof value === "number" ? passedOver : value.what) missing.add(what);
   }
-  const outside = measured.some(({ within }) => !within);
+  const { text = null, ablations = [] } = measured.every(({ within }) => within) ? {} : { ...reason };
   return {
     ...claim,
     verdict: verdictOf(measured),
     measured,
     missing: [...missing],
-    reason: outside && reason !== undefined ? reason : null,
+    reason: text,
+    ablated: ablations.flatMap((each) => remeasure(claim, evidence, each)),
   };
+}
+
+function remeasure(claim: Claim, evidence: Evidence, ablation: Ablation): Ablated[] {
+  return ablation.measures.flatMap((label) => {
+    const measure = METRICS[claim.id]?.find((each) => each.label === label);
+    const { quantity, accept = claim.accept } = present(measure, `a number "${label}" of claim ${claim.id}`);
+    const value = attempt((own) => quantity(ablated(own, ablation)), evidence);
+    if (typeof value !== "number") return [];
+    return { change: ablation.change, label, value, accept, within: isWithin(value, accept) };
+  });
 }
 
 function verdictOf(measured: readonly Measured[]): ClaimResult["verdict"] {

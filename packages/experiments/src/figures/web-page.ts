@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { evidenceFrom } from "../claims/from-folder.ts";
-import { claimsTable } from "../claims/page.ts";
+import { claimsTable, reasonText } from "../claims/page.ts";
 import { judgeClaims } from "../claims/verdict.ts";
 import { FIGURES } from "../experiments/catalogue.ts";
 
@@ -64,10 +64,10 @@ function claimsSection(folder: string): string {
   return [
     '<h2 id="claims">What the paper says, and what was measured</h2>',
     `<table>\n<tr>${cells("th", ["claim", ...headings])}</tr>`,
-    ...rows.map((row, index) => {
-      const { claim = "", verdict = "", reason = null } = judged[index] ?? {};
-      const why = verdict === "fail" && reason !== null ? `<small>${escaped(reason)}</small>` : "";
-      return `<tr class="${verdict.replace(" ", "-")}"><td>${escaped(claim)}${why}</td>${cells("td", row)}</tr>`;
+    ...judged.map((result, index) => {
+      const { claim, verdict, reason } = result;
+      const why = reason === null ? "" : `<small>${escaped(reasonText(result))}</small>`;
+      return `<tr class="${verdict.replace(" ", "-")}"><td>${escaped(claim)}${why}</td>${cells("td", rows[index] ?? [])}</tr>`;
     }),
     "</table>",
   ].join("\n");
