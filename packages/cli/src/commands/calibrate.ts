@@ -1,5 +1,10 @@
 import { type Calibration, calibrate } from "@destiny/experiments/calibrate/calibrate";
-import type { Comparison, Configuration, Shown } from "@destiny/experiments/calibrate/compare";
+import {
+  CONFIGURATIONS,
+  type Comparison,
+  type Configuration,
+  type Shown,
+} from "@destiny/experiments/calibrate/compare";
 import { Command, Option } from "commander";
 import { signerCosts } from "../calibrate/signer-probe.ts";
 import { storeCosts } from "../calibrate/store-probe.ts";
@@ -25,18 +30,30 @@ export function calibrateCommand(): Command {
   return new Command("calibrate")
     .description("measure what things cost on this machine, and how far the model is from real clusters")
     .addOption(new Option("--keep", "do not replace the profile modern"))
+    .addOption(
+      new Option("--only <protocols...>", "compare clusters of these protocols alone").choices([
+        ...new Set(CONFIGURATIONS.map(({ protocol }) => protocol)),
+      ]),
+    )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(run);
 }
 
-async function run({ keep = false, json }: { readonly keep?: boolean; readonly json?: true }): Promise<void> {
+interface CalibrateOptions {
+  readonly keep?: boolean;
+  readonly only?: readonly string[];
+  readonly json?: true;
+}
+
+async function run({ keep = false, only, json }: CalibrateOptions): Promise<void> {
   const scene = { signal: interruption(), progress: new Progress() };
   const found = await calibrate({
     transport: transportCosts,
     signer: signerCosts,
     store: storeCosts,
     bench: realBench(scene),
+    configurations: CONFIGURATIONS.filter(({ protocol }) => only?.includes(protocol) ?? true),
     stage: (text) => scene.progress.stage(text),
     write: !keep,
   });

@@ -4,7 +4,6 @@ import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { profilePath } from "../profiles/open-profile.ts";
 import { codeCosts } from "./code-costs.ts";
 import {
-  CONFIGURATIONS,
   type Comparison,
   type Configuration,
   compare,
@@ -27,6 +26,7 @@ export interface CalibrationTools {
   readonly signer: () => Promise<SignerCosts>;
   readonly store: () => Promise<StoreCosts>;
   readonly bench: RealBench;
+  readonly configurations: readonly Configuration[];
   /** What is being done now. */
   readonly stage: (text: string) => void;
   /** Whether the profile that comes with the project is replaced by what is measured. */
@@ -59,7 +59,7 @@ export async function calibrate(tools: CalibrationTools): Promise<Calibration> {
     return { configuration, real: await tools.bench(configuration), diskMicros };
   };
   const measured: Measured[] = [];
-  for (const configuration of CONFIGURATIONS) measured.push(await measure(configuration));
+  for (const configuration of tools.configurations) measured.push(await measure(configuration));
   tools.stage("simulating the same clusters");
   const pieces = modernProfile(costs);
   const profile = withOverhead(pieces, overheadOf(pieces, measured));
