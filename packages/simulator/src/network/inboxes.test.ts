@@ -23,3 +23,12 @@ test("each replica reads its items by time, then in the order of adding; what co
   }
   expect(read).toEqual(added.map((own) => own.sort(([a], [b]) => a - b)));
 });
+
+test("what does not fit into a slice arrives at the start of the next", () => {
+  const inboxes = new Inboxes<number>(1);
+  for (let item = 0; item < 2 ** 20 + 2; item += 1) inboxes.add(0, 7, item);
+  inboxes.close();
+  expect(inboxes.read(0)).toBe(2 ** 20);
+  inboxes.close();
+  expect([inboxes.read(0), inboxes.timeAt(0), inboxes.itemAt(0)]).toEqual([2, SLICE, 2 ** 20]);
+});

@@ -1,5 +1,4 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { invariant } from "@destiny/core/kernel/invariant";
 
 /** The span of virtual time of which a replica takes its messages together. It divides a tenth of a second. */
 export const SLICE: Micros = 4_000;
@@ -40,13 +39,13 @@ export class Inboxes<Item> {
     this.#n = n;
   }
 
-  /** An item arrives at a time; at the start of the first open slice, if that is later. */
+  /** An item arrives at a time; at the start of the first open slice, if that is later. Beyond a million in a slice, items go to the next. */
   add(to: ReplicaId, at: Micros, item: Item): void {
     const ahead = at > this.#openFrom ? at - this.#openFrom : 0;
     const place = (ahead / SLICE) | 0;
     const { items, ends } = this.#open[place] ?? this.#begin(place);
     if (items.length === 0 || items[items.length - 1] !== item) {
-      invariant(items.length <= INDEX_MASK, "at most a million messages are sent for one slice");
+      if (items.length > INDEX_MASK) return this.add(to, this.#openFrom + (place + 1) * SLICE, item);
       items.push(item);
     }
     let end = ends[to] as number;

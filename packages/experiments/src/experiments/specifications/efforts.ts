@@ -72,6 +72,7 @@ const LARGE_BATCHES: readonly Effort[] = [
 const USUAL_BATCHES: readonly Effort[] = [
   { protocols: FILLING, replicasMax: 49, ...at([30, 60], 1.5, 1.5) },
   { protocols: ["dispel"], replicasMax: 301, ...at([60], 1.2, 1) },
+  { protocols: ["rcc-sbft"], replicasMax: 97, ...at([60], 4, 2) },
   { protocols: FILLING, replicasMax: 97, ...at([60], 1.5, 1.5) },
   { protocols: FILLING, replicasMax: 301, ...at([60], 2.4, 1.6) },
   { protocols: VOTING, replicasMax: 19, ...from(20, 1, 2), seeds: [1, 2, 3] },
