@@ -64,6 +64,6 @@ export function reactionOf({ throughput, raisedAt, killedAt }: Timeline): Reacti
     dip: Math.min(...seconds(raisedAt, raisedAt + between * SOON_SHARE)),
     after: meanOf(seconds(raisedAt + between * SETTLED_SHARE, killedAt)),
     stopped: Math.min(...seconds(killedAt, killedAt + between * SOON_SHARE)),
-    atEnd: meanOf(seconds(end - (end - killedAt) * END_SHARE, end)),
+    atEnd: meanOf(seconds(end - Math.max(1, (end - killedAt) * END_SHARE), end)),
   };
 }

@@ -76,7 +76,7 @@ export function proofsPage(simulated: ReadonlySet<string>): string {
     }),
     "\nDispel has no views: there the second test shows that epochs end without any one replica.\n\n",
     "No test simulates 301 replicas, as that takes minutes for each protocol. The last column stands for runs with 301 replicas in the records of [Figure 8](../experiments/fig8.md), in\n",
-    'which oracles watched that all replicas execute the same. "–" is a protocol that has none; `npx destiny sim --protocol rcc --replicas 301` makes one.\n\n',
+    'which oracles watched that all replicas execute the same. "–" is a protocol that has none; `npx destiny sim --protocol rcc-sbft --replicas 301` makes one.\n\n',
     row(["Subject", "Test"]),
     row(["---", "---"]),
     ...PROOFS.map(({ subject, file, test }) => row([subject, `[${test}](../../${file})`])),
