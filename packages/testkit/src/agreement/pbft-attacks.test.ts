@@ -116,6 +116,19 @@ test("2: without enough acknowledgements the new primary does not believe a view
   for (const replica of cluster.replicas) expect(cluster.agreement(replica).active).toBe(true);
 });
 
+test("2: a view change that takes long is acknowledged once for each time that it is sent", () => {
+  const cluster = four();
+  cluster.drop(of(MessageKind.PbftNewView));
+  cluster.suspect(1, 0, 1, 2, 3);
+  cluster.run(900_000);
+  const received = cluster.sent
+    .filter(of(MessageKind.PbftViewChange))
+    .filter(({ from, to }) => to === 2 && from !== 1);
+  const acks = cluster.sent.filter(of(MessageKind.PbftViewChangeAck)).filter(({ from }) => from === 2);
+  expect(received.length).toBeGreaterThan(2);
+  expect(acks).toHaveLength(received.length);
+});
+
 test("3: an equivocating primary splits votes, and no two replicas decide differently", () => {
   const cluster = four();
   cluster.crash(0);

@@ -278,7 +278,8 @@ export class ViewChanger<C extends Change> {
   #resend(): void {
     this.#resends += 1;
     this.#setResendTimer();
-    if (!this.#isDraft) this.#broadcastOwn();
+    // Without acknowledgements: each is repeated when its view change comes again (pbft.md 7).
+    if (this.#own !== null && !this.#isDraft) this.#instance.context.port.broadcast(this.#own);
     this.#opening.askBodies();
     this.#askMissing();
     this.tick();
