@@ -215,6 +215,17 @@ export function faded({ maximum, count, extension }: Standing, reached: Sequence
 export function movesByVote(agreement: Agreement, from: ReplicaId, vote: Message): boolean {
   const { view, active, known, decided } = agreement;
   agreement.receive(from, vote);
-  const stays = agreement.view === view && agreement.active === active;
-  return !stays || agreement.known !== known || agreement.decided !== decided;
+  return hasMoved(agreement, { view, active, known, decided });
+}
+
+/** The same for the result of a job. */
+export function movesByResult(agreement: Agreement, ticket: Ticket, result: JobResult): boolean {
+  const { view, active, known, decided } = agreement;
+  agreement.complete(ticket, result);
+  return hasMoved(agreement, { view, active, known, decided });
+}
+
+function hasMoved(now: Agreement, before: Pick<Agreement, "view" | "active" | "known" | "decided">): boolean {
+  const stays = now.view === before.view && now.active === before.active;
+  return !stays || now.known !== before.known || now.decided !== before.decided;
 }

@@ -24,10 +24,16 @@ export function passOn(
 /** Whom a replica passes something on to: different replicas choose differently, and each the same again. */
 export function chosenFor(seed: number, self: ReplicaId, n: number, fanout: number): readonly ReplicaId[] {
   const random = new Random(Math.imul(seed, n) + self);
-  const others = Array.from({ length: n - 1 }, (_, index) => (index < self ? index : index + 1));
   const chosen: ReplicaId[] = [];
-  while (chosen.length < fanout && others.length > 0) {
-    chosen.push(...others.splice(random.below(others.length), 1));
+  /** Ascending. */
+  const taken = [self];
+  while (chosen.length < Math.min(fanout, n - 1)) {
+    // A rank among those that are left; each taken replica before it moves it by one.
+    const rank = random.below(n - taken.length);
+    let before = 0;
+    while ((taken[before] ?? n) <= rank + before) before += 1;
+    taken.splice(before, 0, rank + before);
+    chosen.push(rank + before);
   }
   return chosen;
 }

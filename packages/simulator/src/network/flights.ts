@@ -2,6 +2,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { type Engine, type Fleet, Occurrence } from "../engine/engine.ts";
 import type { Instant } from "../machine/machine.ts";
+import { doubled } from "./inboxes.ts";
 import type { Address } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
 import type { Deliver, Shipment, Way } from "./shipment.ts";
@@ -244,8 +245,8 @@ export class Flights implements Fleet {
   #build(): number {
     const flight = this.#shipments.length;
     if ((flight + 1) * HEAD > this.#heads.length) {
-      this.#heads = grown(this.#heads);
-      this.#legs = grown(this.#legs);
+      this.#heads = doubled(this.#heads);
+      this.#legs = doubled(this.#legs);
     }
     return flight;
   }
@@ -262,10 +263,4 @@ export class Flights implements Fleet {
     }
     return order;
   }
-}
-
-function grown(numbers: Int32Array): Int32Array {
-  const twice = new Int32Array(2 * numbers.length);
-  twice.set(numbers);
-  return twice;
 }

@@ -141,7 +141,8 @@ export class Inboxes<Item> {
   }
 }
 
-function doubled(words: Int32Array): Int32Array {
+/** A copy with twice the room. */
+export function doubled(words: Int32Array): Int32Array {
   const twice = new Int32Array(2 * words.length);
   twice.set(words);
   return twice;

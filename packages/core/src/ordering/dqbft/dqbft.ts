@@ -1,5 +1,4 @@
-import type { Agreement } from "../../agreement/agreement.ts";
-import { movesByVote } from "../../agreement/agreement.ts";
+import { movesByResult, movesByVote } from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
@@ -40,9 +39,6 @@ import {
 import type { DqbftRecipe } from "./authenticator.ts";
 import { Components, Timer } from "./components.ts";
 import { decodePart, type OrdererPart } from "./orderer-part.ts";
-
-/** Where an instance is, for all who are outside of it. */
-type InstanceState = Pick<Agreement, "view" | "active" | "known" | "decided">;
 
 /** DQBFT (paper 3.2): n D-instances disseminate batches, one O-instance orders their slots, concurrently. */
 class Dqbft implements Orderer {
@@ -146,15 +142,6 @@ class Dqbft implements Orderer {
     return true;
   }
 
-  #hasMoved(agreement: Agreement, before: InstanceState): boolean {
-    if (this.#components.instances.hasNotices || agreement.known !== before.known) return true;
-    return (
-      agreement.decided !== before.decided ||
-      agreement.view !== before.view ||
-      agreement.active !== before.active
-    );
-  }
-
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance === COMPOSITION) {
       this.#onTimer(timer);
@@ -171,11 +158,10 @@ class Dqbft implements Orderer {
       return true;
     }
     const agreement = this.#components.instances.of(job.instance);
-    const { view, active, known, decided } = agreement;
-    agreement.complete(job.ticket, result);
+    const moved = movesByResult(agreement, job.ticket, result) || this.#components.instances.hasNotices;
     // A primary may go on proposing once its signature is here. For the others theirs is one more vote.
     const leads = agreement.primary === this.#context.self;
-    if (!leads && !this.#hasMoved(agreement, { view, active, known, decided })) return false;
+    if (!leads && !moved) return false;
     this.#components.settle(job.instance);
     return true;
   }

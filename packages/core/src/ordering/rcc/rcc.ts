@@ -1,5 +1,9 @@
-import type { Agreement, AgreementProtocol, Standing } from "../../agreement/agreement.ts";
-import { movesByVote } from "../../agreement/agreement.ts";
+import {
+  type AgreementProtocol,
+  movesByResult,
+  movesByVote,
+  type Standing,
+} from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
@@ -182,7 +186,7 @@ class Rcc implements Orderer {
       this.#settle(null);
       return true;
     }
-    const moved = this.#watched(instance, (agreement) => agreement.complete(ticket, result));
+    const moved = movesByResult(this.#instances.of(instance), ticket, result) || this.#instances.hasNotices;
     // A primary may go on proposing once its signature is here.
     if (!moved && this.#instances.of(instance).primary !== this.#context.self) return false;
     this.#settle(instance);
@@ -218,15 +222,6 @@ class Rcc implements Orderer {
     return this.#instances.all.map((agreement, instance) =>
       instanceStatus(instance, agreement, this.#oversight.account(instance)),
     );
-  }
-
-  /** Does something with an instance: whether anything is different then for anybody outside of it. */
-  #watched(instance: InstanceId, act: (agreement: Agreement) => void): boolean {
-    const agreement = this.#instances.of(instance);
-    const { view, active, known, decided } = agreement;
-    act(agreement);
-    const stays = agreement.view === view && agreement.active === active;
-    return this.#instances.hasNotices || !stays || agreement.known !== known || agreement.decided !== decided;
   }
 
   #onMessage(from: ReplicaId, message: Message): void {
