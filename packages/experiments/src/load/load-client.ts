@@ -50,6 +50,8 @@ const SIGNATURE = new Uint8Array(64);
 const ATTEMPTS_BEFORE_LEAVING = 4;
 /** How often it looks whether something is late, while it waits for as long as it is patient. */
 const LOOKS = 5;
+/** After so long it asks a busy coordinator again, as a real client does the first time. */
+const BUSY_PAUSE: Micros = 20_000;
 
 /**
  * A client of the evaluation: many requests under way at once, no signatures, and one timer for all of them that runs only
@@ -161,7 +163,16 @@ export class LoadClient implements Party {
       return this.#ask(coordinator, request);
     }
     if (code === RefusalCode.NoHome) return;
+    if (code === RefusalCode.Busy) return this.#onBusy(from, request);
     this.#underWay.delete(request.timestamp);
     this.#options.listener.failed(this);
+  }
+
+  /** A replica has no room yet: others have answered the request before this one, and it has not executed that. */
+  #onBusy(from: ReplicaId, request: Request): void {
+    if (from !== this.#target) return;
+    this.#options.world.engine.after(BUSY_PAUSE, () => {
+      if (this.#underWay.has(request.timestamp)) this.#ask(this.#target, request);
+    });
   }
 }

@@ -46,6 +46,17 @@ test("a primary keeps a quarter of its window free: under overload no second pas
   expect(throughput).toBeGreaterThan(60_000);
 });
 
+test("a client that is answered before its coordinator has executed asks again, and loses no request", () => {
+  const load = { type: "closed", clientsPerRegion: 2, inFlight: 1 } as const;
+  const large = { batch: 4_000, bundle: 4_000, duration: 20 * SECOND };
+  const { errors, latencyMs } = simulate(
+    scenario({ protocol: "chained-hotstuff", replicas: 19, load, ...large }),
+  );
+  expect(errors).toBe(0);
+  // After 15 s it would ask everybody.
+  expect(latencyMs.p99).toBeLessThan(15_000);
+});
+
 test("processors and bandwidth cost time", () => {
   const whole = simulate(scenario()).latencyMs.mean;
   expect(simulate(scenario({ without: ["cpu"] })).latencyMs.mean).toBeLessThan(whole);
