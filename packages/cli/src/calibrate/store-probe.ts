@@ -30,7 +30,9 @@ export async function storeCosts(): Promise<StoreCosts> {
     const large = await log.write(LARGE_BYTES, LARGE_RECORDS);
     const nanosPerByte = (Math.max(0, large - small) * 1_000) / (LARGE_BYTES - SMALL_BYTES);
     const delayMicros = await loneMicros(() => log.append(new Uint8Array(SMALL_BYTES), 1));
-    return { micros: small, nanosPerByte, delayMicros };
+    const lone = await log.write(SMALL_BYTES, SMALL_RECORDS / GROUP, 1);
+    const syncMicros = (Math.max(0, lone - small) * GROUP) / (GROUP - 1);
+    return { micros: Math.max(0, small - syncMicros / GROUP), nanosPerByte, syncMicros, delayMicros };
   } finally {
     await store.close();
     rmSync(dir, { recursive: true });
@@ -46,10 +48,10 @@ class Log {
   }
 
   /** Micros of the processor per record. */
-  write(bytes: number, records: number): Promise<number> {
+  write(bytes: number, records: number, group = GROUP): Promise<number> {
     const value = new Uint8Array(bytes);
     return cpuMicrosEach(records, async () => {
-      for (let written = 0; written < records; written += GROUP) await this.append(value, GROUP);
+      for (let written = 0; written < records; written += group) await this.append(value, group);
     });
   }
 

@@ -28,6 +28,8 @@ export interface SignerCosts {
 export interface StoreCosts {
   readonly micros: number;
   readonly nanosPerByte: number;
+  /** Once for all records that become durable together. */
+  readonly syncMicros: number;
   readonly delayMicros: number;
 }
 
@@ -108,7 +110,7 @@ function messageCharges({
   return {
     receive: {
       default: charge("a frame, read, and the protocol's own work", { loop }),
-      ...{ Prepare: batch, PrePrepare: batch, Body: batch, HybsterCommit: signed },
+      ...{ Prepare: batch, PrePrepare: batch, Body: batch, HybsterCommit: signed, PrimeSummary: signed },
       ...{ Commit: certificate, CheckpointProof: certificate },
       ...{ SbftPrepare: certificate, SbftFast: certificate, SbftSlow: certificate },
     },
@@ -170,6 +172,9 @@ function otherCharges({ transport, crypto, code, store }: Costs): CostProfile["o
     }),
     record: charge("the store", {
       loop: { micros: rounded(store.micros), nanosPerByte: rounded(store.nanosPerByte) },
+    }),
+    sync: charge("what a lone record costs more than one of a group", {
+      loop: { micros: rounded(store.syncMicros) },
     }),
     own: charge("the protocol's own work", { loop: { micros: rounded(code.protocol) } }),
     ...roundCharges(transport),

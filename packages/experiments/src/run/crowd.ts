@@ -52,7 +52,7 @@ export interface CrowdScene {
   readonly cluster: EvaluationCluster;
   readonly wan: Wan;
   readonly measurement: Measurement;
-  /** Whether all clients have one coordinator. */
+  /** Whether all clients have one coordinator, where the protocol lets them choose. */
   readonly together: boolean;
 }
 
@@ -119,7 +119,7 @@ function candidatesOf({ scenario, cluster, together }: CrowdScene): readonly Rep
   const up = Array.from({ length: replicas }, (_, replica) => replica).filter(
     (replica) => !down.has(replica),
   );
-  if (together) return up.slice(0, 1);
+  if (together) return cluster.mayLeave ? up.slice(0, 1) : up;
   const others = up.filter((replica) => replica !== FIRST_PRIMARY);
   return others.length === 0 ? up : others;
 }

@@ -1,9 +1,12 @@
 import type { Effect } from "@destiny/core/effects/effects";
+import { DispelBatch } from "@destiny/core/ordering/dispel/messages";
+import { noop } from "@destiny/core/wire/batch";
 import type { SlotClaim } from "@destiny/core/wire/claim";
-import { MessageKind, Vote } from "@destiny/core/wire/messages";
+import { type Message, MessageKind, Vote } from "@destiny/core/wire/messages";
 import { PROFILE, SOURCE } from "@destiny/testkit/machine/test-profile";
 import { expect, test } from "vitest";
 import { WEIGHTLESS } from "../network/shipment.ts";
+import { fastDigest } from "../trust/fast-digest.ts";
 import { type CostProfile, parseProfile } from "./cost-profile.ts";
 import type { Incoming } from "./machine.ts";
 import { ModelledMachine } from "./modelled-machine.ts";
@@ -23,9 +26,9 @@ const LONE = parseProfile({
 function machine(cpu = true, profile: CostProfile = PROFILE): ModelledMachine {
   return new ModelledMachine({
     prices: priceList(profile, cpu),
-    lanes: PROFILE.lanes,
+    lanes: profile.lanes,
     n: 4,
-    sizes: WEIGHTLESS,
+    sizes: { ...WEIGHTLESS, message: () => 1_000 },
     bundle: 10,
     requestBytes: 1_000,
     workers: new Pool(PROFILE.processors.workers),
@@ -66,6 +69,29 @@ test("one counter signs one thing after the other, two counters sign at once", (
   expect([each.certify(claim(0), 0), each.certify(claim(0), 0), each.certify(claim(1), 200)]).toEqual([
     200, 400, 400,
   ]);
+});
+
+test("the way to the trusted subsystem delays a signature, and not the next one", () => {
+  const each = machine(true, { ...PROFILE, lanes: { ...PROFILE.lanes, delayMicros: 30 } });
+  expect([each.certify(claim(0), 0), each.certify(claim(0), 0)]).toEqual([230, 430]);
+});
+
+test("the records of a round share one sync, and the batches of any protocol cost by their size", () => {
+  const other = {
+    record: { loop: { nanosPerByte: 1 }, ...SOURCE },
+    sync: { loop: { micros: 50 }, ...SOURCE },
+  };
+  const each = machine(true, { ...PROFILE, other });
+  const batch = DispelBatch.of(
+    { epoch: 1, proposer: 0, value: noop(fastDigest), assignments: [] },
+    fastDigest,
+  );
+  const persist = (message: Message): Effect => ({
+    type: "persist",
+    record: { instance: 0, seq: 1, message },
+  });
+  expect(each.handleOwn("expiry", [persist(vote()), persist(vote())], 0)).toBe(100);
+  expect(each.handleOwn("expiry", [persist(batch)], 1_000)).toBe(1_000 + 100 + 2);
 });
 
 test("combining grows with the shares", () => {

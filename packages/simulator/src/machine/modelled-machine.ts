@@ -1,4 +1,5 @@
 import type { Effect, LogRecord } from "@destiny/core/effects/effects";
+import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Claim, isCounted, schemeOf } from "@destiny/core/wire/claim";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
@@ -48,8 +49,8 @@ export class ModelledMachine implements Machine {
   constructor(options: ModelledMachineOptions) {
     this.#options = options;
     this.#workers = options.workers;
-    const { wake, read, flush } = options.prices.rounds;
-    this.#rounds = wake + read + flush === 0 ? null : new Rounds(options.n, options.prices.rounds);
+    const { rounds } = options.prices;
+    this.#rounds = Object.values(rounds).some((micros) => micros > 0) ? new Rounds(options.n, rounds) : null;
   }
 
   /** What this machine has done so far: a copy. */
@@ -128,7 +129,7 @@ export class ModelledMachine implements Machine {
     if (duration === 0) return now;
     const end = this.#workers.serve(now, duration);
     if (!isCounted(claim)) return end;
-    return this.#lane(claim.instance).follow(now, duration, end);
+    return this.#lane(claim.instance).follow(now, duration, end) + this.#options.lanes.delayMicros;
   }
 
   combine(claim: Claim, shares: number, now: Micros): Instant {
@@ -184,7 +185,7 @@ export class ModelledMachine implements Machine {
         return this.#reply(now);
       case "persist":
         this.#onDraft(effect.record);
-        return this.#write(effect.record);
+        return this.#write(effect.record) + this.#spend(Activity.Own, this.#rounds?.persist() ?? 0);
       case "note":
         return this.#write(effect.record);
       case "certify": {
@@ -261,7 +262,8 @@ export class ModelledMachine implements Machine {
     const { prices, sizes } = this.#options;
     const { loop } = prices.record;
     if (loop.free) return 0;
-    return this.#spend(Activity.Own, loop.ofBytes(message instanceof Proposal ? sizes.message(message) : 0));
+    const bytes = MESSAGES[message.kind]?.log === "value" ? sizes.message(message) : 0;
+    return this.#spend(Activity.Own, loop.ofBytes(bytes));
   }
 
   #lane(instance: InstanceId): Server {

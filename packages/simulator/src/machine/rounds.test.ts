@@ -4,7 +4,7 @@ import { Rounds } from "./rounds.ts";
 const N = 4;
 
 function rounds(): Rounds {
-  return new Rounds(N, { wake: 100, read: 10, flush: 1 });
+  return new Rounds(N, { wake: 100, read: 10, flush: 1, sync: 0 });
 }
 
 test("each connection that is read from pays once per round; being woken is beside it", () => {

@@ -9,6 +9,8 @@ export interface RoundPrices {
   readonly read: number;
   /** To write to one connection, however many frames go over it. */
   readonly flush: number;
+  /** To make records durable, however many they are. */
+  readonly sync: number;
 }
 
 /** All clients together: a program has one connection for all of its clients. */
@@ -27,6 +29,8 @@ export class Rounds {
   readonly #read: Float64Array;
   readonly #written: Float64Array;
   #round = 0;
+  /** The last round that had a record to make durable. */
+  #synced = 0;
   /** When the round began: what comes later is not part of it. */
   #start: Instant = Number.NEGATIVE_INFINITY;
   #begun = true;
@@ -92,6 +96,13 @@ export class Rounds {
   /** The same to a client. */
   reply(): number {
     return this.#isFirst(this.#written, CLIENTS) ? this.#prices.flush : 0;
+  }
+
+  /** What making a record durable costs beside writing it. */
+  persist(): number {
+    if (this.#synced === this.#round) return 0;
+    this.#synced = this.#round;
+    return this.#prices.sync;
   }
 
   #isFirst(rounds: Float64Array, whom: number): boolean {

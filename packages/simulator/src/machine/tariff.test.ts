@@ -7,7 +7,7 @@ test("rounds cost nothing unless the profile names them: no default stands in", 
   const five = { loop: { micros: 5 }, ...SOURCE };
   const roundsOf = (other: CostProfile["other"], cpu = true): object =>
     priceList({ ...PROFILE, other }, cpu).rounds;
-  expect(roundsOf({ default: five })).toEqual({ wake: 0, read: 0, flush: 0 });
-  expect(roundsOf({ wake: five })).toEqual({ wake: 10, read: 0, flush: 0 });
-  expect(roundsOf({ wake: five }, false)).toEqual({ wake: 0, read: 0, flush: 0 });
+  expect(roundsOf({ default: five })).toEqual({ wake: 0, read: 0, flush: 0, sync: 0 });
+  expect(roundsOf({ wake: five })).toEqual({ wake: 10, read: 0, flush: 0, sync: 0 });
+  expect(roundsOf({ wake: five }, false)).toEqual({ wake: 0, read: 0, flush: 0, sync: 0 });
 });

@@ -99,7 +99,7 @@ export function priceList(profile: CostProfile, cpu: boolean): PriceList {
     own: others("own"),
     rounds: {
       ...{ wake: loopMicros(profile, "wake", factor), read: loopMicros(profile, "read", factor) },
-      flush: loopMicros(profile, "flush", factor),
+      ...{ flush: loopMicros(profile, "flush", factor), sync: loopMicros(profile, "sync", factor) },
     },
     sign: others("sign"),
     verify: others("verify"),
