@@ -17,6 +17,7 @@ const OTHER = "o".repeat(32);
 class Stage {
   /** Checkpoints that were said to be proven. */
   readonly proven: number[] = [];
+  readonly unheard = new Set<number>();
   readonly checkpoints: Checkpoints;
   readonly #jobs: Jobs;
   readonly #effects: Effect[] = [];
@@ -31,6 +32,7 @@ class Stage {
       jobs: this.#jobs,
       window: 16,
       period,
+      unheard: this.unheard,
       proven: ({ seq }) => void this.proven.push(seq),
     });
   }
@@ -129,7 +131,7 @@ test("the ladder: a collector that withholds is passed over, for more each time,
   expect(steps).toEqual(["", "CheckpointSig to 0", "CheckpointSig to 3", "CheckpointSig to all"]);
 });
 
-test("a collector that left us waiting is passed over next time, until it is heard of", () => {
+test("a collector that left us waiting is asked together with the next one, until it is heard of", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.checkpoints.tick();
@@ -137,21 +139,28 @@ test("a collector that left us waiting is passed over next time, until it is hea
   stage.checkpoints.onCheckpointProof(proof(4));
   stage.sent();
   stage.take(9);
-  expect(stage.sent()).toEqual(["CheckpointSig to 0"]); // Its turn is 2's.
+  expect(stage.sent()).toEqual(["CheckpointSig to 2", "CheckpointSig to 0"]);
   stage.checkpoints.onCheckpointProof(proof(9));
   stage.sig(2, 14);
   stage.take(14);
   expect(stage.sent()).toEqual(["CheckpointSig to 2"]);
 });
 
-test("a collector whose checkpoint is covered by a later one is passed over too", () => {
+test("so is a collector whose checkpoint is covered by a later one", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.take(5);
   stage.checkpoints.onCheckpointProof(proof(5));
   stage.sent();
   stage.take(9);
-  expect(stage.sent()).toEqual(["CheckpointSig to 0"]);
+  expect(stage.sent()).toEqual(["CheckpointSig to 2", "CheckpointSig to 0"]);
+});
+
+test("so are collectors that send no status, before they have left anybody waiting", () => {
+  const stage = new Stage(1);
+  stage.unheard.add(2).add(0);
+  stage.take(4);
+  expect(stage.sent()).toEqual([2, 0, 3].map((collector) => `CheckpointSig to ${collector}`));
 });
 
 test("a bad share is left out and its sender reported", () => {

@@ -3,7 +3,7 @@ import type { Port } from "../effects/port.ts";
 import { ShareCollection } from "../effects/share-collection.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
-import { invariant, present } from "../kernel/invariant.ts";
+import { invariant } from "../kernel/invariant.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import { strideOf } from "../kernel/stride.ts";
 import { checkpointClaim } from "../wire/checkpoint-claim.ts";
@@ -21,6 +21,8 @@ export interface CheckpointsOptions {
   readonly window: number;
   /** Slots from one checkpoint to the next: `K`. */
   readonly period: number;
+  /** Who has sent no status lately. */
+  readonly unheard: ReadonlySet<ReplicaId>;
   /** A newer checkpoint is proven, perhaps one that we have not taken. */
   readonly proven: (proof: CheckpointProof) => void;
 }
@@ -41,7 +43,7 @@ export class Checkpoints {
   readonly #pending = new Map<SequenceNumber, Checkpoint>();
   #taken: SequenceNumber = 0;
   #settled: SequenceNumber = 0;
-  /** Collectors that left us waiting, and that we have not heard of since: asked last. */
+  /** Collectors that left us waiting, and that we have not heard of since: the next one is asked at the same time. */
   readonly #silent = new Set<ReplicaId>();
   /** The newest proof known, perhaps of a slot that we have not executed. */
   #proof: CheckpointProof | null = null;
@@ -141,15 +143,19 @@ export class Checkpoints {
 
   /** To its collector; then, while no proof comes, to as many more as were asked so far; in the end to all. */
   #sendShare(seq: SequenceNumber, checkpoint: Checkpoint): void {
-    const { self, faults, port } = this.#options;
+    const { self, faults, port, unheard } = this.#options;
     invariant(checkpoint.root !== null && checkpoint.share !== null, "a share of ours");
     const message = new CheckpointSig({ seq, root: checkpoint.root, share: checkpoint.share });
     const { collectors } = checkpoint;
     if (collectors.length > faults.f) return port.broadcast(message);
-    for (let more = Math.max(1, collectors.length); more > 0 && collectors.length < faults.n; more -= 1) {
-      const collector = this.#nextCollector(seq, collectors);
+    let more = Math.max(1, collectors.length);
+    for (const collector of this.#collectorsOf(seq)) {
+      if (collectors.includes(collector)) continue;
       collectors.push(collector);
       if (collector !== self) port.send(collector, message);
+      // A silent one gets the share too. Others may not find it silent, and with f replicas down it needs the shares of all.
+      if (!this.#silent.has(collector) && !unheard.has(collector)) more -= 1;
+      if (more === 0) return;
     }
   }
 
@@ -162,12 +168,10 @@ export class Checkpoints {
    * They take turns, by count: `seq` alone may share a divisor with n. One after the other they are half of the cluster apart: replicas
    * that fail together are often neighbours, and the window is full when two checkpoints in a row have no collector.
    */
-  #nextCollector(seq: SequenceNumber, asked: readonly ReplicaId[]): ReplicaId {
+  #collectorsOf(seq: SequenceNumber): readonly ReplicaId[] {
     const { faults, period } = this.#options;
     const count = Math.floor(seq / period);
-    const ring = Array.from({ length: faults.n }, (_, rank) => ((count + rank) * this.#stride) % faults.n);
-    const left = ring.filter((replica) => !asked.includes(replica));
-    return present(left.find((replica) => !this.#silent.has(replica)) ?? left[0], "one of more than f");
+    return Array.from({ length: faults.n }, (_, rank) => ((count + rank) * this.#stride) % faults.n);
   }
 
   #combine(seq: SequenceNumber, checkpoint: Checkpoint): void {

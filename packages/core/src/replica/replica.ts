@@ -150,7 +150,7 @@ export class Replica {
       ...common,
     });
     this.#keeper = new StateKeeper({
-      parameters,
+      ...{ parameters, unheard: silence.unheard },
       ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, clients, members },
       service: service.state,

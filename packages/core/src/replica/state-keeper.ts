@@ -53,6 +53,8 @@ export interface StateKeeperOptions {
   readonly nodes: NodeStore;
   readonly port: Port;
   readonly jobs: Jobs;
+  /** Who has sent no status lately. */
+  readonly unheard: ReadonlySet<ReplicaId>;
   readonly timer: TimerId;
   /** Wakes a checkpoint that is not hashed to its end yet. */
   readonly takingTimer: TimerId;
@@ -108,7 +110,7 @@ export class StateKeeper {
   #lost: readonly number[];
 
   constructor(options: StateKeeperOptions) {
-    const { self, faults, parameters, hash, port, jobs, timer, orderer } = options;
+    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard } = options;
     this.#options = options;
     this.#lost = options.nodes.left;
     this.#nodes = new HotNodes(hash, options.nodes);
@@ -116,7 +118,7 @@ export class StateKeeper {
     this.#anchors = new Anchors(port, hash);
     const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
     const { orderWindow: window, checkpointPeriod: period } = parameters;
-    this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, proven });
+    this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
     const newest = (): Anchor | null => this.#anchors.newest;
     this.#snapshots = new Snapshots({ port, newest });
     this.#need = new Need(window);

@@ -75,6 +75,15 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     test: ["packages/core/src/replica/checkpoints.test.ts", "the ladder"],
     protocol: "single-linear-hybster",
   },
+  "checkpoint-collectors-differ": {
+    title: "gives no share to a collector that seems silent: with f replicas down, no collector gets enough",
+    source: "linear-hybster.md 5",
+    file: CHECKPOINTS,
+    find: "      if (collectors.includes(collector)) continue;",
+    replace: "      if (collectors.includes(collector) || this.#silent.has(collector)) continue;",
+    test: ["packages/core/src/replica/checkpoints.test.ts", "is asked together with the next one"],
+    protocol: "single-pbft",
+  },
   "execution-share-lost": {
     title:
       "sends its share of an execution once, to one collector: if that one is down, its client waits for ever",
