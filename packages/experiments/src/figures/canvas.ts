@@ -9,7 +9,7 @@ const PANEL_HEIGHT = 320;
 const TITLE_HEIGHT = 26;
 const COLUMNS_MAX = 3;
 const LEGEND_ROW = 20;
-const LEGEND_COLUMN = 132;
+const LEGEND_COLUMN = 142;
 const FONT = { fontFamily: "system-ui, sans-serif", fontSize: "11px" };
 
 /** More digits than a screen can show. */
@@ -24,7 +24,10 @@ export interface Panel {
 }
 
 /** How a series is drawn, and what it is called. */
-export type Series = Pick<ShownProtocol, "label" | "colour" | "symbol"> & { readonly dashes?: string };
+export type Series = Pick<ShownProtocol, "label" | "colour" | "symbol"> & {
+  readonly dashes?: string;
+  readonly filled?: boolean;
+};
 
 /**
  * A figure as a file of its own: panels side by side, each as wide as so many usual ones, the legend below. Nothing in it depends
@@ -58,7 +61,7 @@ export function drawing(panels: readonly Panel[], legend: readonly Series[], str
 
 /** A line with a symbol at each point. */
 export function lineMarks<Row>(rows: readonly Row[], series: Series, channels: Channels): Plot.Markish[] {
-  const { colour: stroke, symbol, dashes } = series;
+  const { colour: stroke, symbol, dashes, filled } = series;
   const { x, y } = channels;
   return [
     Plot.line(rows, { x, y, stroke, strokeWidth: 1.5, ...(dashes && { strokeDasharray: dashes }) }),
@@ -66,7 +69,7 @@ export function lineMarks<Row>(rows: readonly Row[], series: Series, channels: C
       ...channels,
       stroke,
       symbol: symbol as Plot.DotOptions["symbol"] & string,
-      fill: "white",
+      fill: filled ? stroke : "white",
       r: 3.5,
     }),
   ];

@@ -6,7 +6,6 @@ import { type Drawing, significant } from "./report.ts";
 
 const KILO = 1_000;
 const PERCENT = 100;
-const FEW = 6;
 
 const RESOURCES: Readonly<Record<Exclude<RunResult["bottleneck"]["resource"], "latency">, string>> = {
   processors: "the processors",
@@ -61,15 +60,15 @@ export function peaksDrawing(lines: readonly Line[], axis: Axis, caption: string
   return { file: "peaks.svg", caption, svg: drawing(panels, legendOf(lines)) };
 }
 
-/** Latency against throughput as the load rises: a panel for each setting of the figure, the first few of them. */
+/** Latency against throughput as the load rises: a panel for each setting of the figure. */
 export function loadsDrawing(lines: readonly Line[], axis: Axis): Drawing {
-  const settings = [...new Set(lines.map((line) => line[axis.of]))].sort((a, b) => a - b).slice(0, FEW);
+  const settings = [...new Set(lines.map((line) => line[axis.of]))].sort((a, b) => a - b);
   const panels = settings.map((setting): Panel => {
     const here = lines.filter((line) => line[axis.of] === setting);
     const channels: Channels = { x: "throughput", y: "latency", title: "title" };
     return {
       title: `${axis.of === "batch" ? "batch" : "N"} = ${setting}`,
-      x: { label: "throughput (ktx/s)", zero: true },
+      x: { label: "throughput (ktx/s)", zero: true, nice: true },
       y: LATENCY,
       marks: byProtocol(here).flatMap(([shown, own]) =>
         own.flatMap((line) => lineMarks(line.points.map(loadRow), seriesOf(shown), channels)),
@@ -120,9 +119,15 @@ export function byProtocol<L extends { readonly protocol: string }>(
     .filter(([, own]) => own.length > 0);
 }
 
-/** Single primaries are dashed: colours repeat between a protocol and its DQBFT composition. */
+/** A protocol and its DQBFT composition share colour and symbol. The first is dashed, the second has filled symbols. */
 export function seriesOf({ label, colour, symbol, family }: ShownProtocol): Series {
-  return { label, colour, symbol, ...(family === "single-primary" && { dashes: "4 3" }) };
+  return {
+    label,
+    colour,
+    symbol,
+    filled: family === "dqbft",
+    ...(family === "single-primary" && { dashes: "4 3" }),
+  };
 }
 
 /** The protocols that there are lines of. */

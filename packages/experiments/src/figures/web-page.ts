@@ -7,6 +7,7 @@ import { FIGURES } from "../experiments/catalogue.ts";
 
 const TITLE = /^# (.*)$/m;
 const DRAWING = /^!\[(.*)\]\((.*)\)$/gm;
+const FIRST_TABLE = /(?:^\|.*\|\r?\n)+/m;
 
 const STYLE = `
   :root { color-scheme: light; }
@@ -17,7 +18,7 @@ const STYLE = `
   object { display: block; max-width: 100%; }
   table { border-collapse: collapse; }
   th, td { padding: 4px 10px 4px 0; border-top: 1px solid #e6e8ee; text-align: left; vertical-align: top; }
-  td:first-child { min-width: 360px; }
+  #claims + table td:first-child { min-width: 360px; }
   small { display: block; color: #5a6272; }
   .pass td:nth-last-child(2) { color: #14713c; }
   .fail td:nth-last-child(2) { color: #b3261e; }
@@ -27,15 +28,16 @@ const STYLE = `
 export function writeWebPage(folder: string): string {
   const figures = FIGURES.filter((name) => existsSync(join(folder, name, "README.md"))).map((name) => {
     const text = readFileSync(join(folder, name, "README.md"), "utf8");
-    return { name, title: TITLE.exec(text)?.[1] ?? name, drawings: [...text.matchAll(DRAWING)] };
+    return { name, text, title: TITLE.exec(text)?.[1] ?? name, drawings: [...text.matchAll(DRAWING)] };
   });
   const links = figures.map(({ name, title }) => `<a href="#${name}">${escaped(title)}</a>`);
-  const sections = figures.flatMap(({ name, title, drawings }) => [
+  const sections = figures.flatMap(({ name, text, title, drawings }) => [
     `<h2 id="${name}">${escaped(title)}</h2>`,
     ...drawings.map(([, caption = "", file = ""]) => {
       const source = `${name}/${file}`;
       return `<figure><object type="image/svg+xml" data="${source}" aria-label="${escaped(caption)}">${escaped(caption)}</object><figcaption>${escaped(caption)}</figcaption></figure>`;
     }),
+    ...(drawings.length === 0 ? firstTable(text) : []),
     `<p><a href="${name}/README.md">Tables</a>, <a href="${name}/">records</a></p>`,
   ]);
   const path = join(folder, "index.html");
@@ -59,8 +61,6 @@ export function writeWebPage(folder: string): string {
 function claimsSection(folder: string): string {
   const judged = judgeClaims(evidenceFrom(folder).evidence);
   const { headings, rows } = claimsTable(judged);
-  const cells = (tag: string, texts: readonly unknown[]): string =>
-    texts.map((text) => `<${tag}>${escaped(String(text))}</${tag}>`).join("");
   return [
     '<h2 id="claims">What the paper says, and what was measured</h2>',
     `<table>\n<tr>${cells("th", ["claim", ...headings])}</tr>`,
@@ -71,6 +71,21 @@ function claimsSection(folder: string): string {
     }),
     "</table>",
   ].join("\n");
+}
+
+/** For a figure that is a table in the paper too. */
+function firstTable(markdown: string): string[] {
+  const lines = FIRST_TABLE.exec(markdown)?.[0].trim().split("\n") ?? [];
+  const [headings = [], , ...rows] = lines.map((line) => line.trim().slice(2, -2).split(" | "));
+  return [
+    `<table>\n<tr>${cells("th", headings)}</tr>`,
+    ...rows.map((row) => `<tr>${cells("td", row)}</tr>`),
+    "</table>",
+  ];
+}
+
+function cells(tag: string, texts: readonly unknown[]): string {
+  return texts.map((text) => `<${tag}>${escaped(String(text))}</${tag}>`).join("");
 }
 
 function escaped(text: string): string {
