@@ -32,7 +32,7 @@ Examples:
 Runs what a figure of the paper needs in the simulator, and writes records (JSON lines), tables and SVG into a folder of its
 own. What the records show already is not run again, unless the code that a run depends on has changed; so it can be broken
 off with Ctrl-C and gone on with. Exit status 1 if safety was violated in any run. "ablations" repeats runs of the
-recorded figures with one thing changed, to test why a claim of the paper fails.`;
+recorded figures with other costs or loads, to test why a claim of the paper fails.`;
 
 const JOBS_MAX = 256;
 

@@ -51,15 +51,14 @@ test("an ablation measures a claim with changed runs, and leaves its verdict as 
   expect(ablationCourses(ABLATION.runs, new Evidence({}))).toEqual([]);
 });
 
-test("the repository's records lack one run; exactly the claims that fail have reasons", () => {
+test("the repository's records lack no run; exactly the claims that fail have reasons, each with an ablation", () => {
   const { evidence } = evidenceFrom(fileURLToPath(new URL("../../../../experiments", import.meta.url)));
   const [verdicts, reasons] = [judgeClaims(evidence), readReasons()];
-  expect([...new Set(verdicts.flatMap(({ missing }) => missing))]).toEqual([
-    "fig9 at N = 301, 200 x 512 B of rcc",
-  ]);
+  expect(verdicts.flatMap(({ missing }) => missing)).toEqual([]);
   const failing = verdicts.filter(({ verdict }) => verdict === "fail");
   expect(failing.map(({ id }) => id).sort()).toEqual(Object.keys(reasons).sort());
   for (const { id, ablated } of failing) {
+    expect(ablated, id).not.toEqual([]);
     expect(
       ablated.map(({ label }) => label),
       id,

@@ -6,7 +6,7 @@ import { type Evidence, MissingEvidence, type RunName } from "./evidence.ts";
 /** The folder of the records of ablations, beside those of the figures. */
 export const ABLATIONS = "ablations";
 
-/** An experiment that tests why a claim fails: runs of the figures are repeated with one thing changed, and the claim is measured again. */
+/** An experiment that tests why a claim fails: runs of the figures are repeated with other costs or loads, and the claim is measured again. */
 export interface Ablation {
   /** What is changed, for people. */
   readonly change: string;
@@ -15,7 +15,7 @@ export interface Ablation {
   readonly runs: readonly ChangedRun[];
 }
 
-/** The peak of a sweep, or the one run of a timeline, and what is different in it. */
+/** The peak of a sweep, or a single run, and what is different in it. */
 interface ChangedRun extends RunName {
   readonly set?: Partial<Scenario>;
   /** Requests under way for each region. */

@@ -28,9 +28,9 @@ export interface LineName {
   readonly payloadBytes?: number;
 }
 
-/** The same, or a timeline. */
+/** The same, a timeline, or a count of messages. */
 export interface RunName extends Omit<LineName, "figure"> {
-  readonly figure: LineName["figure"] | "fig10";
+  readonly figure: LineName["figure"] | "fig2" | "fig10";
 }
 
 type Records = Readonly<Partial<Record<FigureName | "ablations", readonly PointRecord[]>>>;
@@ -78,12 +78,12 @@ export class Evidence {
     return found === undefined ? missing(protocol, `fig10 at N = ${replicas}`) : reactionOf(found);
   }
 
-  /** Of the peak of a sweep, or of a timeline. */
+  /** Of the peak of a sweep, or of the first other run that has this name. */
   scenario(name: RunName): Scenario {
     const { figure, protocol, replicas } = name;
-    if (figure !== "fig10") return this.line({ ...name, figure }).peak.outcome.scenario;
-    const found = this.#records.fig10?.find(({ outcome }) => isNamed(outcome.scenario, name));
-    return found?.outcome.scenario ?? missing(protocol, `fig10 at N = ${replicas}`);
+    if (figure !== "fig2" && figure !== "fig10") return this.line({ ...name, figure }).peak.outcome.scenario;
+    const found = this.#records[figure]?.find(({ outcome }) => isNamed(outcome.scenario, name));
+    return found?.outcome.scenario ?? missing(protocol, `${figure} at N = ${replicas}`);
   }
 
   /** The same evidence with the ablations' runs of these scenarios in place of what is named. */
@@ -94,7 +94,9 @@ export class Evidence {
         records.ablations?.find(({ outcome }) => keyOf(outcome.scenario) === keyOf(scenario)) ??
         missing(name.protocol, "an ablation");
       const others = (records[name.figure] ?? []).filter(({ outcome }) => !isNamed(outcome.scenario, name));
-      records[name.figure] = [...others, changed];
+      // A variant of a protocol stands in for it.
+      const outcome = { ...changed.outcome, scenario: { ...scenario, protocol: name.protocol } };
+      records[name.figure] = [...others, { ...changed, outcome }];
     }
     return new Evidence(records);
   }

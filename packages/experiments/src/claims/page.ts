@@ -33,7 +33,7 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
   };
 }
 
-/** Numbers of claims that fail, as they are and with one thing changed. */
+/** Numbers of claims that fail, as they are and with other costs or loads. */
 export function ablationsTable(verdicts: readonly ClaimResult[]): Table {
   return {
     title: "Ablations",

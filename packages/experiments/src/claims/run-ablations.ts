@@ -30,7 +30,7 @@ export async function runAblations(options: Omit<FigureOptions, "figure">): Prom
   const records = store.recordsOf(usedBy(all, store.lookupAny));
   if (!drawOnly) store.keepOnly(records);
   const report = {
-    title: "Ablations: claims that fail, with one thing changed",
+    title: "Ablations: claims that fail, with other costs or loads",
     notes: ["Made by `destiny experiment ablations`, from the figures that are recorded beside this folder."],
     drawings: [],
     tables: [ablationsTable(judgeClaims(evidenceFrom(dirname(folder)).evidence))],

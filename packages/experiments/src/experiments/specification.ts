@@ -53,8 +53,6 @@ export interface LoadSteps {
   readonly gain: number;
   /** Nor after one at which some resource is at least so busy, as a share. */
   readonly saturation?: number;
-  /** Loads between the best and its neighbour below that are tried at the end. */
-  readonly refinements: number;
 }
 
 /** Figures 7, 8 and 9: for each protocol and setting, the load is raised until throughput rises no more. */

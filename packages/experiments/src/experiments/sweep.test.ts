@@ -20,7 +20,7 @@ const SPECIFICATION: SweepSpecification = {
       warmUp: SECOND,
       measured: 2 * SECOND,
       seeds: [1, 2, 3],
-      steps: { loads: [1, 2, 4, 8, 16, 32, 64], gain: 0.02, refinements: 1 },
+      steps: { loads: [1, 2, 4, 8, 16, 32, 64], gain: 0.02 },
     },
   ],
   crashed: "none",
@@ -50,7 +50,7 @@ test("protocols that the catalogue lacks are passed over", () => {
   expect(sweepCourses(SPECIFICATION).map(({ protocol }) => protocol)).toEqual(["destiny", "single-pbft"]);
 });
 
-test("the load rises until two in a row bring no more, is refined below the knee, and repeated there", () => {
+test("the load rises until two in a row bring no more, and is repeated at the knee", () => {
   const runs = follow(only(sweepCourses(SPECIFICATION)), 50_000);
   expect(runs.map(({ scenario }) => [loadOf(scenario), scenario.seed])).toEqual([
     [1, 1],
@@ -59,15 +59,14 @@ test("the load rises until two in a row bring no more, is refined below the knee
     [8, 1],
     [16, 1],
     [32, 1],
-    // 5 x 10 requests of 200 in 0.2 s are 50,000 a second; 6 is between the knee and the load below.
-    [6, 1],
-    [6, 2],
-    [6, 3],
+    // 5 x 10 requests of 200 in 0.2 s are 50,000 a second.
+    [8, 2],
+    [8, 3],
   ]);
   const line = only(linesOf(runs));
-  expect(line).toMatchObject({ crashed: 0, peak: { load: 6 }, knee: { load: 6 } });
+  expect(line).toMatchObject({ crashed: 0, peak: { load: 8 }, knee: { load: 8 } });
   expect(line.kneeThroughput).toEqual({ count: 3, mean: 50_000, deviation: 0 });
-  expect(line.points.map(({ load }) => load)).toEqual([1, 2, 4, 6, 8, 16, 32]);
+  expect(line.points.map(({ load }) => load)).toEqual([1, 2, 4, 8, 16, 32]);
 });
 
 test("no load is tried beyond one whose run has not settled, and that one is no peak", () => {
@@ -116,7 +115,7 @@ test("with failures, f replicas are down from the start, never the first, spread
 
 test("a sweep ends at the first load that saturates a resource", () => {
   const loadsWith = (saturation: number): number[] => {
-    const steps = { loads: [1, 2, 4], gain: 0.02, refinements: 0, saturation };
+    const steps = { loads: [1, 2, 4], gain: 0.02, saturation };
     const efforts = [{ ...only(SPECIFICATION.efforts), seeds: [1], steps }];
     return follow(only(sweepCourses({ ...SPECIFICATION, efforts })), 50_000).map(({ scenario }) =>
       loadOf(scenario),

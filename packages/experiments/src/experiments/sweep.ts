@@ -35,7 +35,7 @@ function linesOf(grid: Grid, protocols: readonly string[]): Line[] {
   );
 }
 
-/** One protocol in one setting: the load is raised, then refined at the knee, then repeated there with other seeds. */
+/** One protocol in one setting: the load is raised, then repeated at the knee with other seeds. */
 class Sweep implements Course {
   readonly protocol: string;
   readonly label: string;
@@ -108,51 +108,19 @@ function isMeant({ families, protocols }: Grid | Effort, protocol: string): bool
 
 type PointAt = (load: number) => LoadPoint | undefined;
 
-/** The next load to try; undefined once the steps have ended and the knee is refined. */
-function climb(steps: LoadSteps, pointAt: PointAt): number | undefined {
-  const points: LoadPoint[] = [];
-  return nextStep(steps, pointAt, points) ?? nextRefinement(steps, pointAt, points);
-}
-
-/** The next load after these, if the sweep goes on; the points of those before are added to `points`. */
-function nextStep(
+/** The next load to try; undefined once the steps have ended. */
+function climb(
   { loads, gain, saturation = Number.POSITIVE_INFINITY }: LoadSteps,
   pointAt: PointAt,
-  points: LoadPoint[],
 ): number | undefined {
   let best = 0;
   let vain = 0;
   for (const load of loads) {
     const point = pointAt(load);
     if (point === undefined) return load;
-    points.push(point);
     vain = point.throughput > best * (1 + gain) ? 0 : vain + 1;
     best = Math.max(best, point.throughput);
     if (vain === PATIENCE || !point.settled || (point.busy ?? 0) >= saturation) return undefined;
   }
   return undefined;
-}
-
-/** The next load below the knee, if there is one to try; the points of those before are added to `points`. */
-function nextRefinement(
-  { refinements }: LoadSteps,
-  pointAt: PointAt,
-  points: LoadPoint[],
-): number | undefined {
-  for (let count = 0; count < refinements; count += 1) {
-    const load = belowKnee(points);
-    if (load === undefined) return undefined;
-    const point = pointAt(load);
-    if (point === undefined) return load;
-    points.push(point);
-  }
-  return undefined;
-}
-
-/** The load half-way, by ratio, between the knee and the next lower one; undefined if there is no whole number between. */
-function belowKnee(points: readonly LoadPoint[]): number | undefined {
-  const knee = kneeOf(points).load;
-  const below = Math.max(0, ...points.map(({ load }) => load).filter((load) => load < knee));
-  const between = Math.round(Math.sqrt(below * knee));
-  return between > below && between < knee ? between : undefined;
 }

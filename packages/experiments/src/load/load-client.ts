@@ -42,7 +42,7 @@ interface UnderWay {
   readonly due: Micros;
   sent: Micros;
   /** Replicas that have said the same. */
-  voices: number;
+  replies: number;
   attempts: number;
 }
 
@@ -87,8 +87,8 @@ export class LoadClient implements Party {
     const request = this.#underWay.get(reply.timestamp);
     if (request === undefined) return;
     if (reply.type === "refusal") return this.#onRefusal(from, request, reply);
-    request.voices += 1;
-    if (reply.type === "plain" && request.voices < this.#options.faults.oneCorrect) return;
+    request.replies += 1;
+    if (reply.type === "plain" && request.replies < this.#options.faults.oneCorrect) return;
     this.#underWay.delete(reply.timestamp);
     const due = this.#waiting.shift();
     if (due !== undefined) this.#send(due);
@@ -104,7 +104,7 @@ export class LoadClient implements Party {
     const fields = { client: this.key, timestamp: this.#timestamp, operations: [operation(this.#timestamp)] };
     const request = Request.create(fields, fastDigest, () => SIGNATURE);
     request.valid = true;
-    this.#underWay.set(this.#timestamp, { request, due, sent: engine.now, voices: 0, attempts: 0 });
+    this.#underWay.set(this.#timestamp, { request, due, sent: engine.now, replies: 0, attempts: 0 });
     const { desk } = this.#options;
     if (desk === null) this.#ask(this.#target, request);
     else engine.after(Math.ceil(desk.sign(engine.now) - engine.now), () => this.#ask(this.#target, request));

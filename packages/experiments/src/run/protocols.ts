@@ -1,6 +1,7 @@
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { dqbft } from "@destiny/core/ordering/dqbft/dqbft";
 import { mirbft } from "@destiny/core/ordering/mirbft/mirbft";
 
 /**
@@ -14,8 +15,18 @@ const STATIC_MIRBFT: Protocol = {
   ordering: mirbft(pbft({ authentication: "mac" }), { slotsEach: 64, rotates: false }),
 };
 
+const SIGNED_PBFT = pbft({ authentication: "signature" });
+
+/** For the ablation of claim A2: signed Commits prove a decision to others without another exchange. */
+const SIGNED_DQPBFT: Protocol = {
+  ...present(findProtocol("dqpbft"), "DQPBFT"),
+  name: "dqpbft-signed",
+  summary: "DQBFT over PBFT with signed votes",
+  ordering: dqbft({ disseminate: SIGNED_PBFT, order: SIGNED_PBFT }),
+};
+
 /** What can be simulated: all that a cluster can run, and what was only ever measured. */
-export const SIMULATED: readonly Protocol[] = [...CATALOGUE, STATIC_MIRBFT];
+export const SIMULATED: readonly Protocol[] = [...CATALOGUE, STATIC_MIRBFT, SIGNED_DQPBFT];
 
 /** The protocol of this name, if there is one. */
 export function findSimulated(name: string): Protocol | undefined {

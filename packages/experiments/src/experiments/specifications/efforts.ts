@@ -22,14 +22,14 @@ type Runs = Pick<Effort, "warmUp" | "measured" | "seeds" | "steps">;
 
 /** Exactly these loads. Seconds of virtual time. */
 function at(loads: readonly number[], warmUp: number, measured: number): Runs {
-  const steps = { loads, gain: 0.02, refinements: 0 };
+  const steps = { loads, gain: 0.02 };
   return { warmUp: warmUp * SECOND, measured: measured * SECOND, seeds: [1], steps };
 }
 
 /** From this load on, until a resource is saturated. */
-function from(first: number, warmUp: number, measured: number, ladder = LOADS): Runs {
+function from(first: number, warmUp: number, measured: number, loads = LOADS): Runs {
   const runs = at(
-    ladder.filter((load) => load >= first),
+    loads.filter((load) => load >= first),
     warmUp,
     measured,
   );
@@ -74,7 +74,8 @@ const USUAL_BATCHES: readonly Effort[] = [
   { protocols: ["dispel"], replicasMax: 301, ...at([60], 1.2, 1) },
   { protocols: ["rcc-sbft"], replicasMax: 97, ...at([60], 4, 2) },
   { protocols: FILLING, replicasMax: 97, ...at([60], 1.5, 1.5) },
-  { protocols: FILLING, replicasMax: 301, ...at([60], 2.4, 1.6) },
+  { protocols: FILLING, replicasMax: 193, ...at([60], 4, 2) },
+  { protocols: FILLING, replicasMax: 301, ...at([60], 5.5, 2.5) },
   { protocols: VOTING, replicasMax: 19, ...from(20, 1, 2), seeds: [1, 2, 3] },
   { protocols: VOTING, replicasMax: 97, ...from(14, 1, 1.5) },
   { protocols: VOTING, replicasMax: 301, ...from(14, 0.8, 1) },

@@ -20,14 +20,8 @@ const QUICK: SweepSpecification = {
 /** Figure 8: the number of replicas. */
 export const FIG8: Specifications<SweepSpecification> = { full: FULL, quick: QUICK };
 
-/** Without RCC at N = 301, whose view changes overload the substitutes (docs/experiments/fig9.md). */
-const WITH_FAILURES = FULL.grids.flatMap((grid) => [
-  { ...grid, except: ["rcc"] },
-  { ...grid, protocols: ["rcc"], replicas: PAPER_SIZES.slice(0, -1) },
-]);
-
 /** Figure 9: the same with f replicas stopped from the start. */
 export const FIG9: Specifications<SweepSpecification> = {
-  full: { ...FULL, crashed: "f", grids: WITH_FAILURES, efforts: EFFORTS_WITH_FAILURES },
+  full: { ...FULL, crashed: "f", efforts: EFFORTS_WITH_FAILURES },
   quick: { ...QUICK, crashed: "f", efforts: afterTimeOut(QUICK_EFFORTS) },
 };
