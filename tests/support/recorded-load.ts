@@ -23,7 +23,7 @@ export class RecordedLoad {
   readonly #served: number[] = [];
   #stopping = false;
 
-  /** One client for each coordinator. `retryMillis` is the first rung of their ladder. */
+  /** One client for each coordinator. `retryMillis` is the time until their first retry. */
   static async start(cluster: TestCluster, retryMillis: number): Promise<RecordedLoad> {
     const load = new RecordedLoad();
     for (const home of cluster.local.genesis.replicas.keys()) {

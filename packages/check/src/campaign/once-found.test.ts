@@ -20,7 +20,7 @@ test.each([
     "destiny",
     7,
     358,
-    "a home without a voice was given its D-instance again before another could open a view",
+    "a home that may not vote was given its D-instance again before another could open a view",
   ],
   [
     "single-linear-hybster",

@@ -42,7 +42,7 @@ export function recover(stage: Stage, onRest: () => void): void {
   for (const rogue of stage.rogues) rogue.stop();
   if (!waitFor(stage, bound, () => strangers(stage).length === 0)) {
     const out = strangers(stage).join(", ");
-    throw new Violation("L10 re-admission", `${out} will never have a voice again: ${describe(stage)}`);
+    throw new Violation("L10 re-admission", `${out} will never vote again: ${describe(stage)}`);
   }
   const stopped = needReadmitted(stage);
   if (stopped !== null) demandAnswers(stage, bound, "L10 re-admission");

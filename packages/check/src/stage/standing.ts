@@ -4,7 +4,7 @@ import { ViewState } from "@destiny/core/wire/view-change";
 import type { Stage } from "./stage.ts";
 
 /**
- * Whether a replica's present trusted subsystem has a voice again: it is admitted, and in every instance the replica has accepted a
+ * Whether a replica's present trusted subsystem may vote again: it is admitted, and in every instance the replica has accepted a
  * NewView of its configuration, or a later one, and that is durable (hybster.md 10.1). It may be on its way to another view.
  */
 function isMember(stage: Stage, self: ReplicaId): boolean {
@@ -25,7 +25,7 @@ function basesOf({ world }: Stage, self: ReplicaId): ReadonlyMap<InstanceId, Vie
   return bases;
 }
 
-/** Replicas that are correct but for the subsystem that they have lost, and that have no voice again yet. */
+/** Replicas that are correct but for the subsystem that they have lost, and that may not vote again yet. */
 export function strangers(stage: Stage): readonly ReplicaId[] {
   for (const self of stage.strangers) if (isMember(stage, self)) stage.strangers.delete(self);
   return [...stage.strangers];

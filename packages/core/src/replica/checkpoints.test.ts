@@ -119,7 +119,7 @@ test("a proof covers older checkpoints as they are taken, and is said once", () 
   expect(stage.proven).toEqual([12]);
 });
 
-test("the ladder: a collector that withholds is passed over, for more each time, and at last everybody is told", () => {
+test("the fallback: a collector that withholds is passed over, for more each time, and at last everybody is told", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.sent();

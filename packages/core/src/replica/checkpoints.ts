@@ -110,7 +110,7 @@ export class Checkpoints {
     this.#options.proven(message);
   }
 
-  /** A checkpoint has its own ladder: no view change would replace a collector that withholds it. */
+  /** A checkpoint has its own fallback: no view change would replace a collector that withholds it. */
   tick(): void {
     for (const [seq, checkpoint] of this.#pending) {
       if (seq <= this.#settled || checkpoint.share === null) continue;

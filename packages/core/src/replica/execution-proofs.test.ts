@@ -146,7 +146,7 @@ test("a bad share is left out and its sender reported; with enough others there 
   expect(stage.proven).toEqual([1]);
 });
 
-test("the ladder: nothing at the first tick, then rank after rank, past rank f everybody and ever more rarely", () => {
+test("the fallback: nothing at the first tick, then rank after rank, past rank f everybody and ever more rarely", () => {
   const stage = new Stage(1);
   stage.execute(1, 0, 3);
   stage.sent();

@@ -42,7 +42,7 @@ const ENTRIES = 65_536;
 /** Entries that one tick helps. */
 const HELPED_PER_TICK = 64;
 
-/** Shares and proofs of execution, with the ladder of execution collectors (linear-hybster.md 5; paper 4.3.2). */
+/** Shares and proofs of execution, with their fallback collectors (linear-hybster.md 5; paper 4.3.2). */
 export class ExecutionProofs {
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();

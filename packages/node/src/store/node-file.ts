@@ -44,7 +44,7 @@ interface Run {
 }
 
 /** A block that may have room left. */
-interface Room {
+interface OpenBlock {
   readonly block: number;
   readonly at: number;
   used: number;
@@ -174,10 +174,10 @@ export class NodeFile {
     if (most > draft.buffer.length) draft.buffer = Buffer.alloc(Math.max(most, 2 * draft.buffer.length));
     const places = new Array<number>(nodes.length);
     /** By the slots that are left. */
-    const rooms: Room[][] = Array.from({ length: BLOCK_BYTES / SLOT_BYTES + 1 }, () => []);
-    const put = (index: number, room: Room, kind: number): void => {
-      places[index] = this.#put(draft.buffer, room, nodes[index] as NewNode, kind);
-      if (kind < SEVERAL) rooms[(BLOCK_BYTES - room.used) / SLOT_BYTES]?.push(room);
+    const byFreeSlots: OpenBlock[][] = Array.from({ length: BLOCK_BYTES / SLOT_BYTES + 1 }, () => []);
+    const put = (index: number, open: OpenBlock, kind: number): void => {
+      places[index] = this.#put(draft.buffer, open, nodes[index] as NewNode, kind);
+      if (kind < SEVERAL) byFreeSlots[(BLOCK_BYTES - open.used) / SLOT_BYTES]?.push(open);
     };
     const short: number[] = [];
     for (const [index, { bytes }] of nodes.entries()) {
@@ -191,15 +191,15 @@ export class NodeFile {
     const lengthOf = (index: number): number => (nodes[index] as NewNode).bytes.length;
     for (const index of short.sort((a, b) => lengthOf(b) - lengthOf(a))) {
       const slots = Math.ceil((HEAD_BYTES + lengthOf(index)) / SLOT_BYTES);
-      const room =
-        rooms.find((some, left) => left >= slots && some.length > 0)?.pop() ?? this.#take(1, draft);
-      put(index, room, room.used / SLOT_BYTES);
+      const open =
+        byFreeSlots.find((some, left) => left >= slots && some.length > 0)?.pop() ?? this.#take(1, draft);
+      put(index, open, open.used / SLOT_BYTES);
     }
     return places;
   }
 
   /** Free blocks that follow each other, to be written with the others. */
-  #take(blocks: number, draft: Draft): Room {
+  #take(blocks: number, draft: Draft): OpenBlock {
     const block = this.#blocks.find(blocks);
     const at = draft.end;
     const last = draft.runs.at(-1);
@@ -210,13 +210,13 @@ export class NodeFile {
   }
 
   /** Returns the place, which is in use from now on. */
-  #put(buffer: Buffer, room: Room, { id, bytes }: NewNode, kind: number): number {
-    const at = room.at + room.used;
+  #put(buffer: Buffer, open: OpenBlock, { id, bytes }: NewNode, kind: number): number {
+    const at = open.at + open.used;
     buffer.writeUInt32LE(bytes.length, at);
     buffer.writeUInt32LE(checksumOf(id, bytes), at + 4);
     buffer.set(bytes, at + HEAD_BYTES);
-    room.used += Math.ceil((HEAD_BYTES + bytes.length) / SLOT_BYTES) * SLOT_BYTES;
-    const place = room.block * PLACE_STEP + kind;
+    open.used += Math.ceil((HEAD_BYTES + bytes.length) / SLOT_BYTES) * SLOT_BYTES;
+    const place = open.block * PLACE_STEP + kind;
     this.occupy(place);
     return place;
   }

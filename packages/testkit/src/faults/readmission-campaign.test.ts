@@ -73,7 +73,7 @@ function crashAndRestart(cluster: Cluster, replica: ReplicaId, random: Random): 
 
 /**
  * All subsystems are admitted, all replicas have left what was before for views of the same configuration, and a quorum has entered
- * one: before that the last one that was admitted has no voice, and losing another would be one too many.
+ * one: before that the last one that was admitted may not vote, and losing another would be one too many.
  */
 function isWhole(cluster: Cluster): boolean {
   const statuses = cluster.replicas.map((replica) => cluster.replica(replica).status());

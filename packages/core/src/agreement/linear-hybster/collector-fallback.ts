@@ -52,7 +52,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
   }
 
   /**
-   * The ladder: share and Pull to the collectors in groups that double, ranks 1, 2 and 3, 4 to 7, and so on; past rank f to
+   * The fallback: share and Pull to the collectors in groups that double, ranks 1, 2 and 3, 4 to 7, and so on; past rank f to
    * everybody, again and again. Pulling from all is needed: faulty low ranks may serve all but one, who may be the only
    * correct collector (linear-hybster.md 4).
    */

@@ -161,7 +161,7 @@ test("f + 1 equal words: shown to all, then the views between are skipped (3.2.5
   ]);
 });
 
-test("words are shown once, although an instance without a voice cannot leave its view", () => {
+test("words are shown once, although an instance that may not vote cannot leave its view", () => {
   around.d(1).enter(2, 3);
   for (const signer of [0, 3, 1]) reinstatement.onReinstate(vote(signer));
   around.d(1).enter(2, 3);

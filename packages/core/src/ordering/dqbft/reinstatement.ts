@@ -38,7 +38,7 @@ export interface ReinstatementOptions {
  * agreement is linear; who answers and does not vote costs one view change per period of the back-off (H16).
  *
  * Deviation: nobody gives back a D-instance that is between views, which dqbft.md 6 allows. Where its home cannot open a view (its
- * subsystem is a new one, which has no voice before the instance has entered a view) nor the next can, each return to the home
+ * subsystem is a new one, which may not vote before the instance has entered a view) nor the next can, each return to the home
  * would cut the way short to those who can: the time between returns doubles as that of view changes does.
  */
 export class Reinstatement {

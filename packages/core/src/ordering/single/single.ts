@@ -101,7 +101,7 @@ class Single implements Orderer {
       ...context,
       instance: INSTANCE,
       checkpointPeriod: parameters.checkpointPeriod,
-      // Replicas may execute a slot in different views: then their shares meet further up the ladder of collectors.
+      // Replicas may execute a slot in different views: then their shares meet at a collector of a later rank.
       coordinatorOf: () => this.#agreement.primary,
       onExecuted: (_seq, value) => this.#awaited.onExecuted(requestsOf(value, context.hash)),
     });

@@ -8,7 +8,7 @@ import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
 import { type Complaint, complaintChecks } from "../../wire/suspicion.ts";
 import { Row } from "./stopwatches.ts";
-import { type Bench, Watch, type WatchOptions } from "./watch.ts";
+import { Watch, type WatchContext, type WatchOptions } from "./watch.ts";
 
 /** Ticks in one suspicion delay: how exactly time is told. */
 export const TICKS_PER_DELAY = 8;
@@ -35,7 +35,7 @@ export interface BlameOptions {
 export class Blame {
   readonly #options: BlameOptions;
   readonly #watches = new Map<InstanceId, Watch>();
-  readonly #bench: Bench;
+  readonly #context: WatchContext;
   readonly #tickDelay: Micros;
   #timing = false;
 
@@ -44,7 +44,7 @@ export class Blame {
     const { self, faults, port, jobs, unheard, parameters } = options;
     this.#tickDelay = Math.max(1, Math.ceil(parameters.suspicionDelay / TICKS_PER_DELAY));
     const graceTicks = Math.max(1, Math.ceil(parameters.graceDelay / this.#tickDelay));
-    this.#bench = {
+    this.#context = {
       self,
       faults,
       port,
@@ -58,7 +58,7 @@ export class Blame {
   /** Watches over one more instance. */
   watch(options: WatchOptions): Watch {
     invariant(!this.#watches.has(options.instance), "one watch per instance");
-    const watch = new Watch(options, this.#bench);
+    const watch = new Watch(options, this.#context);
     this.#watches.set(options.instance, watch);
     return watch;
   }

@@ -23,7 +23,7 @@ export interface WatchOptions {
 }
 
 /** What all watches of an orderer share. */
-export interface Bench {
+export interface WatchContext {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly port: Port;
@@ -59,7 +59,7 @@ const ROWS: readonly Row[] = Object.values(Row);
  */
 export class Watch {
   readonly #options: WatchOptions;
-  readonly #bench: Bench;
+  readonly #context: WatchContext;
   /** Made when something of the row is first waited for: of most instances, nothing of most rows ever is. */
   readonly #rows: (Stopwatches | null)[] = ROWS.map(() => null);
   readonly #complaints = new Complaints();
@@ -82,10 +82,10 @@ export class Watch {
   #shown: View = -1;
   readonly #counts = { viewChanges: 0, reinstatements: 0, complaints: 0 };
 
-  constructor(options: WatchOptions, bench: Bench) {
+  constructor(options: WatchOptions, context: WatchContext) {
     this.#options = options;
-    this.#bench = bench;
-    this.#patience = new Patience(bench.faults.n, options.period);
+    this.#context = context;
+    this.#patience = new Patience(context.faults.n, options.period);
   }
 
   /** By how much the timers and count twins of this instance are multiplied now. */
@@ -110,7 +110,7 @@ export class Watch {
    */
   start(row: Row, key: Key = 0, twin: number = Number.POSITIVE_INFINITY): void {
     this.#row(row).start(key, twin);
-    this.#bench.arm();
+    this.#context.arm();
   }
 
   /** It is there, or not waited for any more. */
@@ -135,7 +135,7 @@ export class Watch {
 
   resume(row: Row): void {
     this.#row(row).paused = false;
-    this.#bench.arm();
+    this.#context.arm();
   }
 
   /** So many slots have passed that might have held what the row waits for: feeds the count twins, pauses or not. */
@@ -146,7 +146,7 @@ export class Watch {
   /** The primary of this view has done what no correct one does: no stopwatch needed. Void in other views. */
   accuse(view: View): void {
     this.#accused = Math.max(this.#accused, view);
-    this.#bench.arm();
+    this.#context.arm();
   }
 
   /**
@@ -160,7 +160,7 @@ export class Watch {
     this.#showProof(proof);
     agreement.suspect(proof.view + 1);
     this.follow();
-    this.#bench.arm();
+    this.#context.arm();
   }
 
   /** The instance is back in a view of its home: its timers are short again. */
@@ -186,7 +186,7 @@ export class Watch {
     if (complaint.view < agreement.view || agreement.decided - complaint.decided > period) return;
     this.#complaints.hold(complaint, this.#lifetime);
     this.#act();
-    this.#bench.arm();
+    this.#context.arm();
   }
 
   /** For {@link Blame}: one tick has passed. Time that this replica spent behind the others says nothing. */
@@ -204,7 +204,7 @@ export class Watch {
     const stopwatches = this.#rows[row] ?? null;
     if (stopwatches === null) return false;
     stopwatches.tick();
-    const { expired, halfway } = stopwatches.look(this.#bench.ticks(row), this.multiplier);
+    const { expired, halfway } = stopwatches.look(this.#context.ticks(row), this.multiplier);
     for (const key of halfway) this.#options.help(row, key);
     return expired;
   }
@@ -236,7 +236,7 @@ export class Watch {
    */
   get #lastFailed(): View {
     const { active, primary } = this.#options.agreement;
-    const { unheard, faults } = this.#bench;
+    const { unheard, faults } = this.#context;
     if (unheard.size > faults.f) return this.#failed;
     const next = active ? primary + 1 : primary;
     let skipped = 0;
@@ -248,24 +248,24 @@ export class Watch {
     if (this.#signing === view) return;
     this.#signing = view;
     const about = { instance: this.#options.instance, view, decided };
-    this.#bench.jobs.certify(complaintClaim(about), (result) => {
+    this.#context.jobs.certify(complaintClaim(about), (result) => {
       if (this.#signing === view) this.#signing = -1;
       if (result.type !== "certified" || this.#lastFailed !== view) return;
       if (this.#options.agreement.active && this.#own?.view !== view) this.#counts.complaints += 1;
-      this.#own = new Complaint({ ...about, signer: this.#bench.self, signature: result.certificate });
+      this.#own = new Complaint({ ...about, signer: this.#context.self, signature: result.certificate });
       this.#say(this.#own);
     });
   }
 
   #say(complaint: Complaint): void {
     this.#repeatIn = Math.max(1, Math.floor(this.#lifetime / 2));
-    this.#bench.port.broadcast(complaint);
+    this.#context.port.broadcast(complaint);
     if (this.#proof?.view === this.#failed) this.#showProof(this.#proof);
     this.receive(complaint);
   }
 
   #showProof(proof: Contradiction): void {
-    const { self, faults, port } = this.#bench;
+    const { self, faults, port } = this.#context;
     passOn(port, { self, n: faults.n }, proof, proof.view * faults.n + self);
   }
 
@@ -276,11 +276,11 @@ export class Watch {
   #act(): void {
     const { agreement } = this.#options;
     const complaints = this.#complaints.from(agreement.view);
-    if (complaints.length < this.#bench.faults.oneCorrect) return;
+    if (complaints.length < this.#context.faults.oneCorrect) return;
     const lowest = Math.min(...complaints.map(({ view }) => view));
     if (this.#shown < lowest) {
       this.#shown = lowest;
-      const { self, faults, port } = this.#bench;
+      const { self, faults, port } = this.#context;
       for (const complaint of complaints) {
         passOn(port, { self, n: faults.n }, complaint, complaint.view * faults.n + complaint.signer);
       }
@@ -294,7 +294,7 @@ export class Watch {
     this.#complaints.voidBelow(view);
     this.#view = view;
     this.#active = active;
-    this.#bench.arm();
+    this.#context.arm();
     if (!active) return;
     for (const row of this.#rows) row?.restart();
     if (view > 0) this.#entered(view);
@@ -303,12 +303,12 @@ export class Watch {
   #entered(view: View): void {
     this.#patience.grow();
     this.#counts.viewChanges += 1;
-    if (view % this.#bench.faults.n === 0) this.#counts.reinstatements += 1;
+    if (view % this.#context.faults.n === 0) this.#counts.reinstatements += 1;
   }
 
   /** How long a complaint is believed, in ticks: one timer length, and the tick under way. */
   get #lifetime(): number {
-    return this.#bench.ticks(Row.Decision) * this.multiplier + 1;
+    return this.#context.ticks(Row.Decision) * this.multiplier + 1;
   }
 
   #row(row: Row): Stopwatches {

@@ -5,7 +5,7 @@ const SLOT_LOG = "packages/core/src/agreement/shared/trusted/slot.ts";
 const ORDERING = "packages/core/src/agreement/shared/trusted/ordering.ts";
 const SLOT = "packages/core/src/agreement/shared/trusted/slot.ts";
 const SHARES = "packages/core/src/effects/share-collection.ts";
-const LADDER = "packages/core/src/agreement/linear-hybster/collector-fallback.ts";
+const FALLBACK = "packages/core/src/agreement/linear-hybster/collector-fallback.ts";
 const SLOT_RING = "packages/core/src/kernel/slot-ring.ts";
 const VIEW_CHANGE_MOMENTS = "packages/testkit/src/agreement/view-change-moments.test.ts";
 
@@ -42,12 +42,12 @@ export const AGREEMENT_BUGS: readonly PlantedBug[] = plant("single-linear-hybste
     test: [VIEW_CHANGE_MOMENTS, "a bad share is combined once"],
     replicas: 5,
   },
-  "no-collector-ladder": {
+  "no-fallback-collector": {
     title: "sends its share to the first collector only: who withholds the Commit stops the slot",
-    source: "linear-hybster.md 4, ladder of collectors",
-    file: LADDER,
+    source: "linear-hybster.md 4, fallback collectors",
+    file: FALLBACK,
     find: "if (slot.share !== null) this.#context.port.broadcast(ownVote(slot));",
-    more: [{ file: LADDER, find: "if (slot.share !== null && due) this.#sendShare(slot, rank);" }],
+    more: [{ file: FALLBACK, find: "if (slot.share !== null && due) this.#sendShare(slot, rank);" }],
     test: [
       "packages/testkit/src/agreement/linear-hybster.test.ts",
       "linear-hybster, n = 3: a proposal that everybody lost",

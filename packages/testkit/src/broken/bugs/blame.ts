@@ -51,7 +51,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "leaves a view on a single replica's complaint",
     source: "H24; hybster.md 6.6",
     file: WATCH,
-    find: "if (complaints.length < this.#bench.faults.oneCorrect) return;",
+    find: "if (complaints.length < this.#context.faults.oneCorrect) return;",
     replace: "if (complaints.length < 1) return;",
     test: ["packages/testkit/src/holes/home.test.ts", "H24: one replica's false alarm"],
   },

@@ -11,12 +11,12 @@ const MEMBERSHIP_TEST = "packages/core/src/replica/membership.test.ts";
 /** Trusted subsystems that lost their memory, and how they come back. */
 export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {
   "readmission-at-once": {
-    title: "a new identity has a voice as soon as it is admitted: it hides what the old one signed",
+    title: "a new identity may vote as soon as it is admitted: it hides what the old one signed",
     source: "hybster.md 14, re-admission at once",
     file: `${TRUSTED}/view-position.ts`,
     find: "return configurationOf(this.baseView, faults.n) >= members.ownSince;",
     replace: "return faults.n > 0 && members.configuration >= members.ownSince;",
-    test: [RULES, "a subsystem has no voice before"],
+    test: [RULES, "a subsystem may not vote before"],
   },
   "readmission-base-before": {
     title: "a new identity departs on a base of the configuration before its admission",

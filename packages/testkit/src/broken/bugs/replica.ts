@@ -72,7 +72,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTS,
     find: "      if (checkpoint.age <= 1) continue;",
     replace: "      if (checkpoint.age >= 1) continue;",
-    test: ["packages/core/src/replica/checkpoints.test.ts", "the ladder"],
+    test: ["packages/core/src/replica/checkpoints.test.ts", "the fallback"],
     protocol: "single-linear-hybster",
   },
   "checkpoint-collectors-differ": {
@@ -90,7 +90,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "linear-hybster.md 5; paper 4.3.2",
     file: PROOFS,
     find: "if (entry.age > 1) this.#climb(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));",
-    test: [PROOFS_TEST, "the ladder"],
+    test: [PROOFS_TEST, "the fallback"],
   },
   "proof-of-other-result": {
     title: "takes a proof of execution from a collector for another result than its own",

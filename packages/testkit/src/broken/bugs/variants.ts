@@ -185,6 +185,6 @@ function untimedGap(comparison: "<" | ">="): Edit {
   return {
     file: WATCH,
     find: "const awaited = known > decided ? decided + 1 : 0;",
-    replace: `const hidden = this.#options.instance ${comparison} this.#bench.faults.n && this.#options.agreement.hasDecided(known);\n    const awaited = known > decided && !hidden ? decided + 1 : 0;`,
+    replace: `const hidden = this.#options.instance ${comparison} this.#context.faults.n && this.#options.agreement.hasDecided(known);\n    const awaited = known > decided && !hidden ? decided + 1 : 0;`,
   };
 }

@@ -48,7 +48,7 @@ function opening(view: View, ...viewChanges: readonly ViewChange[]): NewView {
   return NewView.of({ view, viewChanges, anchor: null, prepares: [], count: 1, certificate: none }, hash);
 }
 
-test("a subsystem has no voice before it is admitted, nor then in what was before", () => {
+test("a subsystem may not vote before it is admitted, nor then in what was before", () => {
   const stranger = new ViewPosition(addressOf({ ownSince: Number.POSITIVE_INFINITY }), law);
   expect([stranger.counts, stranger.silent]).toEqual([false, true]);
   const place = new ViewPosition(addressOf({ ownSince: 1 }), law);

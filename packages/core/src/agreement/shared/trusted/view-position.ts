@@ -32,7 +32,7 @@ export class ViewPosition {
   }
 
   /**
-   * Whether our trusted subsystem has a voice in the base: its identity was admitted with the configuration of the base or one
+   * Whether our trusted subsystem may vote in the base: its identity was admitted with the configuration of the base or one
    * before (hybster.md 10.1). One that was not admitted has none anywhere.
    */
   get counts(): boolean {
