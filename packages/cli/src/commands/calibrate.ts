@@ -37,7 +37,7 @@ export function calibrateCommand(): Command {
     )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
-    .action(run);
+    .action((_, command: Command) => run(command.optsWithGlobals())); // `experiment` takes `--json` first.
 }
 
 interface CalibrateOptions {
@@ -102,7 +102,8 @@ const MEASUREMENT = {
   ...{ warmupSeconds: WARM_UP_SECONDS, durationSeconds: 8, intervalSeconds: 1 },
   onAbort: "abandon",
 } as const;
-const KEYS = 10_000;
+/** The model has no state whose checkpoints cost anything (docs/experiments/model-error.md). */
+const KEYS = 10;
 
 /** Runs a configuration on processes of this machine, with BLS certificates whatever its size, as the model has them. */
 function realBench(scene: {
