@@ -7,7 +7,7 @@ import { uniformLatency } from "../network/latency.ts";
 import { Simulation } from "./simulation.ts";
 
 /** Of seed 42. It changes with every change of what replicas send, or when: look why, then put the new one here. */
-const GOLDEN = "fe27a04cda0f466a";
+const GOLDEN = "97256a0b47cd2026";
 
 /** Twenty seconds of a cluster with jitter, loss and a crash. */
 function traceOf(seed: number): string {
