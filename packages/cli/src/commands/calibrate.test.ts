@@ -1,12 +1,10 @@
-import { expect, test, vi } from "vitest";
-import { printJson } from "../output/print.ts";
+import { expect, test } from "vitest";
 import { experimentCommand } from "./experiment.ts";
 
-// A real calibration takes a quarter of an hour.
-vi.mock("@destiny/experiments/calibrate/calibrate", () => ({ calibrate: () => ({ loadBefore: 1 }) }));
-vi.mock("../output/print.ts");
-
-test("--json counts, although the command above has an option of that name", async () => {
-  await experimentCommand().parseAsync(["calibrate", "--json"], { from: "user" });
-  expect(printJson).toHaveBeenCalledWith({ loadBefore: 1 });
+test("--json reaches calibrate, although the command above has an option of that name", () => {
+  const command = experimentCommand();
+  const given: unknown[] = [];
+  for (const each of command.commands) each.action((options) => void given.push(options));
+  command.parse(["calibrate", "--json"], { from: "user" });
+  expect(given).toEqual([{ json: true }]);
 });

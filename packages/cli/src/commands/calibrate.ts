@@ -37,7 +37,7 @@ export function calibrateCommand(): Command {
     )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
-    .action((_, command: Command) => run(command.optsWithGlobals())); // `experiment` takes `--json` first.
+    .action(run);
 }
 
 interface CalibrateOptions {

@@ -82,6 +82,7 @@ export function experimentCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)
+    .enablePositionalOptions() // Else `calibrate --json` would be ours.
     .addCommand(calibrateCommand());
 }
 
