@@ -4,7 +4,7 @@ import { defineConfig } from "vitest/config";
 const conditions = ["source"];
 
 const IGNORED = ["**/node_modules/**", "**/dist/**"];
-/** Faults under load, random simulations, a damaged byte at a time, the package built and installed. */
+/** Faults under load, random simulations, a damaged byte at a time, browsers, the package built and installed. */
 const LONG = [
   "tests/long/**/*.test.ts",
   "packages/check/src/campaign/once-found.test.ts",

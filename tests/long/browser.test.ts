@@ -4,11 +4,11 @@ import type { AddressInfo } from "node:net";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openBrowser } from "./support/browser.ts";
-import { openLyingGateway } from "./support/lying-gateway.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { openBrowser } from "../support/browser.ts";
+import { openLyingGateway } from "../support/lying-gateway.ts";
+import { TestCluster } from "../support/test-cluster.ts";
 
-const MODULE = new URL("../packages/destiny/dist/browser.js", import.meta.url);
+const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
 const servers: Server[] = [];
 let browser: Browser;
 

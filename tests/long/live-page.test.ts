@@ -1,8 +1,8 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openBrowser } from "./support/browser.ts";
-import { Command } from "./support/command.ts";
-import { pause, until } from "./support/until.ts";
+import { openBrowser } from "../support/browser.ts";
+import { Command } from "../support/command.ts";
+import { pause, until } from "../support/until.ts";
 
 interface Up {
   readonly page: string;

@@ -2,8 +2,8 @@ import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "nod
 import { join } from "node:path";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { runUntilItEnds } from "./support/run-replica.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { runUntilItEnds } from "../support/run-replica.ts";
+import { TestCluster } from "../support/test-cluster.ts";
 
 const KEYS = 60;
 /** Bytes that occur nowhere but in records of the log and in pages of the state. */

@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { accounts } from "../examples/accounts/service.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { accounts } from "../../examples/accounts/service.ts";
+import { TestCluster } from "../support/test-cluster.ts";
 
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  const module = fileURLToPath(new URL("../examples/dist/accounts/service.js", import.meta.url));
+  const module = fileURLToPath(new URL("../../examples/dist/accounts/service.js", import.meta.url));
   cluster = await TestCluster.start({ replicas: 3, service: accounts, module, checkpointPeriod: 4 });
 });
 afterAll(() => cluster.close());

@@ -8,11 +8,11 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
 import type { Mesh } from "@destiny/node/mesh/mesh";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { credentialsOf, dial, greet, helloFrame, openMesh } from "./support/byzantine-peer.ts";
-import { badShareFor, framesAt, framesOfEveryKind, places } from "./support/hostile-frames.ts";
-import { Load } from "./support/load.ts";
-import { TestCluster } from "./support/test-cluster.ts";
-import { until } from "./support/until.ts";
+import { credentialsOf, dial, greet, helloFrame, openMesh } from "../support/byzantine-peer.ts";
+import { badShareFor, framesAt, framesOfEveryKind, places } from "../support/hostile-frames.ts";
+import { Load } from "../support/load.ts";
+import { TestCluster } from "../support/test-cluster.ts";
+import { until } from "../support/until.ts";
 
 /** The one of five that we play. With the highest id, it is the one to dial all others. */
 const BYZANTINE = 4;

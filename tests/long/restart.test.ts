@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Load } from "./support/load.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { Load } from "../support/load.ts";
+import { TestCluster } from "../support/test-cluster.ts";
 
 let cluster: TestCluster;
 
