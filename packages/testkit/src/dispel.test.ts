@@ -39,6 +39,22 @@ describe("dispel", () => {
     for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(cluster.executed(0));
   });
 
+  test("8: a replica that sees no stable checkpoint stops at the end of its window, and goes on when it sees one", () => {
+    const parameters = { disseminationWindow: 16, statusPeriod: SECOND };
+    const cluster = Cluster.of("dispel", { n: 4, seed: 1, retryMicros: SECOND, parameters });
+    const kinds: readonly number[] = Object.values(DispelKind);
+    cluster.drop(({ to, message }) => to === 3 && !kinds.includes(message.kind));
+    for (let count = 0; count < 24; count += 1) {
+      cluster.submit(0, `command ${count}`);
+      cluster.run(SECOND);
+    }
+    expect(cluster.executed(0)).toHaveLength(24);
+    expect(cluster.executed(3)).toHaveLength(16);
+    cluster.release();
+    serve(cluster, cluster.replicas, "after");
+    expect(cluster.executed(3)).toEqual(cluster.executed(0));
+  });
+
   test("a client whose replica has crashed moves to another one", () => {
     expectClientMoves(start(4));
   });

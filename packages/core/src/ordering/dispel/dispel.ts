@@ -308,6 +308,8 @@ class Dispel implements Orderer {
   #executeNext(): boolean {
     const { superior, observer } = this.#context;
     const seq = this.#epochs.executed + 1;
+    // The others may go on without us. Epochs are kept until a checkpoint is stable here.
+    if (seq > this.#low + this.#window) return false;
     const batches = seq <= this.#epochs.decided ? (this.#epochs.find(seq)?.batches() ?? null) : null;
     if (batches === null) return false;
     for (const { proposer, value, assignments } of batches) {
