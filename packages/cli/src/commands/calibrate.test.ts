@@ -1,3 +1,4 @@
+import { Command } from "commander";
 import { expect, test } from "vitest";
 import { experimentCommand } from "./experiment.ts";
 
@@ -5,6 +6,6 @@ test("--json reaches calibrate, although the command above has an option of that
   const command = experimentCommand();
   const given: unknown[] = [];
   for (const each of command.commands) each.action((options) => void given.push(options));
-  command.parse(["calibrate", "--json"], { from: "user" });
+  new Command("destiny").addCommand(command).parse(["experiment", "calibrate", "--json"], { from: "user" });
   expect(given).toEqual([{ json: true }]);
 });

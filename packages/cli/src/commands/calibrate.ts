@@ -37,7 +37,13 @@ export function calibrateCommand(): Command {
     )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
+    .hook("preAction", takeJsonOption)
     .action(run);
+}
+
+/** `experiment` has an option of the same name, and the parser gives it the value. */
+function takeJsonOption(command: Command): void {
+  command.setOptionValue("json", command.optsWithGlobals()["json"]);
 }
 
 interface CalibrateOptions {
@@ -96,12 +102,12 @@ function percent(error: number): string {
   return `${error >= 0 ? "+" : ""}${(error * 100).toFixed(0)} %`;
 }
 
-/** Compilers of seven replicas on two processors are at it for this long. */
-const WARM_UP_SECONDS = 30;
-const MEASUREMENT = {
-  ...{ warmupSeconds: WARM_UP_SECONDS, durationSeconds: 8, intervalSeconds: 1 },
-  onAbort: "abandon",
-} as const;
+/** Until V8 has compiled most of what runs often. Every replica compiles for itself, and with more replicas each runs fewer slots a second. */
+function warmUpSecondsOf(replicas: number): number {
+  return Math.max(30, 2 * replicas ** 2);
+}
+
+const MEASUREMENT = { durationSeconds: 12, intervalSeconds: 1, onAbort: "abandon" } as const;
 /** The model has no state whose checkpoints cost anything (docs/experiments/model-error.md). */
 const KEYS = 10;
 
@@ -115,7 +121,7 @@ function realBench(scene: {
       const { cluster, signal } = started;
       const shape = { clients, generators: 1, bundle, payloadBytes, keys: KEYS };
       const run = await LoadRun.open({ cluster: cluster.description, name: "calibrate", ...shape }, signal);
-      const plan = { ...MEASUREMENT, use: ClusterUse.of(cluster) };
+      const plan = { ...MEASUREMENT, warmupSeconds: warmUpSecondsOf(replicas), use: ClusterUse.of(cluster) };
       const { tally, seconds, use } = await measure(run, plan, signal);
       const cpu = use.reduce((sum, each) => sum + each.cpuSeconds + each.signerCpuSeconds, 0);
       const cpuPerCommand = use.length === 0 ? null : (cpu * 1_000_000) / Math.max(1, tally.commands);

@@ -82,7 +82,6 @@ export function experimentCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)
-    .enablePositionalOptions() // Else `calibrate --json` would be ours.
     .addCommand(calibrateCommand());
 }
 
