@@ -51,6 +51,7 @@ export default defineConfig({
         test: {
           name: "long",
           include: LONG,
+          maxConcurrency: 2,
           fileParallelism: false,
           testTimeout: 180_000,
           hookTimeout: 120_000,

@@ -2,28 +2,29 @@ import { CATALOGUE } from "@destiny/core/catalogue";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
-const HANG_MILLIS = 900_000;
+const HANG_MILLIS = 1_800_000;
 
+/** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
   const command = ["check", "--protocol", protocol, "--seeds", `1..${seeds}`, ...options, "--json"];
-  const { code, stdout, stderr } = await destiny(...command);
+  const { code, stdout, stderr } = await destiny(...command, "--jobs", "1");
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ protocol, seeds, violations: 0 });
 }
 
-test.each(CATALOGUE)(
+test.concurrent.each(CATALOGUE)(
   "$name: a hundred random simulations with faults show no violation",
   ({ name }) => expectNoViolation(name, 100),
   HANG_MILLIS,
 );
 
-test.each(CATALOGUE)(
+test.concurrent.each(CATALOGUE)(
   "$name: nor do some with five replicas",
   ({ name }) => expectNoViolation(name, 10, "--replicas", "5"),
   HANG_MILLIS,
 );
 
-test.each(["single-sbft", "dqsbft"])(
+test.concurrent.each(["single-sbft", "dqsbft"])(
   "%s: nor do some in which one of six replicas is slow",
   (name) => expectNoViolation(name, 10, "--replicas", "6", "--slow", "1"),
   HANG_MILLIS,

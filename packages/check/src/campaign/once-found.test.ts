@@ -46,6 +46,7 @@ test.each([
     "all crashed at once, and what one replica's disk had kept was told to no oracle: a fault of the simulation itself",
   ],
   ["rcc-sbft", 4, 281, "a vote that the disk had changed made a replica ask itself for a view, and stop"],
+  ["dispel", 7, 412, "a replica that saw no stable checkpoint executed beyond its window"],
 ])("%s of %i, seed %i: %s", (name, n, seed) => {
   const { finding } = playSeed({ protocol: present(findProtocol(name), "a protocol"), n }, seed);
   expect(finding).toBeNull();
