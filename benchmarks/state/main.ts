@@ -45,6 +45,8 @@ interface Row {
   readonly fetchSeconds: number;
   /** Keys and values, from when the process is ready. */
   readonly fetchMBPerSecond: number;
+  /** The same for further losses of the disk: the peers have just read their state. */
+  readonly againMBPerSecond: readonly number[];
   /** Of a replica that has sent its state. */
   readonly senderPeakMB: number;
   /** Of the replica's process, from its start until then. */
@@ -106,6 +108,7 @@ async function run({ keys, minutes, json }: Options): Promise<void> {
       line("a lost disk fetched again", (row) => `${row.fetchSeconds} s`),
       line("speed of that, without the start", (row) => `${row.fetchMBPerSecond} MB/s`),
       line("processor time of that replica", (row) => `${row.fetchProcessorSeconds} s`),
+      line("speed of a second and a third time", (row) => `${row.againMBPerSecond.join(", ")} MB/s`),
       line("peak memory of a replica that sent its state", (row) => `${row.senderPeakMB} MB`),
     ]),
   );
@@ -132,16 +135,16 @@ async function measure(keys: number, minutes: number): Promise<Row> {
     const row = { keys, ...puts, load, viewChanges, ...memoryOf(pidOf(cluster)) };
     note(JSON.stringify(row)); // The rest may take long.
     const restart = await timeOfStart(cluster);
-    const fetch = await timeOfStart(cluster, () =>
-      rmSync(join(cluster.replicaDirectory(OBSERVED), "data"), { recursive: true }),
-    );
+    const fetch = await timeOfFetch(cluster, keys);
     const fetchProcessorSeconds = processorSecondsOf(pidOf(cluster));
+    const again = [await timeOfFetch(cluster, keys), await timeOfFetch(cluster, keys)];
     await client.close();
     return {
       ...{ ...row, fetchProcessorSeconds },
       restartSeconds: tenths(restart.seconds),
       fetchSeconds: tenths(fetch.seconds),
-      fetchMBPerSecond: Math.round(bytesOf(keys) / 1e6 / fetch.sinceReady),
+      fetchMBPerSecond: fetch.speed,
+      againMBPerSecond: again.map(({ speed }) => speed),
       senderPeakMB: memoryOf(pidOf(cluster, SENDER)).peakMB,
     };
   } finally {
@@ -248,6 +251,17 @@ async function timeOfStart(
   }
   const end = performance.now();
   return { seconds: (end - start) / 1_000, sinceReady: (end - ready) / 1_000 };
+}
+
+/** A start without the data folder. The speed is in MB a second. */
+async function timeOfFetch(
+  cluster: LocalCluster,
+  keys: number,
+): Promise<{ readonly seconds: number; readonly speed: number }> {
+  const { seconds, sinceReady } = await timeOfStart(cluster, () =>
+    rmSync(join(cluster.replicaDirectory(OBSERVED), "data"), { recursive: true }),
+  );
+  return { seconds, speed: Math.round(bytesOf(keys) / 1e6 / sinceReady) };
 }
 
 function tenths(seconds: number): number {
