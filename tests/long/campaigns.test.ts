@@ -2,7 +2,7 @@ import { CATALOGUE } from "@destiny/core/catalogue";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
-const HANG_MILLIS = 1_800_000;
+const HANG_MILLIS = 900_000;
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
