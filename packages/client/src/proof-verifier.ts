@@ -1,3 +1,4 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { checkpointStatement, executionStatement, type Preamble } from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
@@ -16,7 +17,7 @@ const PROVEN_MAX = 4096;
 export class ProofVerifier {
   readonly #scheme: CertificateScheme;
   readonly #preamble: Preamble;
-  readonly #proven = new Map<string, Uint8Array>();
+  readonly #proven = new BoundedMap<string, Uint8Array>(PROVEN_MAX);
   readonly #underWay = new Map<string, Promise<boolean>>();
 
   constructor(scheme: CertificateScheme, preamble: Preamble) {
@@ -38,7 +39,7 @@ export class ProofVerifier {
     const known = this.#proven.get(name);
     if (known !== undefined) return known;
     if (await this.#verify(`${name}${nameOf(aggregate)}`, statement, aggregate)) {
-      this.#remember(name, aggregate);
+      this.#proven.set(name, aggregate);
       return aggregate;
     }
     return this.#proven.get(name) ?? null;
@@ -66,12 +67,6 @@ export class ProofVerifier {
     } finally {
       this.#underWay.delete(name);
     }
-  }
-
-  #remember(name: string, aggregate: Uint8Array): void {
-    const [oldest] = this.#proven.keys();
-    if (this.#proven.size >= PROVEN_MAX && oldest !== undefined) this.#proven.delete(oldest);
-    this.#proven.set(name, aggregate);
   }
 }
 

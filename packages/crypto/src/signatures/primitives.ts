@@ -1,5 +1,6 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
 import { createRequire } from "node:module";
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 
 /** Ed25519 of one library. Lengths were checked by the caller. */
 export interface Primitives {
@@ -35,7 +36,7 @@ export function sodiumPrimitives(): Primitives | undefined {
 
 /** OpenSSL's. */
 export function nodePrimitives(): Primitives {
-  const parsed = new Map<string, KeyObject>();
+  const parsed = new BoundedMap<string, KeyObject>(PARSED_MAX);
   return {
     name: "node",
     publicKey(seed) {
@@ -50,8 +51,6 @@ export function nodePrimitives(): Primitives {
       const name = Buffer.from(publicKey).toString("latin1");
       const key = parsed.get(name) ?? publicKeyObject(publicKey);
       parsed.set(name, key);
-      const [oldest] = parsed.keys();
-      if (parsed.size > PARSED_MAX && oldest !== undefined) parsed.delete(oldest);
       return verify(null, message, key, signature);
     },
   };

@@ -1,13 +1,12 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /** Signatures looked at, or being looked at: a header comes as a proposal and again as evidence, a batch may come twice. */
 export class VerifiedCache {
-  readonly #sizeMax: number;
-  /** Insertion order is age: the oldest goes first. */
-  readonly #known = new Map<string, Promise<boolean>>();
+  readonly #known: BoundedMap<string, Promise<boolean>>;
 
   constructor(sizeMax: number) {
-    this.#sizeMax = sizeMax;
+    this.#known = new BoundedMap(sizeMax);
   }
 
   /** The answer for a statement and its proof: from memory, or from `verify`, asked once however many wait for it. */
@@ -17,10 +16,6 @@ export class VerifiedCache {
     if (found !== undefined) return found;
     const answer = verify();
     this.#known.set(key, answer);
-    if (this.#known.size > this.#sizeMax) {
-      const oldest = this.#known.keys().next();
-      if (oldest.done !== true) this.#known.delete(oldest.value);
-    }
     return answer;
   }
 }

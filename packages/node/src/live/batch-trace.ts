@@ -1,3 +1,4 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { BatchObserver, BatchStage, Delivery } from "@destiny/core/ordering/orderer";
 import { requestsOf } from "@destiny/core/wire/batch";
@@ -26,8 +27,8 @@ export interface BatchTraceOptions {
 export class BatchTrace implements BatchObserver {
   readonly #options: BatchTraceOptions;
   readonly #now: () => number;
-  /** By slot and instance, the oldest first. */
-  readonly #traces = new Map<number, Trace>();
+  /** By slot and instance. */
+  readonly #traces = new BoundedMap<number, Trace>(BATCHES_MAX);
   /** Those that have executed, in a ring. */
   readonly #executed: Trace[] = [];
   #count = 0;
@@ -111,12 +112,18 @@ export class BatchTrace implements BatchObserver {
     const key = slot * INSTANCES + instance;
     const known = this.#traces.get(key);
     if (known !== undefined) return known;
-    const place = { seq: 0, entry: 0, coordinator: instance, commands: 0 };
-    const times = { proposed: null, disseminated: null, ordered: null, executed: 0, proven: null };
-    const trace: Trace = { ...place, ...times };
+    const trace: Trace = {
+      seq: 0,
+      entry: 0,
+      coordinator: instance,
+      commands: 0,
+      proposed: null,
+      disseminated: null,
+      ordered: null,
+      executed: 0,
+      proven: null,
+    };
     this.#traces.set(key, trace);
-    const [oldest] = this.#traces.size > BATCHES_MAX ? this.#traces.keys() : [];
-    if (oldest !== undefined) this.#traces.delete(oldest);
     return trace;
   }
 }
