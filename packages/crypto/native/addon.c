@@ -262,6 +262,17 @@ static napi_value release_file_pages(napi_env env, napi_callback_info info) {
   return napi_create_double(env, bytes, &covered) == napi_ok ? covered : NULL;
 }
 
+static napi_value prefetch_file_pages(napi_env env, napi_callback_info info) {
+  napi_value values[3];
+  int64_t numbers[3];
+  size_t count = 3;
+  if (napi_get_cb_info(env, info, &count, values, NULL, NULL) != napi_ok) return NULL;
+  for (size_t i = 0; i < 3; i += 1)
+    if (napi_get_value_int64(env, values[i], &numbers[i]) != napi_ok) return refuse(env, "three numbers expected");
+  file_pages_prefetch((int)numbers[0], numbers[1], numbers[2]);
+  return NULL;
+}
+
 static napi_value prepare_key(napi_env env, napi_callback_info info) {
   struct bytes a[ARGUMENTS_MAX] = {{0}};
   napi_value buffer, array;
@@ -294,6 +305,7 @@ NAPI_MODULE_INIT() {
       {"sumKeys", NULL, sum_keys, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prepareKey", NULL, prepare_key, NULL, NULL, NULL, napi_enumerable, NULL},
       {"verifyPrepared", NULL, verify_prepared, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"prefetchFilePages", NULL, prefetch_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
       {"releaseFilePages", NULL, release_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
   };
   napi_define_properties(env, exports, sizeof(functions) / sizeof(functions[0]), functions);

@@ -3,6 +3,7 @@
 #include "file-pages.h"
 
 #ifdef __linux__
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,10 +26,21 @@ size_t file_pages_release(const char *path, size_t length) {
   fclose(maps);
   return covered;
 }
+
+void file_pages_prefetch(int fd, int64_t offset, int64_t length) {
+  /* An error comes up again when the range is read. */
+  (void)posix_fadvise(fd, (off_t)offset, (off_t)length, POSIX_FADV_WILLNEED);
+}
 #else
 size_t file_pages_release(const char *path, size_t length) {
   (void)path;
   (void)length;
   return 0;
+}
+
+void file_pages_prefetch(int fd, int64_t offset, int64_t length) {
+  (void)fd;
+  (void)offset;
+  (void)length;
 }
 #endif

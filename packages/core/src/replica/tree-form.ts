@@ -5,7 +5,7 @@ import { Branch, childrenOf, type Node } from "../state-tree/node.ts";
 import type { SavedNodes } from "../state-tree/node-store.ts";
 import type { Entry } from "../state-tree/page-bytes.ts";
 import { Sealing } from "../state-tree/sealing.ts";
-import { type Entries, StateTree } from "../state-tree/state-tree.ts";
+import { type Entries, type Replaced, StateTree } from "../state-tree/state-tree.ts";
 import { type Anchor, pageLeaf } from "../wire/anchor.ts";
 import { MerkleTree } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
@@ -51,7 +51,7 @@ export class TreeForm implements StateForm {
   /** As the newest checkpoint has it. */
   #saved: Branch | null = null;
   /** Nodes of that which are not in the tree any more. */
-  #replaced: Node[] = [];
+  #replaced: readonly Replaced[] = [];
   /** On the disk, and in no tree. */
   #lost: readonly number[] = [];
   /** What goes to the disk before the next checkpoint. */
@@ -99,7 +99,7 @@ export class TreeForm implements StateForm {
     const sealing = new Sealing(root, this.#nodes);
     return {
       advance: (bytes) =>
-        sealing.advance(bytes) ? this.#taken(part, root, { dropped: [...idsOf(replaced), ...lost] }) : null,
+        sealing.advance(bytes) ? this.#taken(part, root, { dropped: idsOf(replaced).concat(lost) }) : null,
     };
   }
 
@@ -142,7 +142,7 @@ export class TreeForm implements StateForm {
 
   #capture(): Branch {
     const { root, replaced } = this.#tree.capture();
-    for (const node of replaced) this.#replaced.push(node);
+    this.#replaced = this.#replaced.concat(replaced);
     return root;
   }
 
@@ -183,10 +183,8 @@ export function rootIn(record: Uint8Array): number {
   return id;
 }
 
-function idsOf(nodes: readonly Node[]): number[] {
-  const ids: number[] = [];
-  for (const { id } of nodes) if (id > 0) ids.push(id);
-  return ids;
+function idsOf(nodes: readonly Replaced[]): number[] {
+  return nodes.map((node) => (typeof node === "number" ? node : node.id)).filter((id) => id > 0);
 }
 
 /** The numbers of all nodes of a tree, ascending. */

@@ -71,14 +71,27 @@ export class HotNodes {
     return bytes;
   }
 
+  /** These are needed next: the disk may read those side by side that memory does not hold. */
+  prefetch(nodes: readonly Node[]): void {
+    const cold = nodes.filter((node) => (node instanceof Page ? node.bytes : node.cells) === null);
+    this.#store.prefetch?.(cold.map(({ id }) => id));
+  }
+
   /** What is in the places of a branch. */
   cellsOf(branch: Branch): Node[] {
     branch.isUsed = true;
     if (branch.cells !== null) return branch.cells;
-    const { encoded, cells } = this.#open(branch.id, branch.depth);
-    if (this.hash(encoded) !== branch.digest) throw this.#damaged(branch.id);
+    const cells = this.peekCells(branch);
     branch.cells = cells;
     this.#hold(branch);
+    return cells;
+  }
+
+  /** The same for somebody who needs them just once: nothing that is in use has to leave memory for them. */
+  peekCells(branch: Branch): Node[] {
+    if (branch.cells !== null) return branch.cells;
+    const { encoded, cells } = this.#open(branch.id, branch.depth);
+    if (this.hash(encoded) !== branch.digest) throw this.#damaged(branch.id);
     return cells;
   }
 
@@ -93,10 +106,9 @@ export class HotNodes {
     return root;
   }
 
-  /** Puts a node that has its digest onto the disk; a branch after all that is below it. Memory may let it go from then on. */
-  save(node: Node): void {
-    if (node instanceof Page) this.#save(node, node.bytes as Uint8Array);
-    else this.#save(node, encodeRecord(node.cells as Node[], node.depth).record);
+  /** Puts a page that has its digest onto the disk. Memory may let it go from then on. */
+  save(page: Page): void {
+    this.#save(page, page.bytes as Uint8Array);
   }
 
   /** Gives a branch its digest and puts it onto the disk, after all that is below it. */
@@ -108,19 +120,23 @@ export class HotNodes {
     this.#save(branch, record);
   }
 
-  /** Puts a page onto the disk that is not needed now. */
-  deposit(page: Page, bytes: Uint8Array): void {
-    page.id = this.#next;
-    this.#next += 1;
-    this.#store.write(page.id, bytes);
+  /** Puts a node that was fetched onto the disk, and does not hold it. */
+  deposit(node: Node, record: Uint8Array): void {
+    this.#write(node, record);
+    if (node instanceof Branch) node.cells = null;
+    this.#store.hurry?.();
   }
 
   #save(node: Node, record: Uint8Array): void {
+    this.#write(node, record);
+    this.#hold(node);
+  }
+
+  #write(node: Node, record: Uint8Array): void {
     invariant(node.id === 0, "a node is saved once");
     node.id = this.#next;
     this.#next += 1;
     this.#store.write(node.id, record, node instanceof Page ? node.former : 0);
-    this.#hold(node);
   }
 
   #hold(node: Node): void {

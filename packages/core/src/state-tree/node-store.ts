@@ -11,8 +11,12 @@ export interface NodeStore {
   readonly isBehind: boolean;
   /** What was written under this number; undefined if there is nothing. A copy, which the caller may keep. */
   read(id: number): Uint8Array | undefined;
+  /** A hint: these will be read next. */
+  prefetch?(ids: readonly number[]): void;
   /** The bytes must not change afterwards. `former` is the number of a page that has much in common with this one, if it is still there. */
   write(id: number, bytes: Uint8Array, former?: number): void;
+  /** A hint: what was written so far is of a state that is being fetched, and need not make way for the log. */
+  hurry?(): void;
 }
 
 /** For replicas without a disk. */

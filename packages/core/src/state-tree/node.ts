@@ -16,6 +16,8 @@ export const PAGE_BYTES_LIMIT = 524_288;
 const IS_BRANCH = 8;
 const CHILD_BYTES = 43;
 const ID_BYTES = 6;
+/** Of what a branch says of its children. */
+export const BRANCH_BYTES_MAX: number = 1 + CELLS * CHILD_BYTES;
 
 /** What a tree marks the nodes with that it has made since it was last captured. */
 export type Owner = object;
@@ -93,6 +95,11 @@ export function* childrenOf(cells: readonly Node[], depth: number): Generator<re
   }
 }
 
+/** The same without their places. */
+export function distinct(cells: readonly Node[]): Node[] {
+  return cells.filter((node, cell) => cell === 0 || node !== cells[cell - 1]);
+}
+
 /** Places that a node with so many common bits takes up in a branch of this depth. */
 export function spanOf(branch: number, depth: number): number {
   return CELLS >> (depth - branch);
@@ -117,7 +124,7 @@ export function cellOf(path: Digest, depth: number): number {
 
 /** What a branch's digest is over. Its children have digests. */
 export function encodeBranch(cells: readonly Node[], depth: number): Uint8Array {
-  return writeBranch(cells, depth).finish();
+  return writeBranch(distinct(cells), depth).finish();
 }
 
 /** A branch as it is on the disk: what its digest is over, and then its children's numbers there, which are a matter of this replica alone. */
@@ -125,9 +132,10 @@ export function encodeRecord(
   cells: readonly Node[],
   depth: number,
 ): { readonly encoded: Uint8Array; readonly record: Uint8Array } {
-  const out = writeBranch(cells, depth);
+  const children = distinct(cells);
+  const out = writeBranch(children, depth);
   const { length } = out;
-  for (const [, { id }] of childrenOf(cells, depth)) {
+  for (const { id } of children) {
     invariant(id > 0, "a branch goes to the disk after what is below it");
     out.u48(id);
   }
@@ -180,10 +188,9 @@ export function stubOf({ depth, isBranch, digest, length, pages }: ChildSummary)
   return node;
 }
 
-function writeBranch(cells: readonly Node[], depth: number): Writer {
-  const children = [...childrenOf(cells, depth)];
+function writeBranch(children: readonly Node[], depth: number): Writer {
   const out = new Writer(1 + children.length * (CHILD_BYTES + ID_BYTES)).u8(Leaf.TreeBranch);
-  for (const [, node] of children) {
+  for (const node of children) {
     const isBranch = node instanceof Branch;
     invariant(node.digest !== null, "a branch is sealed after what is below it");
     out.u8(node.depth - depth + (isBranch ? IS_BRANCH : 0)).digest(node.digest);

@@ -43,3 +43,11 @@ test("a difference is about as long as what is new, and there is none that is lo
   expect(differenceOf(base, two, 900)).toBeNull();
   expect(differenceOf(base, changed(base, { of: 5, bytes: null }), 100)?.length).toBeLessThan(20);
 });
+
+test.each([1, 2, 3, 4, 9])("a change of any one byte of a value of %i is in the difference", (bytes) => {
+  const base = changed(EMPTY_PAGE, { of: 1, bytes });
+  for (let at = -bytes; at < 0; at += 1) {
+    const page = base.with(at, 255);
+    expect(withDifference(base, differenceOf(base, page, 100) as Uint8Array)).toEqual(page);
+  }
+});

@@ -6,7 +6,7 @@ import { compareEntries, endOf, FIRST } from "./page-bytes.ts";
 interface Part {
   readonly from: number;
   to: number;
-  readonly start: number;
+  start: number;
   end: number;
 }
 
@@ -49,15 +49,16 @@ export function withDifference(base: Uint8Array, difference: Uint8Array): Uint8A
 function partsOf(base: Uint8Array, page: Uint8Array): readonly Part[] {
   let part: Part = { from: 0, to: FIRST, start: FIRST, end: FIRST };
   const parts = [part];
+  const [baseWords, pageWords] = [wordsOf(base), wordsOf(page)];
   let at = FIRST;
   for (let next = FIRST; next < page.length; ) {
     while (at < base.length && compareEntries(base, at, page, next) < 0) at = endOf(base, at);
     const end = endOf(page, next);
-    if (!isSameEntry(base, at, page, next)) part.end = end;
+    if (!hasAt(baseWords, at, pageWords, { start: next, end })) part.end = end;
     else if (part.start === part.end && part.to === at) {
       part.to = endOf(base, at);
-      part = { ...part, start: end, end };
-      parts[parts.length - 1] = part;
+      part.start = end;
+      part.end = end;
     } else {
       part = { from: at, to: endOf(base, at), start: end, end };
       parts.push(part);
@@ -67,10 +68,19 @@ function partsOf(base: Uint8Array, page: Uint8Array): readonly Part[] {
   return parts;
 }
 
-function isSameEntry(base: Uint8Array, at: number, page: Uint8Array, next: number): boolean {
-  if (at >= base.length) return false;
-  const length = endOf(page, next) - next;
-  if (endOf(base, at) - at !== length) return false;
-  for (let i = 0; i < length; i += 1) if (base[at + i] !== page[next + i]) return false;
-  return true;
+function wordsOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}
+
+/** Whether `base` has an entry of the page in this place. An entry begins with its lengths, so it has more than four bytes. */
+function hasAt(
+  base: DataView,
+  at: number,
+  page: DataView,
+  { start, end }: Pick<Part, "start" | "end">,
+): boolean {
+  const last = end - start - 4;
+  if (at + last + 4 > base.byteLength) return false;
+  for (let i = 0; i < last; i += 4) if (base.getInt32(at + i) !== page.getInt32(start + i)) return false;
+  return base.getInt32(at + last) === page.getInt32(start + last);
 }

@@ -37,11 +37,14 @@ export interface Entries {
   entries(): Iterable<pageBytes.Entry>;
 }
 
+/** A node that a tree does not have any more: its number, or itself while it has none. */
+export type Replaced = number | Node;
+
 /** The tree as it was at one time. */
 export interface Capture {
   readonly root: Branch;
   /** Nodes of the capture before that are not in this one. */
-  readonly replaced: readonly Node[];
+  readonly replaced: readonly Replaced[];
 }
 
 /**
@@ -58,7 +61,7 @@ export class StateTree implements Entries {
   /** A new one after every capture: nodes with an earlier one are not ours alone any more. */
   #owner: Owner = {};
   #root: Branch;
-  #replaced: Node[] = [];
+  #replaced: Replaced[] = [];
   #changedBytes = 0;
 
   constructor(nodes: HotNodes) {
@@ -159,7 +162,7 @@ export class StateTree implements Entries {
 
   /** A node is not in the tree any more. */
   #release(node: Node): void {
-    if (node.owner !== this.#owner) this.#replaced.push(node);
+    if (node.owner !== this.#owner) this.#replaced.push(node.id > 0 ? node.id : node);
     else if (node instanceof Page) this.#changedBytes -= node.length;
   }
 

@@ -56,7 +56,8 @@ export class Writer {
   digest(digest: Digest): this {
     invariant(digest.length === DIGEST_BYTES, "a digest has 32 bytes");
     const at = this.#claim(DIGEST_BYTES);
-    for (let i = 0; i < DIGEST_BYTES; i += 1) this.#bytes[at + i] = digest.charCodeAt(i);
+    const bytes = this.#bytes;
+    for (let i = 0; i < DIGEST_BYTES; i += 1) bytes[at + i] = digest.charCodeAt(i);
     return this;
   }
 

@@ -2,7 +2,9 @@ import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write 
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { writeAll } from "@destiny/crypto/files/write-all";
+import { prefetchFilePages } from "@destiny/crypto/memory/file-pages";
 import { FreeBlocks } from "./free-blocks.ts";
+import { PLACES_END } from "./place-group.ts";
 import { DamagedRecordError } from "./store-errors.ts";
 
 /** What the file is written in: a page of a state's tree, with its head, is at most as long. */
@@ -100,6 +102,21 @@ export class NodeFile {
     const bytes = end <= found ? this.#first.subarray(HEAD_BYTES, end) : this.#readLong(from, found, length);
     if (checksumOf(id, bytes) !== this.#head.getUint32(4, true)) throw damagedNode(id);
     return bytes;
+  }
+
+  /** These places will be read next: the disk gets all requests at once, not one after the other. */
+  prefetch(places: readonly number[]): void {
+    if (this.#fd === null) return;
+    const ranges: { readonly first: number; end: number }[] = [];
+    for (const place of Float64Array.from(places).sort()) {
+      const first = Math.floor(place / PLACE_STEP);
+      const end = first + blocksOf(place);
+      const last = ranges.at(-1);
+      if (last !== undefined && first <= last.end) last.end = end;
+      else ranges.push({ first, end });
+    }
+    for (const { first, end } of ranges)
+      prefetchFilePages(this.#fd, first * BLOCK_BYTES, (end - first) * BLOCK_BYTES);
   }
 
   /** Writes nodes and syncs them, and all that was written before. Gives their places, in the same order. One call at a time. */
@@ -201,6 +218,8 @@ export class NodeFile {
   /** Free blocks that follow each other, to be written with the others. */
   #take(blocks: number, draft: Draft): OpenBlock {
     const block = this.#blocks.find(blocks);
+    if (block * PLACE_STEP >= PLACES_END)
+      throw new Error("the file of the state has reached its limit of 32 TiB");
     const at = draft.end;
     const last = draft.runs.at(-1);
     if (last !== undefined && last.block + last.blocks === block) last.blocks += blocks;

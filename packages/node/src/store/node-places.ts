@@ -2,10 +2,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { placesKey, placesNumber, RANGES } from "./layout.ts";
+import { GROUP, PlaceGroup } from "./place-group.ts";
 import type { Operation, SealedDatabase } from "./sealed-database.ts";
 
-/** Numbers of nodes whose places are in one record. */
-const GROUP = 4_096;
 const ENTRY_BYTES = 8;
 /** Added to the number of a node that is stored as a difference: names the place of the other node. No node has such a number. */
 const BASES = 2 ** 47;
@@ -25,12 +24,12 @@ export interface PlaceChanges {
 }
 
 /**
- * Where each node is in the file of nodes: in memory, some tens of bytes for each, and on the disk. There every change is noted with others in a
+ * Where each node is in the file of nodes: in memory, about ten bytes for each, and on the disk. There every change is noted with others in a
  * record, and some groups are written anew with it, one after the other. Once all have been, the changes from before that are not needed.
  * A number is given once: so a node is there if any record names it, and none says that it was removed.
  */
 export class NodePlaces {
-  readonly #groups = new Map<number, Map<number, number>>();
+  readonly #groups = new Map<number, PlaceGroup>();
   /** Groups that the disk has. */
   readonly #written = new Set<number>();
   /** Numbers of the records of changes. */
@@ -69,7 +68,7 @@ export class NodePlaces {
   }
 
   get(id: number): number | undefined {
-    return this.#groups.get(Math.floor(id / GROUP))?.get(id % GROUP);
+    return this.#groups.get(Math.floor(id / GROUP))?.get(indexOf(id));
   }
 
   /** Where the other node is, if what is in this one's place is a difference. */
@@ -77,9 +76,17 @@ export class NodePlaces {
     return this.get(BASES + id);
   }
 
+  /** The places of these nodes, and of those that they are differences to. */
+  usedBy(ids: readonly number[]): number[] {
+    const places: number[] = [];
+    for (const id of ids)
+      for (const place of [this.get(id), this.baseOf(id)]) if (place !== undefined) places.push(place);
+    return places;
+  }
+
   /** Every place in use; one that several nodes share comes several times. */
-  *all(): Generator<number> {
-    for (const places of this.#groups.values()) yield* places.values();
+  visit(visitor: (place: number) => void): void {
+    for (const places of this.#groups.values()) places.visit((_, place) => visitor(place));
   }
 
   /** Numbers of all nodes from one on, in no order. */
@@ -87,14 +94,16 @@ export class NodePlaces {
     const found: number[] = [];
     for (const [group, places] of this.#groups) {
       if ((group + 1) * GROUP <= from || group * GROUP >= BASES) continue;
-      for (const at of places.keys()) if (group * GROUP + at >= from) found.push(group * GROUP + at);
+      places.visit((at) => {
+        if (group * GROUP + at >= from) found.push(group * GROUP + at);
+      });
     }
     return found;
   }
 
   /** Takes changes in, and gives what has to be written for them, as one. */
   change(changes: PlaceChanges): readonly Operation[] {
-    const added = changes.added.flatMap(entriesOf);
+    const added = entriesOf(changes.added);
     const removed = changes.removed.flatMap((id) => (this.baseOf(id) === undefined ? id : [id, BASES + id]));
     for (const [id, place] of added) this.#add(id, place);
     for (const id of removed) this.#remove(id);
@@ -130,7 +139,7 @@ export class NodePlaces {
     }
     this.#written.add(group);
     const out = new Writer(ENTRY_BYTES * places.size);
-    for (const [at, place] of places) out.u16(at).u48(place);
+    places.visit((at, place) => out.u16(at).u48(place));
     return out.finish();
   }
 
@@ -138,10 +147,10 @@ export class NodePlaces {
     const group = Math.floor(id / GROUP);
     let places = this.#groups.get(group);
     if (places === undefined) {
-      places = new Map();
+      places = new PlaceGroup();
       this.#groups.set(group, places);
     }
-    places.set(id % GROUP, place);
+    places.set(indexOf(id), place);
     this.#passed(id);
   }
 
@@ -153,20 +162,25 @@ export class NodePlaces {
     this.#passed(id);
     const group = Math.floor(id / GROUP);
     const places = this.#groups.get(group);
-    places?.delete(id % GROUP);
+    places?.delete(indexOf(id));
     if (places?.size === 0) this.#groups.delete(group);
   }
 }
 
 type PlaceEntry = readonly [id: number, place: number];
 
-function entriesOf({ id, place, base }: PlacedNode): readonly PlaceEntry[] {
-  return base === undefined
-    ? [[id, place]]
-    : [
-        [id, place],
-        [BASES + id, base],
-      ];
+/** In its group. The remainder of a number above 2^31 would take many times as long. */
+function indexOf(id: number): number {
+  return id & (GROUP - 1);
+}
+
+function entriesOf(nodes: readonly PlacedNode[]): readonly PlaceEntry[] {
+  const entries: PlaceEntry[] = [];
+  for (const { id, place, base } of nodes) {
+    entries.push([id, place]);
+    if (base !== undefined) entries.push([BASES + id, base]);
+  }
+  return entries;
 }
 
 function encodeChanges(added: readonly PlaceEntry[], removed: readonly number[]): Uint8Array {

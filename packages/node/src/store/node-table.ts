@@ -9,15 +9,18 @@ import { readNode, type StoredNode, shorten } from "./stored-nodes.ts";
 
 /** Bytes of nodes that are written and synced at once: a group of log records waits for them at most. */
 const PIECE_BYTES = 524_288;
-/** The same while very much waits: each piece costs two syncs, whatever its size. */
+/** The same for a fetched state, and while very much waits: each piece costs two syncs, whatever its size. */
 const LARGE_PIECE_BYTES = 4_194_304;
 /** So much is that: 48 MiB, three quarters of what may wait. */
 const MUCH_BYTES = 50_331_648;
 const PAUSE_MILLIS_MAX = 100;
 /** Nodes deleted at once: some milliseconds' work. After many commands a checkpoint drops hundreds of thousands. */
 const REMOVED_MAX = 2_048;
-/** Nodes compared in one go with what the file has: a millisecond's work. */
-const SHORTENED_MAX = 64;
+/** For so long nodes are compared with what the file has before the event loop turns: a command needs some twenty turns. */
+const SLICE_MILLIS_MIN = 0.3;
+const SLICE_MILLIS_MAX = 4;
+/** Between the two: this part of what the rest of the last turn took, so that nodes do not pile up under load. */
+const SLICE_SHARE = 0.25;
 /** Bytes that may wait for the file before what is not urgent has to wait: 64 MiB. */
 const WAITING_BYTES_MAX = 67_108_864;
 /** Bytes that memory holds for a disk that is slower than our peers': 128 MiB. What comes beyond is written at once, however long that takes. */
@@ -58,6 +61,8 @@ export class NodeTable implements NodeStore {
   #doomed: number[] = [];
   /** Nodes below have to go to the disk, however few they are. */
   #wanted = 0;
+  /** Nodes below go there without pauses. */
+  #hurried = 0;
   #end = 1;
   #left: readonly number[] = [];
   #committing: Promise<void> | null = null;
@@ -71,7 +76,7 @@ export class NodeTable implements NodeStore {
     this.#options = options;
     const { database, file } = options;
     this.#places = new NodePlaces(database);
-    for (const place of this.#places.all()) file.occupy(place);
+    this.#places.visit((place) => file.occupy(place));
     for (const key of database.keys(nodeKey(1), RANGES.nodes.end)) this.#inDatabase.add(nodeNumber(key));
   }
 
@@ -114,6 +119,10 @@ export class NodeTable implements NodeStore {
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
+  prefetch(ids: readonly number[]): void {
+    this.#options.file.prefetch(this.#places.usedBy(ids));
+  }
+
   write(id: number, bytes: Uint8Array, former = 0): void {
     this.#waiting.set(id, bytes);
     if (former > 0) this.#formers.set(id, former);
@@ -122,6 +131,10 @@ export class NodeTable implements NodeStore {
     this.#go();
     const { heldBytesMax = HELD_BYTES_MAX } = this.#options;
     if (this.#heldBytes > heldBytesMax && !this.#hasFailed) this.#writeNow();
+  }
+
+  hurry(): void {
+    this.#hurried = this.#end;
   }
 
   /** Whether the disk has all nodes below a number. If not, they go there now. */
@@ -149,7 +162,7 @@ export class NodeTable implements NodeStore {
 
   /** Deletes nodes, some time. */
   remove(ids: readonly number[]): void {
-    for (const id of ids) this.#doomed.push(id);
+    this.#doomed = this.#doomed.concat(ids);
     this.#go();
   }
 
@@ -193,6 +206,11 @@ export class NodeTable implements NodeStore {
     return Math.min(written, waiting);
   }
 
+  /** Whether nodes go first, in large pieces and without pauses. */
+  get #isPressed(): boolean {
+    return this.waitingBytes > MUCH_BYTES || this.#first < this.#hurried;
+  }
+
   /** Others do not wait for our disk: it is the commands here that do, as with every write that the system has no room for. */
   #writeNow(): void {
     const nodes = this.#nextPiece(this.#underWay + 1);
@@ -231,7 +249,7 @@ export class NodeTable implements NodeStore {
 
   #nextPiece(from = 0): readonly NewNode[] {
     const nodes: NewNode[] = [];
-    const bytesMax = this.waitingBytes > MUCH_BYTES ? LARGE_PIECE_BYTES : PIECE_BYTES;
+    const bytesMax = this.#isPressed ? LARGE_PIECE_BYTES : PIECE_BYTES;
     let bytes = 0;
     for (const [id, value] of this.#waiting) {
       if (id < from) continue;
@@ -255,9 +273,7 @@ export class NodeTable implements NodeStore {
     const removed = [...new Set(next.filter((id) => !isWaiting(id)))];
     // They are waiting themselves, and go first.
     if (nodes.length + written.length + removed.length === 0) this.#wanted = this.#end;
-    const free = removed
-      .flatMap((id) => [this.#places.get(id), this.#places.baseOf(id)])
-      .filter((place) => place !== undefined);
+    const free = this.#places.usedBy(removed);
     const added = [
       ...written.map(([id, place]) => ({ id, place })),
       ...stored.map(({ id, base }, at) => ({ id, place: places[at] as number, base })),
@@ -277,8 +293,9 @@ export class NodeTable implements NodeStore {
   /** A few at a time: commands are executed meanwhile. */
   async #shortenAll(nodes: readonly NewNode[]): Promise<readonly StoredNode[]> {
     const stored: StoredNode[] = [];
+    let end = performance.now() + SLICE_MILLIS_MIN;
     for (const node of nodes) {
-      if (stored.length % SHORTENED_MAX === SHORTENED_MAX - 1) await setImmediate();
+      if (this.#formers.has(node.id) && performance.now() > end) end = await nextSlice();
       stored.push(this.#shorten(node));
     }
     return stored;
@@ -305,9 +322,9 @@ export class NodeTable implements NodeStore {
     }
   }
 
-  /** Records that others wait for are synced by the same disk: it is theirs for as long as it was ours, unless very much waits. */
+  /** Records that others wait for are synced by the same disk: it is theirs for as long as it was ours, unless nodes go first. */
   #rest(millis: number): void {
-    if (this.#isClosing || this.waitingBytes > MUCH_BYTES) return this.#go();
+    if (this.#isClosing || this.#isPressed) return this.#go();
     this.#pause = setTimeout(() => this.#resume(), Math.min(millis, PAUSE_MILLIS_MAX)).unref();
   }
 
@@ -316,4 +333,12 @@ export class NodeTable implements NodeStore {
     this.#pause = null;
     this.#go();
   }
+}
+
+/** Lets the event loop turn. Gives the time at which it has to turn again. */
+async function nextSlice(): Promise<number> {
+  const before = performance.now();
+  await setImmediate();
+  const now = performance.now();
+  return now + Math.min(SLICE_MILLIS_MAX, Math.max(SLICE_MILLIS_MIN, SLICE_SHARE * (now - before)));
 }

@@ -21,10 +21,9 @@ export interface StoredNode extends NewNode {
  * @throws DamagedRecordError when it is not what was written
  */
 export function readNode(file: NodeFile, { id, place, base }: PlacedNode): Uint8Array {
-  const bytes = file.read(place, id);
-  return base === undefined
-    ? bytes
-    : withDifference(file.look(base, baseIn(bytes)), bytes.subarray(ID_BYTES));
+  if (base === undefined) return file.read(place, id);
+  const bytes = Buffer.from(file.look(place, id)); // From Node's pool: it is needed for a moment only.
+  return withDifference(file.look(base, baseIn(bytes)), bytes.subarray(ID_BYTES));
 }
 
 /** A node as it is best stored, if the file has a former one that is much like it. */
@@ -36,10 +35,9 @@ export function shorten(file: NodeFile, node: NewNode, former: PlacedNode): Stor
     const other = former.base === undefined ? former.id : baseIn(file.look(former.place, former.id));
     const difference = differenceOf(file.look(base, other), bytes, DIFFERENCE_BYTES_MAX - ID_BYTES);
     if (difference === null || 2 * difference.length > bytes.length) return node;
-    const stored = Buffer.alloc(ID_BYTES + difference.length);
-    stored.writeUIntBE(other, 0, ID_BYTES);
-    stored.set(difference, ID_BYTES);
-    return { id, bytes: stored, base };
+    const head = Buffer.alloc(ID_BYTES);
+    head.writeUIntBE(other, 0, ID_BYTES);
+    return { id, bytes: Buffer.concat([head, difference]), base };
   } catch (error) {
     if (error instanceof DamagedRecordError) return node; // Whoever needs the other one will hear of it.
     throw error;

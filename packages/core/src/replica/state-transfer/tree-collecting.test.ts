@@ -41,10 +41,10 @@ function anchorOf(root: Branch, seq = 8): Anchor {
 }
 
 /** What a correct replica with this state answers; null if it refuses. */
-function answer(root: Branch, request: Message): StatePages | null {
+function answer(root: Branch, request: Message, source = nodes): StatePages | null {
   const effects: Effect[] = [];
   const port = new Port({ push: (effect) => void effects.push(effect) }, ROOT);
-  if (!new TreeSnapshot(root, nodes).answer(1, request as FetchNodes, port)) return null;
+  if (!new TreeSnapshot(root, source).answer(1, request as FetchNodes, port)) return null;
   const [effect] = effects;
   return effect?.type === "send" ? (effect.message as StatePages) : null;
 }
@@ -53,12 +53,16 @@ function answer(root: Branch, request: Message): StatePages | null {
 function fetchAll(
   collecting: Collecting,
   root: Branch,
-  { most = Number.POSITIVE_INFINITY, first = [collecting.opening] }: { most?: number; first?: Task[] } = {},
+  {
+    most = Number.POSITIVE_INFINITY,
+    first = [collecting.opening],
+    source = nodes,
+  }: { source?: HotNodes; most?: number; first?: Task[] } = {},
 ): number {
   const tasks = [...first];
   let bytes = 0;
   for (let task = tasks.shift(); task !== undefined && bytes < most; task = tasks.shift()) {
-    const pages = answer(root, collecting.request(task, 1)) as StatePages;
+    const pages = answer(root, collecting.request(task, 1), source) as StatePages;
     const { culprit, next } = collecting.take(task, pages, 1);
     expect(culprit).toBeNull();
     expect(collecting.has(task)).toBe(true);
@@ -180,4 +184,33 @@ test("who asks for nodes that there are not, or for more than a request may, get
   );
   const bytes = asking(many)?.pieces.reduce((sum, piece) => sum + piece.length, 0) ?? 0;
   expect(bytes).toBeLessThanOrEqual(2 * CHUNK_BYTES_MAX);
+});
+
+test("neither side holds what is transferred, and the source names each node to its disk before it reads it", () => {
+  const disk = new MemoryNodes();
+  const writer = new HotNodes(digestOf, disk);
+  const tree = new StateTree(writer);
+  for (let i = 0; i < 3_000; i += 1) tree.put(key(i), new Uint8Array(500));
+  const { root: written } = tree.capture();
+  new Sealing(written, writer).advance(Number.POSITIVE_INFINITY);
+
+  let named = [written.id];
+  const unnamed: number[] = [];
+  const source = new HotNodes(digestOf, {
+    ...{ end: writer.end, left: [], isBehind: false, write: () => expect.unreachable() },
+    prefetch: (ids) => {
+      named = [...ids];
+    },
+    read: (id) => {
+      if (!named.includes(id)) unnamed.push(id);
+      return disk.read(id);
+    },
+  });
+  const root = source.rootAt(written.id);
+  const held = source.bytes;
+  const ours = new HotNodes(digestOf, new MemoryNodes());
+  const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes: ours, own: null, before: null });
+  expect(fetchAll(collecting, root, { source })).toBeGreaterThan(1_500_000);
+  expect(collecting.complete).toBe(true);
+  expect([unnamed, source.bytes, ours.bytes]).toEqual([[], held, 0]);
 });

@@ -7,6 +7,8 @@ import {
   type ChildSummary,
   childrenOf,
   decodeBranch,
+  distinct,
+  encodeRecord,
   type Node,
   Page,
   place,
@@ -185,8 +187,7 @@ export class TreeCollecting implements Collecting {
     }
     measure(branch, cells);
     if (missing.above === null) this.#pages += branch.pages;
-    for (const [, node] of childrenOf(cells, depth))
-      if (node.id > 0) this.#pages -= node instanceof Page ? 1 : node.pages;
+    for (const node of distinct(cells)) if (node.id > 0) this.#pages -= node instanceof Page ? 1 : node.pages;
     this.#settle(opened);
   }
 
@@ -225,8 +226,9 @@ export class TreeCollecting implements Collecting {
     for (let opened = from; opened !== null; opened = opened.above) {
       opened.left -= 1;
       if (opened.left > 0) return;
-      this.#nodes.save(opened.branch);
-      this.written.push(opened.branch.id);
+      const { branch } = opened;
+      this.#nodes.deposit(branch, encodeRecord(branch.cells as Node[], branch.depth).record);
+      this.written.push(branch.id);
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import type { HotNodes } from "../../state-tree/hot-nodes.ts";
-import { Branch, cellOf, type Node } from "../../state-tree/node.ts";
+import { BRANCH_BYTES_MAX, Branch, cellOf, type Node } from "../../state-tree/node.ts";
 import { type EntryProof, proofOf } from "../../state-tree/proof.ts";
 import { FetchNodes, NODES_BYTES_MAX, type NodePlace, StatePages } from "../../wire/state-transfer.ts";
 import type { Request, Snapshot } from "./snapshots.ts";
@@ -23,15 +23,10 @@ export class TreeSnapshot implements Snapshot {
 
   answer(from: ReplicaId, request: Request, port: Port): boolean {
     if (!(request instanceof FetchNodes)) return false;
-    const pieces: Uint8Array[] = [];
-    let bytes = 0;
-    for (const place of request.places) {
-      const node = this.#find(place);
-      if (node === null || bytes > NODES_BYTES_MAX) return false;
-      const piece = this.#nodes.peek(node);
-      pieces.push(piece);
-      bytes += piece.length;
-    }
+    const nodes = this.#find(request.places);
+    if (nodes === null || exceedsLimit(nodes)) return false;
+    this.#nodes.prefetch(nodes);
+    const pieces = nodes.map((node) => this.#nodes.peek(node));
     const { seq, ticket } = request;
     port.send(from, new StatePages({ seq, ticket, pieces }));
     return true;
@@ -42,10 +37,27 @@ export class TreeSnapshot implements Snapshot {
     return proofOf(this.#nodes, this.#root, key);
   }
 
-  #find({ depth, path }: NodePlace): Node | null {
-    let node: Node = this.#root;
-    while (node instanceof Branch && node.depth < depth)
-      node = this.#nodes.cellsOf(node)[cellOf(path, node.depth)] as Node;
-    return node.depth === depth ? node : null;
+  /** Null if a place has no node. Goes down level by level, so that the disk reads the branches of one level side by side. */
+  #find(places: readonly NodePlace[]): readonly Node[] | null {
+    const nodes: Node[] = places.map(() => this.#root);
+    const isAbove = (node: Node, at: number): node is Branch =>
+      node instanceof Branch && node.depth < (places[at] as NodePlace).depth;
+    for (let above = nodes.filter(isAbove); above.length > 0; above = nodes.filter(isAbove)) {
+      const branches = [...new Set(above)];
+      this.#nodes.prefetch(branches);
+      const cells = new Map(branches.map((branch) => [branch, this.#nodes.peekCells(branch)]));
+      for (const [at, { path }] of places.entries()) {
+        const node = nodes[at] as Node;
+        if (isAbove(node, at)) nodes[at] = cells.get(node)?.[cellOf(path, node.depth)] as Node;
+      }
+    }
+    return nodes.every(({ depth }, at) => depth === places[at]?.depth) ? nodes : null;
   }
+}
+
+/** Whether these are more than one answer may have. The last node may go beyond the limit. */
+function exceedsLimit(nodes: readonly Node[]): boolean {
+  let bytes = 0;
+  for (const node of nodes.slice(0, -1)) bytes += node instanceof Branch ? BRANCH_BYTES_MAX : node.length;
+  return bytes > NODES_BYTES_MAX;
 }
