@@ -8,8 +8,12 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Countdown } from "@destiny/crypto/time/running-time";
 import { lastLineOf } from "./last-line.ts";
 
-/** A young generation of 64 MiB: batches die young, and the default of 16 MiB has them copied before they do. */
-const RUNTIME_OPTIONS: readonly string[] = ["--max-semi-space-size=64"];
+const RUNTIME_OPTIONS: readonly string[] = [
+  // Batches die young, and the default of 16 MiB has them copied before they do.
+  "--max-semi-space-size=64",
+  // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
+  "--initial-old-space-size=256",
+];
 
 /** Name of the file in a replica's folder that its process logs to. */
 export const LOG_FILE = "replica.log";
