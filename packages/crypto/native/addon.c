@@ -2,8 +2,10 @@
 #include <node_api.h>
 #include <stdlib.h>
 #include <string.h>
+#include <uv.h>
 
 #include "bls.h"
+#include "blst.h"
 #include "ed25519.h"
 #include "file-pages.h"
 
@@ -273,7 +275,25 @@ static napi_value prefetch_file_pages(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+/* SHA-256 of the first bytes of an ArrayBuffer, as a string with a character for each byte. */
+static napi_value sha256(napi_env env, napi_callback_info info) {
+  napi_value values[2], text;
+  size_t count = 2, room;
+  uint32_t length;
+  void *data;
+  uint8_t digest[32];
+  bool sound = napi_get_cb_info(env, info, &count, values, NULL, NULL) == napi_ok;
+  sound = sound && napi_get_arraybuffer_info(env, values[0], &data, &room) == napi_ok;
+  sound = sound && napi_get_value_uint32(env, values[1], &length) == napi_ok && length <= room;
+  if (!sound) return refuse(env, "a buffer and a length within it expected");
+  blst_sha256(digest, data, length);
+  return napi_create_string_latin1(env, (const char *)digest, sizeof(digest), &text) == napi_ok ? text : NULL;
+}
+
 static napi_value prepare_key(napi_env env, napi_callback_info info) {
+  /* The event loop and the thread that verifies for it may both come first. */
+  static uv_once_t once = UV_ONCE_INIT;
+  uv_once(&once, ed25519_start);
   struct bytes a[ARGUMENTS_MAX] = {{0}};
   napi_value buffer, array;
   void *table;
@@ -284,7 +304,7 @@ static napi_value prepare_key(napi_env env, napi_callback_info info) {
   return napi_create_typedarray(env, napi_uint8_array, ED25519_TABLE_BYTES, buffer, 0, &array) == napi_ok ? array : NULL;
 }
 
-static napi_value verify_prepared(napi_env env, napi_callback_info info) {
+static napi_value verify(napi_env env, napi_callback_info info, bool may_vectorise) {
   struct bytes a[ARGUMENTS_MAX] = {{0}};
   napi_value good;
   if (!read_arguments(env, info, a, 3)) return NULL;
@@ -292,8 +312,12 @@ static napi_value verify_prepared(napi_env env, napi_callback_info info) {
   if (!sound || a[1].length != ED25519_HASH_BYTES || a[2].length != ED25519_SIGNATURE_BYTES) {
     return refuse(env, "a table, a hash and a signature expected");
   }
-  return napi_get_boolean(env, ed25519_verify(a[0].data, a[1].data, a[2].data), &good) == napi_ok ? good : NULL;
+  return napi_get_boolean(env, ed25519_verify(a[0].data, a[1].data, a[2].data, may_vectorise), &good) == napi_ok ? good : NULL;
 }
+
+static napi_value verify_prepared(napi_env env, napi_callback_info info) { return verify(env, info, true); }
+
+static napi_value verify_scalar(napi_env env, napi_callback_info info) { return verify(env, info, false); }
 
 NAPI_MODULE_INIT() {
   napi_property_descriptor functions[] = {
@@ -303,8 +327,10 @@ NAPI_MODULE_INIT() {
       {"publicKey", NULL, public_key, NULL, NULL, NULL, napi_enumerable, NULL},
       {"parseKey", NULL, parse_key, NULL, NULL, NULL, napi_enumerable, NULL},
       {"sumKeys", NULL, sum_keys, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"sha256", NULL, sha256, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prepareKey", NULL, prepare_key, NULL, NULL, NULL, napi_enumerable, NULL},
       {"verifyPrepared", NULL, verify_prepared, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"verifyPreparedScalar", NULL, verify_scalar, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prefetchFilePages", NULL, prefetch_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
       {"releaseFilePages", NULL, release_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
   };

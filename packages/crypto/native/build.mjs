@@ -45,6 +45,8 @@ function fingerprint() {
     "bls.h",
     "ed25519.c",
     "ed25519.h",
+    "ed25519-ifma.c",
+    "ed25519-ifma.h",
     "file-pages.c",
     "file-pages.h",
     "build.mjs",

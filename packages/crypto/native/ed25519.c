@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "ed25519-ifma.h"
 #include "vect.h"
 
 /* All keys share the table of the base, so it may be larger than theirs. */
@@ -201,10 +202,8 @@ static void prepare_modulus(struct modulus *modulus) {
   memcpy(modulus->two, number, sizeof(number));
 }
 
-/* The constants follow from their definitions in RFC 8032, 5.1. Called from one thread. */
-static void prepare_base(void) {
-  static bool is_ready = false;
-  if (is_ready) return;
+/* The constants follow from their definitions in RFC 8032, 5.1. */
+void ed25519_start(void) {
   uint8_t bytes[ED25519_KEY_BYTES];
   const vec256 zero = {0};
   struct point point;
@@ -223,13 +222,11 @@ static void prepare_base(void) {
   bytes[0] = 0x58; /* y = 4/5 */
   decode(&point, bytes);
   fill(base, &point, BASE_BITS);
-  is_ready = true;
 }
 
 bool ed25519_prepare(uint8_t table[ED25519_TABLE_BYTES], const uint8_t key[ED25519_KEY_BYTES]) {
   struct point point;
   const vec256 zero = {0};
-  prepare_base();
   if (!decode(&point, key)) return false;
   subtract(point.x, zero, point.x);
   subtract(point.t, zero, point.t);
@@ -269,6 +266,54 @@ static void add_product(struct point *sum, const struct multiple *table, const i
   }
 }
 
+#ifdef IFMA_IS_BUILT
+_Static_assert(256 / BASE_BITS + 256 / KEY_BITS == IFMA_ROWS * IFMA_LANES, "a term for each digit");
+
+/* Notes what add_product would add, as the terms from `first` on. */
+static void note_product(struct ifma_terms *terms, size_t first, const struct multiple *table, const int8_t digits[DIGITS_MAX],
+                         unsigned bits) {
+  const struct multiple neutral = {.sum = {field.one[0]}, .difference = {field.one[0]}}; /* R is 38. */
+  for (size_t i = 0; i < 256 / bits; i += 1) {
+    const size_t row = (first + i) / IFMA_LANES, lane = (first + i) % IFMA_LANES;
+    const struct multiple *term = digits[i] == 0 ? &neutral : find(table, i, digits[i], bits);
+    terms->negative[row] |= (digits[i] < 0) << lane;
+    for (size_t word = 0; word < 4; word += 1) {
+      terms->words[row][word][lane] = term->sum[word];
+      terms->words[row][4 + word][lane] = term->difference[word];
+      terms->words[row][8 + word][lane] = term->product[word];
+    }
+  }
+}
+#endif
+
+/* X, Y and Z of one multiple of the base plus one of the key. */
+static void add_products(struct point *sum, const int8_t base_digits[DIGITS_MAX], const struct multiple *of_key,
+                         const int8_t key_digits[DIGITS_MAX], bool may_vectorise) {
+#ifdef IFMA_IS_BUILT
+  if (may_vectorise && ifma_is_available()) {
+    struct ifma_terms terms;
+    uint64_t result[3][4], two_d[4];
+    memset(terms.negative, 0, sizeof(terms.negative));
+    memcpy(two_d, curve_2d, sizeof(two_d));
+    note_product(&terms, 0, base, base_digits, BASE_BITS);
+    note_product(&terms, 256 / BASE_BITS, of_key, key_digits, KEY_BITS);
+    ifma_sum(result, &terms, two_d);
+    limb_t *const coordinates[3] = {sum->x, sum->y, sum->z};
+    for (size_t i = 0; i < 3; i += 1) {
+      memcpy(coordinates[i], result[i], sizeof(vec256));
+      multiply(coordinates[i], coordinates[i], field.one); /* Brings it below p. */
+    }
+    return;
+  }
+#endif
+  (void)may_vectorise;
+  memset(sum, 0, sizeof(*sum));
+  memcpy(sum->y, field.one, sizeof(vec256));
+  memcpy(sum->z, field.one, sizeof(vec256));
+  add_product(sum, base, base_digits, BASE_BITS);
+  add_product(sum, of_key, key_digits, KEY_BITS);
+}
+
 /* With many keys in turns, their tables are in no cache: what is needed comes while other things are computed. */
 static void fetch(const struct multiple *table, const int8_t digits[DIGITS_MAX], unsigned bits) {
 #ifdef __GNUC__
@@ -294,7 +339,7 @@ static void reduce(vec256 result, const uint8_t hash[ED25519_HASH_BYTES]) {
 }
 
 bool ed25519_verify(const uint8_t table[ED25519_TABLE_BYTES], const uint8_t hash[ED25519_HASH_BYTES],
-                    const uint8_t signature[ED25519_SIGNATURE_BYTES]) {
+                    const uint8_t signature[ED25519_SIGNATURE_BYTES], bool may_vectorise) {
   const struct multiple *of_key = (const struct multiple *)table;
   int8_t base_digits[DIGITS_MAX], key_digits[DIGITS_MAX];
   struct point sum;
@@ -306,11 +351,7 @@ bool ed25519_verify(const uint8_t table[ED25519_TABLE_BYTES], const uint8_t hash
   reduce(scalar, hash);
   recode(key_digits, scalar, KEY_BITS);
   fetch(of_key, key_digits, KEY_BITS);
-  memset(&sum, 0, sizeof(sum));
-  memcpy(sum.y, field.one, sizeof(vec256));
-  memcpy(sum.z, field.one, sizeof(vec256));
-  add_product(&sum, base, base_digits, BASE_BITS);
-  add_product(&sum, of_key, key_digits, KEY_BITS);
+  add_products(&sum, base_digits, of_key, key_digits, may_vectorise);
   invert(inverse, sum.z);
   multiply(x, sum.x, inverse);
   multiply(y, sum.y, inverse);

@@ -5,6 +5,7 @@ import type { CertificateScheme, Claim, Combined, Share } from "./scheme.ts";
 
 /** Most signers of a list: their certificates grow with the threshold, and stay within a kilobyte or so. */
 export const LIST_SIGNERS_MAX = 32;
+const NOBODY: Uint8Array = new Uint8Array(0);
 
 /**
  * Ed25519 signatures side by side, with the bitmap of their signers: a certificate of 64 bytes for each of exactly
@@ -57,15 +58,16 @@ export class ListScheme implements CertificateScheme {
     return (await this.#verdicts(statement, shares)).every((good) => good);
   }
 
-  #verdicts(message: Uint8Array, shares: readonly Share[]): Promise<boolean[]> {
-    const nobody = new Uint8Array(0);
-    return Promise.all(
-      shares.map(({ signer, share, own }) => {
-        if (own === true) return true;
-        const publicKey = this.#keys[signer] ?? nobody;
-        return this.#signatures.verify({ publicKey, message, signature: share });
-      }),
+  async #verdicts(message: Uint8Array, shares: readonly Share[]): Promise<boolean[]> {
+    const others = shares.filter(({ own }) => own !== true);
+    const verdicts = await this.#signatures.verifyMany(
+      others.map(({ signer, share }) => ({
+        publicKey: this.#keys[signer] ?? NOBODY,
+        message,
+        signature: share,
+      })),
     );
+    return shares.map(({ own }) => own === true || verdicts.shift() === true);
   }
 
   /** In the order of the signers: one set of signatures has one spelling. */

@@ -13,6 +13,16 @@ test("the standard's vector", () => {
   expect(Buffer.from(fromDigest(digestOf(text("abc")))).toString("hex")).toBe(hex);
 });
 
+test("every length around a block and around the joining limit", () => {
+  const bytes = Uint8Array.from({ length: 4_200 }, (_, i) => i * 7);
+  for (const first of [0, 4_000]) {
+    for (let length = first; length < first + 200; length += 1) {
+      const part = bytes.subarray(0, length);
+      expect(digestOf(part)).toBe(createHash("sha256").update(part).digest("binary"));
+    }
+  }
+});
+
 test("a digest of parts is the digest of their concatenation, below and above the joining limit", () => {
   const parts = fc.array(fc.uint8Array({ maxLength: 2000 }), { maxLength: 6 });
   fc.assert(

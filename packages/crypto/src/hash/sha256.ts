@@ -1,8 +1,22 @@
 import { createHash, hash } from "node:crypto";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { loadAddon } from "../native-addon.ts";
 
-/** Up to this many bytes, joining the parts costs less than a hash object that takes them one by one. */
+interface Addon {
+  sha256(buffer: ArrayBuffer, length: number): Digest;
+}
+
+/** Up to this many bytes, copying the parts into one buffer costs less than a call of `node:crypto`. */
 const JOIN_MAX = 4096;
+
+const buffer: ArrayBuffer = new ArrayBuffer(JOIN_MAX);
+const joined: Uint8Array = new Uint8Array(buffer);
+const addon: Addon | Error = loadAddon<Addon>();
+/** OpenSSL looks its algorithm up and allocates for every call, which takes longer than hashing a key. */
+const digestOfJoined: (length: number) => Digest =
+  addon instanceof Error
+    ? (length) => hash("sha256", joined.subarray(0, length), "binary")
+    : (length) => addon.sha256(buffer, length);
 
 /** SHA-256 of some bytes, as 32 bytes. */
 export function sha256(bytes: Uint8Array): Uint8Array {
@@ -11,11 +25,18 @@ export function sha256(bytes: Uint8Array): Uint8Array {
 
 /** SHA-256 of the parts one after the other, as the core compares digests. Lengths are the caller's to make unambiguous. */
 export function digestOf(...parts: Uint8Array[]): Digest {
+  let length = 0;
+  for (const part of parts) {
+    if (length + part.length > JOIN_MAX) return digestOfLong(parts);
+    joined.set(part, length);
+    length += part.length;
+  }
+  return digestOfJoined(length);
+}
+
+function digestOfLong(parts: readonly Uint8Array[]): Digest {
   const [first] = parts;
   if (parts.length === 1 && first !== undefined) return hash("sha256", first, "binary");
-  let length = 0;
-  for (const part of parts) length += part.length;
-  if (length <= JOIN_MAX) return hash("sha256", Buffer.concat(parts, length), "binary");
   const hasher = createHash("sha256");
   for (const part of parts) hasher.update(part);
   return hasher.digest("binary");

@@ -14,6 +14,10 @@ const sodium = sodiumPrimitives();
 const libraries: [string, Primitives][] = [["node", nodePrimitives()]];
 if (sodium !== undefined) libraries.push(["sodium", sodium]);
 libraries.push(["node, with prepared keys", withPreparedKeys(nodePrimitives())]);
+libraries.push([
+  "the same without vector instructions",
+  withPreparedKeys(nodePrimitives(), { vectors: false }),
+]);
 
 const little = (value: bigint): Uint8Array =>
   Buffer.from(value.toString(16).padStart(64, "0"), "hex").reverse();

@@ -29,20 +29,23 @@ test.skipIf(loadAddon() instanceof Error)(
   },
 );
 
-test("random keys and messages: exactly what was signed is good", () => {
-  const ed25519 = openEd25519(withPreparedKeys(nodePrimitives()));
-  for (let key = 0; key < 20; key += 1) {
-    const { publicKey, sign } = ed25519.keyFromSeed(randomBytes(32));
-    let before = sign(new Uint8Array(1));
-    for (let i = 0; i < 25; i += 1) {
-      const message = randomBytes(i);
-      const signature = sign(message);
-      expect(ed25519.verify({ publicKey, message, signature })).toBe(true);
-      expect(ed25519.verify({ publicKey, message, signature: before })).toBe(false);
-      before = signature;
+test.each([true, false])(
+  "random keys and messages, vectors %s: exactly what was signed is good",
+  (vectors) => {
+    const ed25519 = openEd25519(withPreparedKeys(nodePrimitives(), { vectors }));
+    for (let key = 0; key < 20; key += 1) {
+      const { publicKey, sign } = ed25519.keyFromSeed(randomBytes(32));
+      let before = sign(new Uint8Array(1));
+      for (let i = 0; i < 100; i += 1) {
+        const message = randomBytes(5 * i); // The last are too long for the tables.
+        const signature = sign(message);
+        expect(ed25519.verify({ publicKey, message, signature })).toBe(true);
+        expect(ed25519.verify({ publicKey, message, signature: before })).toBe(false);
+        before = signature;
+      }
     }
-  }
-});
+  },
+);
 
 test("more keys than there are tables", () => {
   const ed25519 = openEd25519(withPreparedKeys(nodePrimitives()));

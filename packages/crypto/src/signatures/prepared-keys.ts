@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { toDigest } from "@destiny/core/wire/reader";
 import { loadAddon } from "../native-addon.ts";
 import type { Primitives } from "./primitives.ts";
 
@@ -6,6 +7,8 @@ interface Addon {
   /** A table of multiples of the key, or undefined if it is no point of the curve. */
   prepareKey(publicKey: Uint8Array): Uint8Array | undefined;
   verifyPrepared(table: Uint8Array, hash: Uint8Array, signature: Uint8Array): boolean;
+  /** The same without vector instructions. */
+  verifyPreparedScalar: Addon["verifyPrepared"];
 }
 
 interface PreparedKey {
@@ -22,23 +25,39 @@ const COUNTED_MAX = 4_096;
 const PREPARED_MAX = 512;
 /** After so many verifications, the tables that none of them used are dropped. */
 const DROP_EVERY = 65_536;
+const POINT_BYTES = 32;
+/** Statements are shorter. A longer message is left to the library. */
+const MESSAGE_BYTES_MAX = 448;
 
 /**
- * The same signatures are good. Those of keys that come again and again are verified in a third of the time, with tables of
- * multiples of the key (native/ed25519.c); where the addon was not built, all go to `primitives`.
+ * The same signatures are good. Those of keys that come again and again are verified in a third of the time or less, with tables of
+ * multiples of the key (native/ed25519.c); where the addon was not built, all go to `primitives`. Without `vectors` it
+ * computes as on a processor that has no AVX-512 IFMA.
  */
-export function withPreparedKeys(primitives: Primitives): Primitives {
+export function withPreparedKeys(
+  primitives: Primitives,
+  options: { readonly vectors: boolean } = { vectors: true },
+): Primitives {
   const addon = loadAddon<Addon>();
   if (addon instanceof Error) return primitives;
   const keys = new PreparedKeys(addon);
+  const verifyPrepared = options.vectors ? addon.verifyPrepared : addon.verifyPreparedScalar;
+  // Used again for every signature: new buffers would cost a fifth of a verification.
+  const hashed = new Uint8Array(2 * POINT_BYTES + MESSAGE_BYTES_MAX);
+  const digest = new Uint8Array(2 * POINT_BYTES);
+  const copy = new Uint8Array(2 * POINT_BYTES);
   return {
     ...primitives,
     verify(publicKey, message, signature) {
-      const table = keys.find(publicKey);
+      const table = message.length > MESSAGE_BYTES_MAX ? undefined : keys.find(publicKey);
       if (table === undefined) return primitives.verify(publicKey, message, signature);
-      const nonce = signature.subarray(0, publicKey.length);
-      const digest = hash("sha512", Buffer.concat([nonce, publicKey, message]), "buffer");
-      return addon.verifyPrepared(table, digest, signature);
+      hashed.set(signature); // R stays, and the key takes the place of S.
+      hashed.set(publicKey, POINT_BYTES);
+      hashed.set(message, 2 * POINT_BYTES);
+      const text = hash("sha512", hashed.subarray(0, 2 * POINT_BYTES + message.length), "binary");
+      for (let i = 0; i < digest.length; i += 1) digest[i] = text.charCodeAt(i);
+      copy.set(signature);
+      return verifyPrepared(table, digest, copy);
     },
   };
 }
@@ -57,7 +76,7 @@ class PreparedKeys {
   find(publicKey: Uint8Array): Uint8Array | undefined {
     this.#verifications += 1;
     if (this.#verifications % DROP_EVERY === 0) this.#dropUnused();
-    const name = Buffer.from(publicKey.buffer, publicKey.byteOffset, publicKey.length).toString("latin1");
+    const name = toDigest(publicKey);
     const known = this.#prepared.get(name) ?? this.#prepare(name, publicKey);
     if (known !== undefined) known.used = true;
     return known?.table;

@@ -67,10 +67,11 @@ function fromSodium(sodium: Sodium): Primitives {
     publicKey: (seed) => keyPair(seed).publicKey,
     signer(seed) {
       const { secretKey } = keyPair(seed);
+      // An array that native code has seen has a buffer outside the heap. A copy of 64 bytes has none.
+      const signature = new Uint8Array(64);
       return (message) => {
-        const signature = new Uint8Array(64);
         sodium.crypto_sign_detached(signature, message, secretKey);
-        return signature;
+        return signature.slice();
       };
     },
     verify: (publicKey, message, signature) =>

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
-import { openEd25519, type Signed } from "./ed25519.ts";
+import { type Ed25519, openEd25519, type Signed } from "./ed25519.ts";
 import { SignatureVerifier } from "./verifier.ts";
 
 const ed25519 = openEd25519();
@@ -30,17 +30,25 @@ test.each([0, 1, 8, 9, 100])("%i signatures at once, each judged for itself", as
 
 test("many callers share one slice per turn", async () => {
   const { signed, good } = items(4);
-  let turns = 0;
-  let running = true;
-  const count = (): void => {
-    turns += 1;
-    if (running) setImmediate(count);
+  let inTurn = 0;
+  let most = 0;
+  const nextTurn = (): void => {
+    inTurn = 0;
   };
-  setImmediate(count);
-  const answers = await Promise.all(Array.from({ length: 10 }, () => inline.verifyMany(signed)));
-  running = false;
+  const slow: Ed25519 = {
+    ...ed25519,
+    verify(item) {
+      if (inTurn === 0) setImmediate(nextTurn);
+      inTurn += 1;
+      most = Math.max(most, inTurn);
+      for (const end = performance.now() + 0.3; performance.now() < end; );
+      return ed25519.verify(item);
+    },
+  };
+  const verifier = new SignatureVerifier(slow, false);
+  const answers = await Promise.all(Array.from({ length: 10 }, () => verifier.verifyMany(signed)));
   expect(answers).toEqual(answers.map(() => good));
-  expect(turns).toBeGreaterThanOrEqual(4);
+  expect(most).toBe(8);
 });
 
 test.skipIf(!built)("the thread judges as the event loop does (skipped before the first build)", async () => {

@@ -2,8 +2,10 @@ import { availableParallelism } from "node:os";
 import { Thread } from "../threads/thread.ts";
 import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Signed } from "./ed25519.ts";
 
-/** Most signatures verified in one turn of the event loop: 8 of up to 50 us keep it for less than half a millisecond. */
-const SLICE_MAX = 8;
+/** For so long signatures are verified before the event loop turns, in milliseconds. */
+const SLICE_MILLIS = 2;
+/** So many are not worth the way to the thread. */
+const FEW = 8;
 /** Most signatures sent to the thread at once, 10 ms of its time. */
 const BATCH_MAX = 256;
 /** Batches in the thread: the second waits there while the first is at work. */
@@ -21,14 +23,14 @@ interface Waiting {
 }
 
 /**
- * Verifies signatures without keeping the event loop for long: a few at once, more in slices of 8 per turn; where there
- * are cores to spare, more than a slice goes to a thread. First come, first served. How much waits is the callers' to
+ * Verifies signatures without keeping the event loop for long: a few at once, more in slices of 2 ms; where there
+ * are cores to spare, more than a few go to a thread. First come, first served. How much waits is the callers' to
  * bound.
  */
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
   readonly #thread: Thread<PackedSigned, Uint8Array> | undefined;
-  #waiting: Waiting[] = [];
+  readonly #waiting: Waiting[] = [];
   #scheduled = false;
 
   /**
@@ -42,37 +44,54 @@ export class SignatureVerifier {
 
   /** An answer per item. Never throws for bad bytes. */
   verifyMany(items: readonly Signed[]): Promise<boolean[]> {
-    return Promise.all(items.map((signed) => this.verify(signed)));
+    return new Promise((resolve) => {
+      const verdicts = new Array<boolean>(items.length).fill(false);
+      let left = items.length;
+      if (left === 0) resolve(verdicts);
+      for (const [index, signed] of items.entries()) {
+        this.#ask(signed, (good) => {
+          verdicts[index] = good;
+          left -= 1;
+          if (left === 0) resolve(verdicts);
+        });
+      }
+    });
   }
 
   /** The same of one. */
   verify(signed: Signed): Promise<boolean> {
-    if (!this.#scheduled) {
-      this.#scheduled = true;
-      queueMicrotask(() => this.#turn());
-    }
-    return new Promise((resolve) => this.#waiting.push({ signed, resolve }));
+    return new Promise((resolve) => this.#ask(signed, resolve));
   }
 
   async close(): Promise<void> {
     await this.#thread?.close();
   }
 
-  #turn(): void {
-    const thread = this.#thread;
-    if (thread !== undefined && this.#waiting.length > SLICE_MAX && thread.busy < BATCHES_MAX) {
-      void this.#send(thread, this.#take(BATCH_MAX));
-    } else {
-      for (const { signed, resolve } of this.#take(SLICE_MAX)) resolve(this.#ed25519.verify(signed));
-    }
-    this.#scheduled = this.#waiting.length > 0;
-    if (this.#scheduled) setImmediate(() => this.#turn());
+  #ask(signed: Signed, resolve: Waiting["resolve"]): void {
+    this.#waiting.push({ signed, resolve });
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    queueMicrotask(this.#turn);
   }
 
-  #take(countMax: number): Waiting[] {
-    const taken = this.#waiting.slice(0, countMax);
-    this.#waiting = this.#waiting.slice(countMax);
-    return taken;
+  readonly #turn = (): void => {
+    const thread = this.#thread;
+    if (thread !== undefined && this.#waiting.length > FEW && thread.busy < BATCHES_MAX) {
+      void this.#send(thread, this.#waiting.splice(0, BATCH_MAX));
+    } else this.#verifySlice();
+    this.#scheduled = this.#waiting.length > 0;
+    if (this.#scheduled) setImmediate(this.#turn);
+  };
+
+  #verifySlice(): void {
+    const end = performance.now() + SLICE_MILLIS;
+    let done = 0;
+    for (const { signed, resolve } of this.#waiting) {
+      resolve(this.#ed25519.verify(signed));
+      done += 1;
+      if (done % FEW === 0 && performance.now() > end) break;
+    }
+    this.#waiting.splice(0, done);
   }
 
   async #send(thread: Thread<PackedSigned, Uint8Array>, batch: readonly Waiting[]): Promise<void> {
