@@ -7,7 +7,7 @@ import {
   REPLY_BYTES_MAX,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
-import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
+import { encodeFrames, FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/crypto/time/running-time";
@@ -75,7 +75,8 @@ export class ReplicaLink {
   #greeting: Attachment[] = [];
   #socket: TLSSocket | undefined;
   #secure = false;
-  #corked = false;
+  /** Messages of this turn for the present socket. */
+  #leaving: { readonly messages: Uint8Array[]; bytes: number } = { messages: [], bytes: 0 };
   #timer: NodeJS.Timeout | undefined;
   #greetingEnd: Countdown | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
@@ -139,6 +140,7 @@ export class ReplicaLink {
 
   #onSecure(socket: TLSSocket): void {
     this.#socket = socket;
+    this.#leaving = { messages: [], bytes: 0 };
     let reason: Error | undefined;
     const fail = (error: Error): void => {
       reason ??= error;
@@ -155,22 +157,20 @@ export class ReplicaLink {
   /** Sends a message of this client if the replica has welcomed it, and reads. */
   send(client: Digest, message: Uint8Array): void {
     const socket = this.#socket;
-    if (socket === undefined || !this.isUp(client) || socket.writableLength > BACKLOG_BYTES_MAX) return;
-    this.#write(socket, message);
+    if (socket === undefined || !this.isUp(client)) return;
+    if (socket.writableLength + this.#leaving.bytes <= BACKLOG_BYTES_MAX) this.#write(socket, message);
   }
 
   /** What is sent in one turn goes out in one write: many clients get their answers, and go on, together. */
   #write(socket: TLSSocket, message: Uint8Array): void {
-    if (!this.#corked) {
-      this.#corked = true;
-      socket.cork();
-      setImmediate(() => {
-        this.#corked = false;
-        socket.uncork();
-      });
-    }
     this.#hasSpoken = true;
-    socket.write(encodeFrame(message));
+    const leaving = this.#leaving;
+    leaving.bytes += message.length;
+    if (leaving.messages.push(message) > 1) return;
+    setImmediate(() => {
+      leaving.bytes = 0;
+      socket.write(encodeFrames(leaving.messages.splice(0)));
+    });
   }
 
   #hello(attachment: Attachment): void {

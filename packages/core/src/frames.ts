@@ -52,7 +52,7 @@ export function encodeFrame(instance: InstanceId, message: Message): Uint8Array 
 
 /** The instance that a frame of ours is for, without decoding it. */
 export function instanceIn(frame: Uint8Array): InstanceId {
-  return new Reader(frame.subarray(1, 3)).u16();
+  return (frame[1] as number) | ((frame[2] as number) << 8);
 }
 
 /** The message in a frame. Throws {@link DecodeError} on anything but exactly one message in its one spelling. */

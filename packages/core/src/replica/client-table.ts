@@ -16,6 +16,8 @@ interface ClientRecord {
   nonce: number;
   /** Oldest first. */
   replies: KeptReply[];
+  /** Of their results. */
+  bytes: number;
 }
 
 const PAGES = 64;
@@ -87,15 +89,14 @@ export class ClientTable implements PagedState {
     record.last = reply.timestamp;
     record.replies.push(reply);
     this.#kept.add(client, reply);
-    let bytes = 0;
-    for (const kept of record.replies) bytes += resultBytes(kept);
+    record.bytes += resultBytes(reply);
     while (
       record.replies.length > this.#repliesMax ||
-      (bytes > CLIENT_BYTES_MAX && record.replies.length > 1)
+      (record.bytes > CLIENT_BYTES_MAX && record.replies.length > 1)
     ) {
       const forgotten = record.replies.shift();
       if (forgotten === undefined) break;
-      bytes -= resultBytes(forgotten);
+      record.bytes -= resultBytes(forgotten);
       this.#kept.forget(forgotten);
     }
     this.#forgetOldest();
@@ -105,9 +106,9 @@ export class ClientTable implements PagedState {
   #forgetOldest(): void {
     for (let oldest = this.#kept.takeExcess(); oldest !== null; oldest = this.#kept.takeExcess()) {
       const { client, reply } = oldest;
-      const { replies } = this.#claim(client);
-      invariant(replies[0] === reply, "the oldest of all replies is its client's oldest");
-      replies.shift();
+      const record = this.#claim(client);
+      invariant(record.replies.shift() === reply, "the oldest of all replies is its client's oldest");
+      record.bytes -= resultBytes(reply);
     }
   }
 
@@ -190,7 +191,7 @@ export class ClientTable implements PagedState {
     this.#changed.add(client);
     const found = this.#find(client);
     if (found !== undefined) return found;
-    const record: ClientRecord = { last: 0, coordinator: null, nonce: 0, replies: [] };
+    const record: ClientRecord = { last: 0, coordinator: null, nonce: 0, replies: [], bytes: 0 };
     this.#pages[index]?.set(client, record);
     this.#size += 1;
     return record;
@@ -237,7 +238,9 @@ function readRecord(input: Reader): readonly [Digest, ClientRecord] {
   const nonce = input.u48();
   const assigned = input.u16();
   const coordinator = assigned === 0xffff ? null : assigned;
-  return [client, { last, nonce, coordinator, replies: readReplies(input) }];
+  const replies = readReplies(input);
+  const bytes = replies.reduce((sum, reply) => sum + resultBytes(reply), 0);
+  return [client, { last, nonce, coordinator, replies, bytes }];
 }
 
 function readReplies(input: Reader): KeptReply[] {

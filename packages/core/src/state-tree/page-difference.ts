@@ -17,7 +17,7 @@ export function differenceOf(base: Uint8Array, page: Uint8Array, bytesMax: numbe
   const parts = partsOf(base, page);
   const bytes = parts.reduce((sum, { start, end }) => sum + PART_BYTES + end - start, 0);
   if (bytes > bytesMax) return null;
-  const out = new Writer(bytes);
+  const out = Writer.pooled(bytes);
   for (const { from, to, start, end } of parts)
     out
       .u16(from)

@@ -29,7 +29,9 @@ export type ReplicaMessage =
   { readonly type: "welcome"; readonly replica: ReplicaId; readonly coordinator: ReplicaId } | Reply;
 
 export function encodeClientMessage(message: ClientMessage): Uint8Array {
-  const out = new Writer(128).u8(PROTOCOL_VERSION);
+  const out = Writer.pooled(message.type === "submit" ? 6 + message.request.bytes.length : 128).u8(
+    PROTOCOL_VERSION,
+  );
   switch (message.type) {
     case "hello":
       return out.u8(Kind.Hello).digest(message.cluster).digest(message.client).finish();
@@ -69,7 +71,7 @@ function readClientMessage(input: Reader, hash: Hash): ClientMessage {
 }
 
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
-  const out = new Writer(512).u8(PROTOCOL_VERSION);
+  const out = Writer.pooled(512).u8(PROTOCOL_VERSION);
   switch (message.type) {
     case "welcome":
       return out.u8(Kind.Welcome).u16(message.replica).u16(message.coordinator).finish();
@@ -136,7 +138,10 @@ function writeProven(reply: ProvenReply, out: Writer): Writer {
 }
 
 function readProven(input: Reader): ProvenReply {
-  const place = { client: input.digest(), timestamp: input.u48(), seq: input.u48(), entry: input.u16() };
+  const client = input.digest();
+  const timestamp = input.u48();
+  const seq = input.u48();
+  const entry = input.u16();
   const index = input.u32();
   const count = input.u32();
   if (count > LIMITS.batchBytesMax) throw new DecodeError("more requests than an entry holds");
@@ -145,7 +150,18 @@ function readProven(input: Reader): ProvenReply {
   const path: Digest[] = [];
   for (let i = 0; i < length; i += 1) path.push(input.digest());
   const aggregate = input.bytes(LIMITS.certificateBytesMax).slice();
-  return { type: "proven", ...place, index, count, path, aggregate, results: readResults(input) };
+  return {
+    type: "proven",
+    client,
+    timestamp,
+    seq,
+    entry,
+    index,
+    count,
+    path,
+    aggregate,
+    results: readResults(input),
+  };
 }
 
 function writeResults(results: readonly Uint8Array[], out: Writer): Writer {

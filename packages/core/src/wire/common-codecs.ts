@@ -81,9 +81,22 @@ export function writeHeader(header: Proposal, out: Writer): void {
 
 /** Reads what {@link writeHeader} wrote. Throws `DecodeError`. */
 export function readHeader(kind: MessageKind, input: Reader): Proposal {
-  const slot = { view: input.u48(), seq: input.u48(), extension: input.u48(), digest: input.digest() };
+  const view = input.u48();
+  const seq = input.u48();
+  const extension = input.u48();
+  const digest = input.digest();
   const certificate = input.bytes(LIMITS.certificateBytesMax).slice();
-  return new Proposal({ kind, ...slot, certificate, share: NOTHING, value: null, evidence: [] });
+  return new Proposal({
+    kind,
+    view,
+    seq,
+    extension,
+    digest,
+    certificate,
+    share: NOTHING,
+    value: null,
+    evidence: [],
+  });
 }
 
 /** Reads the kind of the headers that follow. Throws `DecodeError` if proposals of that kind have none. */

@@ -1,3 +1,5 @@
+import { Writer } from "./writer.ts";
+
 /** Bytes of a frame's header: its length as an unsigned 32-bit little-endian integer. */
 export const HEADER_BYTES = 4;
 
@@ -93,8 +95,14 @@ function readLength(bytes: Uint8Array, at: number): number {
 
 /** A frame's header and body as one piece, ready to send. */
 export function encodeFrame(body: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(HEADER_BYTES + body.length);
-  new DataView(frame.buffer).setUint32(0, body.length, true);
-  frame.set(body, HEADER_BYTES);
-  return frame;
+  return encodeFrames([body]);
+}
+
+/** The same of several, one after the other. */
+export function encodeFrames(bodies: readonly Uint8Array[]): Uint8Array {
+  let length = 0;
+  for (const body of bodies) length += HEADER_BYTES + body.length;
+  const out = Writer.pooled(length);
+  for (const body of bodies) out.bytes(body);
+  return out.finish();
 }

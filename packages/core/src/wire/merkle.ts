@@ -1,4 +1,4 @@
-import type { Digest } from "../kernel/ids.ts";
+import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
@@ -9,13 +9,14 @@ export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, Tree
 /** Deepest tree: 2^32 leaves. */
 export const PATH_MAX = 32;
 
+/** What the digest of a node is over. Used again for each. */
+const NODE: Uint8Array = new Uint8Array(1 + 2 * DIGEST_BYTES);
+
 /** The root over leaf digests in order; a lone node at the end of a level moves up as it is. Of none: of the empty list. */
 export function merkleRoot(leaves: readonly Digest[], hash: Hash): Digest {
   if (leaves.length === 0) return hash(new Uint8Array(0));
   let level = leaves;
-  // Results are often all the same, and then so are the nodes above them: a look-up costs a tenth of a hash.
-  const known = new Map<string, Digest>();
-  while (level.length > 1) level = parents(level, hash, known);
+  while (level.length > 1) level = parents(level, hash);
   return level[0] as Digest;
 }
 
@@ -75,18 +76,19 @@ export function rootFromPath(
   return used === path.length ? digest : null;
 }
 
-function parents(level: readonly Digest[], hash: Hash, known?: Map<string, Digest>): Digest[] {
+function parents(level: readonly Digest[], hash: Hash): Digest[] {
   const above: Digest[] = [];
-  for (let i = 0; i < level.length; i += 2) {
+  for (let i = 0; i + 1 < level.length; i += 2) {
     const left = level[i] as Digest;
-    const right = level[i + 1];
-    above.push(right === undefined ? left : (known?.get(left + right) ?? node(left, right, hash, known)));
+    const right = level[i + 1] as Digest;
+    // Results are often all the same, and then so are the nodes above them.
+    const isRepeated = i > 0 && left === level[i - 2] && right === level[i - 1];
+    above.push(isRepeated ? (above[above.length - 1] as Digest) : node(left, right, hash));
   }
+  if (level.length % 2 === 1) above.push(level[level.length - 1] as Digest);
   return above;
 }
 
-function node(left: Digest, right: Digest, hash: Hash, known?: Map<string, Digest>): Digest {
-  const digest = hash(new Writer(65).u8(Leaf.Node).digest(left).digest(right).finish());
-  known?.set(left + right, digest);
-  return digest;
+function node(left: Digest, right: Digest, hash: Hash): Digest {
+  return hash(new Writer(NODE).u8(Leaf.Node).digest(left).digest(right).finish());
 }

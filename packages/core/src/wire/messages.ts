@@ -146,8 +146,17 @@ export class Proposal implements Message {
   /** The same proposal without share, value and evidence: transferable, and small. */
   header(): Proposal {
     const { kind, view, seq, digest, extension, certificate } = this;
-    const rest = { share: NOTHING, value: null, evidence: NONE };
-    this.#header ??= new Proposal({ kind, view, seq, digest, extension, certificate, ...rest });
+    this.#header ??= new Proposal({
+      kind,
+      view,
+      seq,
+      digest,
+      extension,
+      certificate,
+      share: NOTHING,
+      value: null,
+      evidence: NONE,
+    });
     return this.#header;
   }
 }

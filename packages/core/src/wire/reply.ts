@@ -122,7 +122,12 @@ function textIn(bytes: Uint8Array): string {
 
 /** The leaf of one command within its request. */
 export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
-  return hash(new Writer(1 + result.length).u8(Leaf.Result).raw(result).finish());
+  return hash(
+    Writer.pooled(1 + result.length)
+      .u8(Leaf.Result)
+      .raw(result)
+      .finish(),
+  );
 }
 
 /** The leaf of one request within its entry: client, timestamp and the root over its commands' results. */
@@ -137,7 +142,7 @@ export function requestLeaf(
     if (last === null || !sameBytes(last.result, result)) last = { result, leaf: resultLeaf(result, hash) };
     return last.leaf;
   });
-  const out = new Writer(75)
+  const out = Writer.pooled(75)
     .u8(Leaf.Request)
     .digest(request.client)
     .u48(request.timestamp)

@@ -57,7 +57,7 @@ export function compareCounterValues(a: CounterValue, b: CounterValue): number {
 }
 
 function begin(preamble: Preamble, purpose: Purpose): Writer {
-  return new Writer(160)
+  return Writer.pooled(purpose === Purpose.Identity ? 160 : 104)
     .u8(PROTOCOL_VERSION)
     .u8(purpose)
     .digest(preamble.cluster)

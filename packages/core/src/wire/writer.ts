@@ -1,13 +1,20 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
+import { pooledBytes } from "./pooled-bytes.ts";
 
 /** Writes little-endian fields into a buffer that grows. Values out of range are our own fault: an invariant. */
 export class Writer {
   #bytes: Uint8Array;
   #length = 0;
 
-  constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity);
+  /** `room`: so many new bytes, or these. */
+  constructor(room: number | Uint8Array = 256) {
+    this.#bytes = typeof room === "number" ? new Uint8Array(room) : room;
+  }
+
+  /** For bytes that are not kept for long: see {@link pooledBytes}. */
+  static pooled(capacity: number): Writer {
+    return new Writer(pooledBytes(capacity));
   }
 
   get length(): number {

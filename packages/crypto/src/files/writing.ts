@@ -1,7 +1,33 @@
-import { writeSync } from "node:fs";
+import { fdatasync, write, writeSync } from "node:fs";
+import { promisify } from "node:util";
+
+/**
+ * Space for small records is filled in writes of this size. Linux keeps a write as one piece of its page cache, and looks at every block of
+ * that piece whenever one of them is written or synced.
+ */
+export const FILL_BYTES = 65_536;
+/** Zeroes between two syncs: other syncs of the same disk wait for no more. */
+const SYNC_BYTES = 1_048_576;
+const ZEROES: Uint8Array = new Uint8Array(FILL_BYTES);
+const writeTo = promisify(write);
+const syncData = promisify(fdatasync);
 
 /** Writes all bytes at a position of an open file: one call may write fewer. */
 export function writeAll(file: number, bytes: Uint8Array, position: number): void {
   let at = 0;
   while (at < bytes.length) at += writeSync(file, bytes, at, bytes.length - at, position + at);
+}
+
+/** Writes zeroes from `start` to before `end` and syncs them, on other threads. Ends early once `isWanted` says no. */
+export async function writeZeroes(
+  fd: number,
+  { start, end }: { readonly start: number; readonly end: number },
+  isWanted: () => boolean = () => true,
+): Promise<void> {
+  for (let at = start; at < end && isWanted(); ) {
+    const synced = Math.min(end, at + SYNC_BYTES);
+    while (at < synced)
+      at += (await writeTo(fd, ZEROES, 0, Math.min(FILL_BYTES, synced - at), at)).bytesWritten;
+    await syncData(fd);
+  }
 }

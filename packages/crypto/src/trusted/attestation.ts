@@ -1,7 +1,6 @@
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { type Ed25519, type Ed25519Key, openEd25519 } from "../signatures/ed25519.ts";
-import { nodePrimitives } from "../signatures/primitives.ts";
 import { encodeDescription } from "./protocol.ts";
 import type { Attestation, SubsystemDescription } from "./subsystem.ts";
 
@@ -33,7 +32,7 @@ export interface IdentitySigner {
   sign(bytes: Uint8Array): Uint8Array;
 }
 
-/** The identity that a seed of 32 bytes in hex makes. By Node's own library: one addon less to trust. */
+/** The identity that a seed of 32 bytes in hex makes. */
 export function openIdentity(seed: string): Ed25519Key {
-  return openEd25519(nodePrimitives()).keyFromSeed(Buffer.from(seed, "hex"));
+  return openEd25519().keyFromSeed(Buffer.from(seed, "hex"));
 }

@@ -1,7 +1,8 @@
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "@destiny/core/kernel/invariant";
-import { FRAME_BYTES_MAX, FrameCutter, frame, joined } from "./frames.ts";
+import { encodeFrames } from "@destiny/core/wire/frame-parser";
+import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import {
   decodeAttested,
@@ -184,7 +185,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
       this.#flush();
       const frames = this.#leaving;
       this.#leaving = [];
-      if (this.#failure === undefined && frames.length > 0) this.#socket.write(joined(frames));
+      if (this.#failure === undefined && frames.length > 0) this.#socket.write(encodeFrames(frames));
     });
   }
 
@@ -218,7 +219,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
   #send(payload: Uint8Array, sent: Sent): void {
     if (this.#failure !== undefined) return sent.reject(this.#failure);
     this.#sent.push(sent);
-    this.#leaving.push(frame(payload));
+    this.#leaving.push(payload);
     this.#schedule();
   }
 

@@ -1,22 +1,9 @@
-import { DecodeError } from "@destiny/core/wire/reader";
+import { DecodeError, Reader } from "@destiny/core/wire/reader";
 
 /** Longest frame between host and signer, without the four bytes of its length. */
 export const FRAME_BYTES_MAX = 131_072;
 
 const LENGTH_BYTES = 4;
-
-/** The payload after its length: one frame. */
-export function frame(payload: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(LENGTH_BYTES + payload.length);
-  new DataView(bytes.buffer).setUint32(0, payload.length, true);
-  bytes.set(payload, LENGTH_BYTES);
-  return bytes;
-}
-
-export function joined(frames: readonly Uint8Array[]): Uint8Array {
-  const [only] = frames;
-  return frames.length === 1 && only !== undefined ? only : Buffer.concat(frames);
-}
 
 /** Cuts a byte stream into the payloads of its frames; holds at most one incomplete frame. */
 export class FrameCutter {
@@ -27,7 +14,7 @@ export class FrameCutter {
     let bytes = plain(this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]));
     const payloads: Uint8Array[] = [];
     while (bytes.length >= LENGTH_BYTES) {
-      const length = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
+      const length = new Reader(bytes).u32();
       if (length === 0 || length > FRAME_BYTES_MAX) throw new DecodeError(`a frame of ${length} bytes`);
       if (bytes.length < LENGTH_BYTES + length) break;
       payloads.push(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length));

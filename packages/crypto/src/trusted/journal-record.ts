@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Counter } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
@@ -75,7 +76,8 @@ export function decodeHeader(file: Uint8Array): JournalHeader {
 
 /** One record, {@link RECORD_BYTES} long. */
 export function encodeRecord(place: RecordPlace, entry: CounterEntry): Uint8Array {
-  const body = new Writer(RECORD_BYTES).u48(place.epoch).u48(place.index).u48(place.group);
+  const record = pooledBytes(RECORD_BYTES);
+  const body = new Writer(record).u48(place.epoch).u48(place.index).u48(place.group);
   body.u8(KINDS.indexOf(entry.kind)).u16(entry.instance).u8(entry.counter);
   body
     .u48(entry.value.view)
@@ -83,7 +85,7 @@ export function encodeRecord(place: RecordPlace, entry: CounterEntry): Uint8Arra
     .u48(entry.old.view)
     .u48(entry.old.seq)
     .digest(entry.message);
-  return sealed(body);
+  return sealed(record);
 }
 
 /** Slots that a kept record takes. */
@@ -94,15 +96,14 @@ export function slotsOfKept({ length }: Pick<KeptHead, "length">): number {
 /** A kept record: its head, and its bytes in slots that each end with a marker, so that a missing sector shows. */
 export function encodeKept(place: RecordPlace, record: KeptRecord): Uint8Array {
   const { run, position, bytes } = record;
-  const body = new Writer(RECORD_BYTES).u48(place.epoch).u48(place.index).u48(place.group);
+  const slots = pooledBytes(slotsOfKept(bytes) * RECORD_BYTES);
+  const body = new Writer(slots).u48(place.epoch).u48(place.index).u48(place.group);
   body.u8(KEPT).u48(run).u48(position).u32(bytes.length).u32(checksumOf(bytes));
-  const slots = new Uint8Array(slotsOfKept(bytes) * RECORD_BYTES);
-  slots.set(sealed(body));
   for (let at = 0, slot = RECORD_BYTES; at < bytes.length; at += CONTENT_BYTES, slot += RECORD_BYTES) {
     slots.set(bytes.subarray(at, at + CONTENT_BYTES), slot);
     slots[slot + CONTENT_BYTES] = CONTENT_MARKER;
   }
-  return slots;
+  return sealed(slots);
 }
 
 /** The bytes behind a head, given the slots that follow it; or why they are not what was written. */
@@ -129,11 +130,11 @@ function checksumOf(bytes: Uint8Array): number {
   return bytes.length === 0 ? 0 : crc32(bytes);
 }
 
-function sealed(body: Writer): Uint8Array {
-  body.raw(new Uint8Array(RECORD_BYTES - 5 - body.length));
-  const record = new Uint8Array(RECORD_BYTES).fill(MARKER);
-  record.set(withChecksum(body.finish()));
-  return record;
+/** Ends the first slot with its checksum and its marker. */
+function sealed(slots: Uint8Array): Uint8Array {
+  const end = RECORD_BYTES - 1 - CRC_BYTES;
+  new Writer(slots.subarray(end)).u32(crc32(slots.subarray(0, end))).u8(MARKER);
+  return slots;
 }
 
 /** What lies in a slot that should hold the record of `place`. */
@@ -171,10 +172,10 @@ const CRC_BYTES = 4;
 
 /** The bytes followed by their CRC-32, which finds accidents and stops nobody. */
 export function withChecksum(bytes: Uint8Array): Uint8Array {
-  const sealed = new Uint8Array(bytes.length + CRC_BYTES);
-  sealed.set(bytes);
-  new DataView(sealed.buffer).setUint32(bytes.length, crc32(bytes), true);
-  return sealed;
+  return Writer.pooled(bytes.length + CRC_BYTES)
+    .raw(bytes)
+    .u32(crc32(bytes))
+    .finish();
 }
 
 /** The bytes before the CRC-32 at the end of `sealed`; throws `DecodeError` if it is another one's. */

@@ -1,7 +1,8 @@
 import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { writeAll } from "../files/write-all.ts";
+import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
+import { FILL_BYTES, writeAll } from "../files/writing.ts";
 import {
   encodeHeader,
   encodeKept,
@@ -130,7 +131,7 @@ export class Journal {
   }
 
   #append(entries: readonly CounterEntry[], kept: readonly KeptRecord[], slots: number): void {
-    const bytes = new Uint8Array(slots * RECORD_BYTES);
+    const bytes = pooledBytes(slots * RECORD_BYTES);
     fill(bytes, { epoch: this.#epoch, index: this.#records, group: this.#records }, entries, kept);
     writeAll(this.#file, bytes, HEADER_BYTES + this.#records * RECORD_BYTES);
     this.#records += slots;
@@ -195,7 +196,7 @@ function fill(
 ): void {
   let at = 0;
   const put = (encode: (place: RecordPlace) => Uint8Array): void => {
-    const record = encode({ ...place, index: place.index + at / RECORD_BYTES });
+    const record = encode({ epoch: place.epoch, index: place.index + at / RECORD_BYTES, group: place.group });
     slots.set(record, at);
     at += record.length;
   };
@@ -207,7 +208,8 @@ function fill(
 function replaceFile(directory: string, bytes: Uint8Array): number {
   const path = join(directory, `${JOURNAL_FILE}.new`);
   const file = openSync(path, "w+", 0o600);
-  writeAll(file, bytes, 0);
+  for (let at = 0; at < bytes.length; at += FILL_BYTES)
+    writeAll(file, bytes.subarray(at, at + FILL_BYTES), at);
   return putInPlace(directory, path, file);
 }
 

@@ -1,8 +1,9 @@
+import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { Counter } from "@destiny/core/wire/statement";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { FRAME_BYTES_MAX, FrameCutter, frame } from "./frames.ts";
+import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
 import {
   decodeAttested,
   decodeCertified,
@@ -96,7 +97,7 @@ test("what a host may not say is refused", () => {
 
 test("a stream is cut into its frames, wherever its chunks end", () => {
   const payloads = [Uint8Array.of(1), new Uint8Array(FRAME_BYTES_MAX).fill(2), Uint8Array.of(3, 4)];
-  const stream = Buffer.concat(payloads.map(frame));
+  const stream = Buffer.concat(payloads.map(encodeFrame));
   for (const size of [1000, 65_536, stream.length]) {
     const cutter = new FrameCutter();
     const cut: Uint8Array[] = [];

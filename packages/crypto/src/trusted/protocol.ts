@@ -67,7 +67,7 @@ export function decodeHello(payload: Uint8Array): SubsystemDescription {
 
 /** At most {@link REQUESTS_PER_FRAME} requests, none of which {@link REQUEST_BYTES} and its message make too long. */
 export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
-  const out = new Writer(1024).u8(FrameKind.Certify).u32(requests.length);
+  const out = Writer.pooled(256).u8(FrameKind.Certify).u32(requests.length);
   for (const { kind, instance, counter, value, message } of requests) {
     const counted = isCounted(kind);
     out
@@ -85,7 +85,7 @@ export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
 /** Has records kept that fit into a frame: each with four bytes more. */
 export function encodeKeep({ run, released, records }: KeepFrame): Uint8Array {
   const bytes = records.reduce((sum, record) => sum + record.bytes.length + 4, 32);
-  const out = new Writer(bytes).u8(FrameKind.Keep).u48(run).u48(released);
+  const out = Writer.pooled(bytes).u8(FrameKind.Keep).u48(run).u48(released);
   out.u48(records[0]?.position ?? 0).u32(records.length);
   for (const record of records) out.bytes(record.bytes);
   return out.finish();
@@ -158,7 +158,9 @@ export function decodeHostFrame(payload: Uint8Array): HostFrame {
 
 /** The answers to one frame of requests. */
 export function encodeCertified(outcomes: readonly CertifyOutcome[]): Uint8Array {
-  const out = new Writer(256 * outcomes.length + 8).u8(FrameKind.Certified).u32(outcomes.length);
+  const out = Writer.pooled(256 * outcomes.length + 8)
+    .u8(FrameKind.Certified)
+    .u32(outcomes.length);
   for (const outcome of outcomes) {
     if (!outcome.ok) {
       out.u8(0).u8(REFUSALS.indexOf(outcome.refusal));
@@ -239,9 +241,9 @@ function readKeep(input: Reader): HostFrame {
 
 function readRequest(input: Reader): CertifyRequest {
   const kind = oneOf(KINDS, input.u8());
-  const at = { kind, instance: input.u16(), counter: input.u8() as Counter };
-  const value = readValue(input);
-  return { ...at, value, message: input.bytes(MESSAGE_BYTES_MAX) };
+  const instance = input.u16();
+  const counter = input.u8() as Counter;
+  return { kind, instance, counter, value: readValue(input), message: input.bytes(MESSAGE_BYTES_MAX) };
 }
 
 function readOutcome(input: Reader): CertifyOutcome {
@@ -249,8 +251,10 @@ function readOutcome(input: Reader): CertifyOutcome {
   const certificate = input.bytes(SIGNATURE_BYTES_MAX).slice();
   const hasShare = input.flag();
   const hasOld = input.flag();
-  const share = hasShare ? { share: input.bytes(SIGNATURE_BYTES_MAX).slice() } : {};
-  return { ok: true, certificate, ...share, ...(hasOld && { old: readValue(input) }) };
+  const outcome: CertifyOutcome = hasShare
+    ? { ok: true, certificate, share: input.bytes(SIGNATURE_BYTES_MAX).slice() }
+    : { ok: true, certificate };
+  return hasOld ? { ...outcome, old: readValue(input) } : outcome;
 }
 
 function readValue(input: Reader): CounterValue {

@@ -114,7 +114,7 @@ export class FileAnchor implements RollbackAnchor {
 }
 
 function writeSlot(file: number, turn: number, mark: JournalMark): void {
-  const slot = withChecksum(new Writer(18).u48(turn).u48(mark.epoch).u48(mark.records).finish());
+  const slot = withChecksum(Writer.pooled(18).u48(turn).u48(mark.epoch).u48(mark.records).finish());
   writeSync(file, slot, 0, slot.length, (turn % 2) * SECTOR);
 }
 

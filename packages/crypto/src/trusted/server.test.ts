@@ -2,10 +2,10 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } 
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Counter } from "@destiny/core/wire/statement";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { connectSigner } from "./client.ts";
-import { frame } from "./frames.ts";
 import { encodeHello } from "./protocol.ts";
 import type { CertifyOutcome, CertifyRequest } from "./request.ts";
 import { type ServedSigner, SignerServer } from "./server.ts";
@@ -118,7 +118,7 @@ test("who breaks the protocol is disconnected, and the server goes on", async ()
   for (const bytes of [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(255, 255, 255, 255),
-    frame(encodeHello(description)),
+    encodeFrame(encodeHello(description)),
   ]) {
     const socket = connect(path);
     socket.on("error", () => {}).resume();

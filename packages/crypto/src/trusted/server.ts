@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
+import { encodeFrame, encodeFrames } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { FrameCutter, frame, joined } from "./frames.ts";
+import { FrameCutter } from "./frames.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import {
   decodeHostFrame,
@@ -106,7 +107,7 @@ class Lane {
   constructor(socket: Socket, signer: ServedSigner) {
     this.#socket = socket;
     this.#signer = signer;
-    socket.write(frame(encodeHello(signer.description)));
+    socket.write(encodeFrame(encodeHello(signer.description)));
   }
 
   take(chunk: Uint8Array): void {
@@ -133,7 +134,7 @@ class Lane {
     await earlier;
     const bytes = await settled;
     this.#waiting -= 1;
-    if (bytes instanceof Uint8Array) this.#send(frame(bytes));
+    if (bytes instanceof Uint8Array) this.#send(bytes);
     else this.#refuse(bytes);
     if (this.#socket.isPaused() && this.#waiting <= FRAMES_WAITING_MAX / 2) this.#socket.resume();
   }
@@ -142,7 +143,7 @@ class Lane {
     this.#answers.push(bytes);
     // After all promises that are settled now, so after all answers of one group.
     if (this.#answers.length === 1)
-      process.nextTick(() => this.#socket.write(joined(this.#answers.splice(0))));
+      process.nextTick(() => this.#socket.write(encodeFrames(this.#answers.splice(0))));
   }
 
   /** A malformed frame, or a signer that failed: both end the connection, and only what we did not expect is thrown. */

@@ -111,8 +111,12 @@ export class SigningService {
   }
 
   async #serve(group: readonly Call[]): Promise<void> {
-    const steps = group.flatMap((call) => call.requests.map((request) => this.#machine.step(request)));
-    const kept = group.flatMap((call) => call.kept);
+    const steps: Step[] = [];
+    const kept: KeptRecord[] = [];
+    for (const call of group) {
+      for (const request of call.requests) steps.push(this.#machine.step(request));
+      for (const record of call.kept) kept.push(record);
+    }
     for (const record of kept) this.#kept.add(record);
     // Shares that take threads of their own are made while the disk works.
     const signing = this.#machine.signAll(steps);
@@ -133,5 +137,7 @@ export class SigningService {
 }
 
 function movedBy(steps: readonly Step[]): CounterEntry[] {
-  return steps.flatMap((step) => (step.ok && step.moved !== undefined ? [step.moved] : []));
+  const entries: CounterEntry[] = [];
+  for (const step of steps) if (step.ok && step.moved !== undefined) entries.push(step.moved);
+  return entries;
 }

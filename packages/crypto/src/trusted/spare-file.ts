@@ -1,9 +1,5 @@
-import { closeSync, fdatasync, openSync, rmSync, write } from "node:fs";
-import { promisify } from "node:util";
-
-const ZEROES: Uint8Array = new Uint8Array(1024 * 1024);
-const writeTo = promisify(write);
-const syncData = promisify(fdatasync);
+import { closeSync, openSync, rmSync } from "node:fs";
+import { writeZeroes } from "../files/writing.ts";
 
 /** A file of zeroes on the disk, made on another thread and a little at a time: whoever takes it need not wait for them. */
 export class SpareFile {
@@ -43,17 +39,7 @@ export class SpareFile {
   }
 
   async #fill(): Promise<void> {
-    for (let at = 0; at < this.bytes && !this.#isClosed; ) {
-      const { bytesWritten } = await writeTo(
-        this.#fd,
-        ZEROES,
-        0,
-        Math.min(ZEROES.length, this.bytes - at),
-        at,
-      );
-      at += bytesWritten;
-      await syncData(this.#fd);
-    }
+    await writeZeroes(this.#fd, { start: 0, end: this.bytes }, () => !this.#isClosed);
     if (this.#isClosed) closeSync(this.#fd);
     else this.#isReady = true;
   }

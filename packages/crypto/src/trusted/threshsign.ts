@@ -1,4 +1,4 @@
-import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import {
   type Counter,
@@ -46,9 +46,9 @@ export type Step =
   | {
       readonly ok: true;
       /** The entry that must be durable before anything about it leaves; none if nothing moved. */
-      readonly moved?: CounterEntry;
+      readonly moved?: CounterEntry | undefined;
       /** For the share key; independent certificates and votes only. */
-      readonly share?: Uint8Array;
+      readonly share?: Uint8Array | undefined;
       /** For the identity key. */
       readonly identity: Uint8Array;
       readonly old?: CounterValue;
@@ -100,8 +100,7 @@ export class ThreshSign {
 
     const message = digestOf(request.message);
     const { kind, instance } = request;
-    if (kind === "unique") return shareless(this.#count({ ...pick(request), kind: "independent", message }));
-    if (isCounted(kind)) return this.#count({ ...pick(request), kind, message });
+    if (isCounted(kind)) return this.#count(request, message);
     if (kind === "trustedMac") {
       return { ok: true, identity: this.#identify(trustedMacStatement(this.#preamble, instance, message)) };
     }
@@ -116,7 +115,8 @@ export class ThreshSign {
 
   /** Signs what {@link step} decided, the shares of all of them together. */
   async signAll(steps: readonly Step[]): Promise<CertifyOutcome[]> {
-    const statements = steps.flatMap((step) => (step.ok && step.share ? [step.share] : []));
+    const statements: Uint8Array[] = [];
+    for (const step of steps) if (step.ok && step.share) statements.push(step.share);
     if (statements.length < 2) return steps.map((step) => this.sign(step));
 
     const shares = (await this.#options.shares.sign(statements)).values();
@@ -151,28 +151,31 @@ export class ThreshSign {
     return this.#options.preamble;
   }
 
-  #count(asked: Omit<CounterEntry, "old">): Step {
-    const history = this.#history(asked.instance, asked.counter);
+  #count(request: CertifyRequest, message: Digest): Step {
+    const { instance, counter } = request;
+    const kind = request.kind === "continuing" ? "continuing" : "independent";
+    const value = { view: request.value.view, seq: request.value.seq }; // A copy: the host may change its own while we wait for the disk.
+    const history = this.#history(instance, counter);
+    const asked: CounterEntry = { kind, instance, counter, value, old: history.current, message };
     const known = history.find(asked);
-    if (known !== undefined) return this.#signable(known);
+    if (known !== undefined) return this.#signable(request, known, undefined);
 
-    const old = history.current;
-    const order = compareCounterValues(asked.value, old);
+    const order = compareCounterValues(value, asked.old);
     if (order < 0 || (order === 0 && asked.kind === "independent")) {
-      return { ok: false, refusal: order === 0 || history.used(asked.value) ? "valueUsed" : "valueBehind" };
+      return { ok: false, refusal: order === 0 || history.used(value) ? "valueUsed" : "valueBehind" };
     }
-    const moved: CounterEntry = { ...asked, old };
-    history.push(moved);
-    return { ...this.#signable(moved), moved };
+    history.push(asked);
+    return this.#signable(request, asked, asked);
   }
 
-  #signable(entry: CounterEntry): Step & { readonly ok: true } {
+  #signable({ kind }: CertifyRequest, entry: CounterEntry, moved: CounterEntry | undefined): Step {
     if (entry.kind === "independent") {
-      const share = independentStatement(this.#preamble, entry, entry.message);
-      return { ok: true, share, identity: this.#identify(share) };
+      const statement = independentStatement(this.#preamble, entry, entry.message);
+      const share = kind === "unique" ? undefined : statement;
+      return { ok: true, moved, share, identity: this.#identify(statement) };
     }
     const statement = continuingStatement(this.#preamble, entry, entry.message);
-    return { ok: true, identity: this.#identify(statement), old: entry.old };
+    return { ok: true, moved, identity: this.#identify(statement), old: entry.old };
   }
 
   #identify(statement: Uint8Array): Uint8Array {
@@ -182,12 +185,8 @@ export class ThreshSign {
   #finish(step: Step, share: Uint8Array | undefined): CertifyOutcome {
     if (!step.ok) return step;
     const certificate = this.#options.identity.sign(step.identity);
-    return {
-      ok: true,
-      certificate,
-      ...(share !== undefined && { share }),
-      ...(step.old !== undefined && { old: step.old }),
-    };
+    if (share !== undefined) return { ok: true, certificate, share };
+    return step.old === undefined ? { ok: true, certificate } : { ok: true, certificate, old: step.old };
   }
 
   #history(instance: InstanceId, counter: Counter): CounterHistory {
@@ -199,16 +198,4 @@ export class ThreshSign {
     }
     return history;
   }
-}
-
-/** The same step, without the share that nobody asked for. */
-function shareless(step: Step): Step {
-  if (!step.ok) return step;
-  const { share, ...rest } = step;
-  return rest;
-}
-
-function pick(request: CertifyRequest): Pick<CounterEntry, "instance" | "counter" | "value"> {
-  const { view, seq } = request.value; // A copy: the host may change its own while we wait for the disk.
-  return { instance: request.instance, counter: request.counter, value: { view, seq } };
 }

@@ -2,7 +2,7 @@ import type { TLSSocket } from "node:tls";
 import { NOTICE_PROTOCOL } from "@destiny/client/replica-link";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
-import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
+import { encodeFrame, encodeFrames, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { RefusalCode } from "@destiny/core/wire/reply";
 import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
@@ -46,7 +46,9 @@ export class ClientConnection {
   readonly #parser: FrameParser;
   #deadline: Countdown;
   #closed = false;
-  #corked = false;
+  /** Messages of this callback. */
+  readonly #leaving: Uint8Array[] = [];
+  #leavingBytes = 0;
   /** Bytes of a frame that is not complete, and when its first one came. */
   #partialBytes = 0;
   #partialSinceMillis = 0;
@@ -80,28 +82,21 @@ export class ClientConnection {
     this.#parser.frameBytesMax = MESSAGE_BYTES_MAX;
   }
 
-  /** Writes a message that was encoded. Closes the connection if it reads too slowly. */
-  send(frame: Uint8Array): void {
+  /** Writes a message that was encoded, with all others of this callback: before what is for peers. Closes the connection if it reads too slowly. */
+  send(message: Uint8Array): void {
     if (this.#closed) return;
     const { limits, traffic } = this.#owner;
-    const waiting = this.#socket.writableLength + frame.length;
+    const bytes = HEADER_BYTES + message.length;
+    const waiting = this.#socket.writableLength + this.#leavingBytes + bytes;
     if (waiting > limits.backlogBytesMax || this.#waitingWrites >= WAITING_WRITES_MAX) {
       return this.close("slow-reader");
     }
     if (this.#waitingWrites === 0) this.#progressMillis = runningMillis();
     this.#waitingWrites += 1;
     traffic.framesOut += 1;
-    traffic.bytesOut += frame.length;
-    // What is sent in one turn goes out in one write: answers come in batches.
-    if (!this.#corked) {
-      this.#corked = true;
-      this.#socket.cork();
-      setImmediate(() => {
-        this.#corked = false;
-        this.#socket.uncork();
-      });
-    }
-    this.#socket.write(frame, this.#written);
+    traffic.bytesOut += bytes;
+    this.#leavingBytes += bytes;
+    if (this.#leaving.push(message) === 1) process.nextTick(this.#flush);
   }
 
   /** Stops reading: TCP slows the client down. */
@@ -133,6 +128,7 @@ export class ClientConnection {
   refuse(code: RefusalCode, fault: ClientFault, client: Digest): void {
     if (this.#closed) return;
     const refusal = { type: "refusal", client, timestamp: 0, code, coordinator: 0 } as const;
+    this.#flush();
     this.#socket.end(encodeFrame(encodeReplicaMessage(refusal)));
     // What still comes is read and dropped, or the system would answer with a reset that overtakes our words.
     this.#socket.resume();
@@ -177,9 +173,17 @@ export class ClientConnection {
     this.#owner.onFrame(this, frame.length === frame.buffer.byteLength ? frame : frame.slice());
   }
 
-  readonly #written = (): void => {
-    this.#waitingWrites -= 1;
-    this.#progressMillis = runningMillis();
+  readonly #flush = (): void => {
+    const messages = this.#leaving.splice(0);
+    const { length } = messages;
+    this.#leavingBytes = 0;
+    if (this.#closed || length === 0) return;
+    const bytes = encodeFrames(messages);
+    // What has to wait for the client must not keep a whole buffer of the pool in memory.
+    this.#socket.write(this.#socket.writableLength > 0 ? bytes.slice() : bytes, () => {
+      this.#waitingWrites -= length;
+      this.#progressMillis = runningMillis();
+    });
   };
 }
 

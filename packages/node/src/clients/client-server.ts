@@ -11,7 +11,6 @@ import {
   encodeReplicaMessage,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
-import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -34,7 +33,6 @@ import { newTraffic } from "./traffic.ts";
 const SWEEP_MILLIS = 1_000;
 /** One client of so many hears at each sweep that the replica is crowded: if all left at once, the next replica would be. */
 const CLIENTS_PER_TOLD = 20;
-const HEARTBEAT_FRAME = encodeFrame(HEARTBEAT);
 /** The client signed a timestamp that is not after its last one. */
 const PASSED: readonly RefusalCode[] = [RefusalCode.TimestampUsed, RefusalCode.Superseded];
 const NOBODY: Digest = "\0".repeat(32);
@@ -88,12 +86,12 @@ export class ClientServer {
 
   /** Sends a message to every connection of a client; to nobody if it has none. */
   send(client: Digest, message: ReplicaMessage): void {
-    let frame: Uint8Array | undefined;
+    let encoded: Uint8Array | undefined;
     const isLate = message.type === "refusal" && PASSED.includes(message.code);
     for (const connection of [...this.#registry.of(client)]) {
       if (isLate) this.#notify(connection, client);
-      frame ??= encodeFrame(encodeReplicaMessage(message));
-      connection.send(frame);
+      encoded ??= encodeReplicaMessage(message);
+      connection.send(encoded);
     }
   }
 
@@ -142,7 +140,7 @@ export class ClientServer {
     const [first] = connection.clients;
     if (frame === TOO_LONG) return connection.refuse(RefusalCode.Malformed, "frame-length", first ?? NOBODY);
     if (connection.takesNotices && first !== undefined && isHeartbeat(frame)) {
-      return connection.send(HEARTBEAT_FRAME);
+      return connection.send(HEARTBEAT);
     }
     const message = decode(frame);
     if (message?.type === "hello") return this.#onHello(connection, message);
@@ -171,11 +169,11 @@ export class ClientServer {
     this.#admissions.get(connection)?.();
     this.#notify(connection, client);
     const welcome = { type: "welcome", replica, coordinator: coordinatorOf(client) } as const;
-    connection.send(encodeFrame(encodeReplicaMessage(welcome)));
+    connection.send(encodeReplicaMessage(welcome));
   }
 
   #notify(connection: ClientConnection, client: Digest): void {
-    if (connection.takesNotices) connection.send(encodeFrame(encodeNotice(this.#options.noticeFor(client))));
+    if (connection.takesNotices) connection.send(encodeNotice(this.#options.noticeFor(client)));
   }
 
   #deliver(

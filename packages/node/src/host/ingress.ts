@@ -122,7 +122,12 @@ export class Ingress {
     const needed = frame === null ? null : checks(frame.instance, frame.message);
     if (frame !== null && needed !== null) frames.remember(frame.message, bytes);
     if (frame !== null && needed !== null && needed.length > 0) {
-      return this.#verify(from, { ...frame, bytes: bytes.length, needed });
+      return this.#verify(from, {
+        instance: frame.instance,
+        message: frame.message,
+        bytes: bytes.length,
+        needed,
+      });
     }
     this.#release(from, bytes.length, 0);
     if (frame === null) report(from, Misbehaviour.BadFrame);

@@ -129,8 +129,8 @@ export class JobRunner {
       if (outcome?.ok === true) {
         const { share = NOTHING, certificate, old } = outcome;
         if (outcome.share !== undefined) this.#own.add(outcome.share);
-        const result = { type: "certified", share, certificate, ...(old !== undefined && { old }) } as const;
-        this.#complete(job, result);
+        const result = { type: "certified", share, certificate } as const;
+        this.#complete(job, old === undefined ? result : { ...result, old });
       } else this.#complete(job, { type: "refused" });
     }
   }

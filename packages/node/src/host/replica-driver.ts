@@ -12,7 +12,7 @@ import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids"
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
 import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
-import { type AssignRequest, type Message, Proposal } from "@destiny/core/wire/messages";
+import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
@@ -39,7 +39,7 @@ const UNDER_WAY_MAX = 32_768;
 /** How frames leave for peers. */
 export interface Links {
   send(to: ReplicaId, frame: Uint8Array): void;
-  broadcast(frame: Uint8Array): void;
+  broadcast(frame: Uint8Array, isUrgent: boolean): void;
   pause(peer: ReplicaId): void;
   resume(peer: ReplicaId): void;
 }
@@ -163,14 +163,14 @@ export class ReplicaDriver<R extends Driven> {
 
   /** A request as a client sent it. Returns whether its signature is the client's, once it has been taken or refused. */
   async submit(request: Request): Promise<boolean> {
-    await this.#options.verifier.authentic([requestCheck(request)]);
+    await this.#options.verifier.clientsOnly([requestCheck(request)]);
     this.#step(() => this.replica.submit(request));
     return request.valid === true;
   }
 
   /** A client's wish for another coordinator, as it sent it. Returns the same. */
   async reassign(request: AssignRequest): Promise<boolean> {
-    await this.#options.verifier.authentic([assignCheck(request)]);
+    await this.#options.verifier.clientsOnly([assignCheck(request)]);
     this.#step(() => this.replica.reassign(request));
     return request.valid === true;
   }
@@ -246,8 +246,11 @@ export class ReplicaDriver<R extends Driven> {
     switch (effect.type) {
       case "send":
         return links.send(effect.to, this.#frames.of(effect.instance, effect.message));
-      case "broadcast":
-        return links.broadcast(this.#frames.of(effect.instance, effect.message));
+      case "broadcast": {
+        // Peers only keep a proof of execution, for clients that ask again.
+        const isUrgent = !(effect.message instanceof ExecProof);
+        return links.broadcast(this.#frames.of(effect.instance, effect.message), isUrgent);
+      }
       case "certify":
         return this.#jobs.certify(effect);
       case "reply":

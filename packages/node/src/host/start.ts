@@ -106,7 +106,7 @@ async function assemble(
     verifier,
     links: {
       send: (to, frame) => links.mesh?.send(to, frame),
-      broadcast: (frame) => links.mesh?.broadcast(frame),
+      broadcast: (frame, isUrgent) => links.mesh?.broadcast(frame, isUrgent),
       pause: (peer) => links.mesh?.pause(peer),
       resume: (peer) => links.mesh?.resume(peer),
     },

@@ -1,7 +1,7 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** Signatures looked at, or being looked at: a header comes as a proposal and again as evidence, a batch may come twice. */
+/** Signatures looked at, or being looked at: a header comes as a proposal and again as evidence. */
 export class VerifiedCache {
   readonly #known: BoundedMap<string, Promise<boolean>>;
 

@@ -17,17 +17,17 @@ import {
 } from "@destiny/core/wire/statement";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Signed } from "@destiny/crypto/signatures/ed25519";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import type { KeyTables, TrustedIdentity } from "./key-tables.ts";
+import { RequestVerdicts } from "./request-verdicts.ts";
 import { VerifiedCache } from "./verified-cache.ts";
 
-/** Answers remembered: some seconds' worth of clients' signatures, so that repeating a batch costs nobody anything. */
-const CACHE_MAX = 16_384;
+/** Answers about replicas' signatures that are remembered: those of several windows. */
+const CACHE_MAX = 4_096;
 
 /** Clients' signatures of one message that are under way at a time, 10 ms of work: others' come in between. */
 const CLIENTS_MAX = 256;
-/** So few checks are carried out at once: the next message, which may belong to this one, is then ready in the same turn. */
-const FEW = 32;
 
 export interface VerifierOptions {
   readonly preamble: Preamble;
@@ -46,6 +46,7 @@ export interface VerifierOptions {
 export class Verifier {
   readonly #options: VerifierOptions;
   readonly #cache: VerifiedCache = new VerifiedCache(CACHE_MAX);
+  readonly #requests: RequestVerdicts = new RequestVerdicts();
 
   constructor(options: VerifierOptions) {
     this.#options = options;
@@ -56,23 +57,29 @@ export class Verifier {
    * come last, for there may be thousands of them, and only under a good certificate is somebody to blame for that.
    */
   async authentic(checks: readonly Check[]): Promise<boolean> {
-    const few = checks.length <= FEW;
-    const own = few ? checks : checks.filter(({ type }) => type !== "client" && type !== "admission");
-    const answers = await Promise.all(own.map((check) => this.#carryOut(check)));
-    if (!answers.every((good) => good)) return false;
-    if (!few) await this.clientsOnly(checks);
-    return true;
+    const own: Promise<boolean>[] = [];
+    for (const check of checks) if (!("subject" in check)) own.push(this.#carryOut(check));
+    let authentic = true;
+    for (const good of await Promise.all(own)) authentic &&= good;
+    if (authentic && own.length < checks.length) await this.clientsOnly(checks);
+    return authentic;
   }
 
   /** Our own log needs no check of certificates, but execution must know about what clients and new subsystems sign. */
   async clientsOnly(checks: readonly Check[]): Promise<void> {
-    const unknown = checks.filter((check) => "subject" in check && check.subject.valid === null);
+    const unknown: ClientCheck[] = [];
+    for (const check of checks) {
+      if (check.type === "client" && !this.#isKnown(check)) unknown.push(check);
+      else if (check.type === "admission") await this.#admission(check);
+    }
     for (let first = 0; first < unknown.length; first += CLIENTS_MAX) {
-      await Promise.all(unknown.slice(first, first + CLIENTS_MAX).map((check) => this.#carryOut(check)));
+      const some = unknown.slice(first, first + CLIENTS_MAX);
+      const verdicts = await this.#options.signatures.verifyMany(some.map((check) => this.#signedOf(check)));
+      for (const [index, check] of some.entries()) this.#note(check, verdicts[index] === true);
     }
   }
 
-  #carryOut(check: Check): Promise<boolean> {
+  #carryOut(check: Exclude<Check, ClientCheck | AdmissionCheck>): Promise<boolean> {
     switch (check.type) {
       case "identity":
         return this.#identity(check);
@@ -80,10 +87,6 @@ export class Verifier {
         return this.#certificate(check);
       case "share":
         return this.#share(check);
-      case "client":
-        return this.#client(check);
-      case "admission":
-        return this.#admission(check);
       case "later":
         return Promise.resolve(false);
     }
@@ -129,24 +132,27 @@ export class Verifier {
     return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
-  async #admission(check: AdmissionCheck): Promise<boolean> {
+  async #admission(check: AdmissionCheck): Promise<void> {
     check.subject.valid ??= (await this.#options.admission?.(check)) ?? false;
-    return true;
   }
 
-  async #client(check: ClientCheck): Promise<boolean> {
-    if (check.subject.valid !== null) return true;
-    const { preamble, signatures } = this.#options;
-    const { statement, signature } = check;
+  /** Whether a client's signature needs no verification: its subject has the answer then. */
+  #isKnown({ subject, statement, signature }: ClientCheck): boolean {
+    if (statement.type === "request") subject.valid ??= this.#requests.get(statement.digest, signature);
+    return subject.valid !== null;
+  }
+
+  #signedOf({ client, statement, signature }: ClientCheck): Signed {
+    const { preamble } = this.#options;
     const message =
       statement.type === "request"
         ? requestStatement(preamble, statement.digest)
         : assignStatement(preamble, statement.coordinator, statement.nonce);
-    const publicKey = fromDigest(check.client);
-    // The key is part of what is remembered: the statement does not name it.
-    check.subject.valid = await this.#cache.answer([message, publicKey, signature], () =>
-      signatures.verify({ publicKey, message, signature }),
-    );
-    return true;
+    return { publicKey: fromDigest(client), message, signature };
+  }
+
+  #note({ subject, statement, signature }: ClientCheck, good: boolean): void {
+    subject.valid = good;
+    if (statement.type === "request") this.#requests.set(statement.digest, signature, good);
   }
 }

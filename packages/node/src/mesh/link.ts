@@ -13,6 +13,8 @@ import { HEARTBEAT_PROTOCOL } from "./tls.ts";
  */
 const WRITE_BYTES = 262_144;
 const KEEP_ALIVE_MILLIS = 5_000;
+/** How long a frame that is not urgent waits for another: a write of its own wakes the peer. */
+const LINGER_MILLIS = 20;
 
 /** Whom a link tells. Calls come one at a time, never from within `send`. */
 export interface LinkOwner {
@@ -47,6 +49,7 @@ export class Link {
   #opened = false;
   #closed = false;
   #scheduled = false;
+  #lingering: NodeJS.Timeout | null = null;
   /** Bytes that the socket has and the kernel does not yet; 0 if no write is under way. */
   #bytesInFlight = 0;
   #framesInFlight = 0;
@@ -89,14 +92,15 @@ export class Link {
 
   /**
    * Queues a frame, to be written with all others of this turn of the event loop. Drops it if the queue is
-   * full.
+   * full. One that is not urgent waits a moment for one that is.
    */
-  send(frame: Uint8Array): void {
+  send(frame: Uint8Array, isUrgent = true): void {
     if (!this.#queue.push(frame)) {
       this.peer.statistics.framesDropped += 1;
       return;
     }
     if (this.#scheduled || this.#bytesInFlight > 0) return;
+    if (!isUrgent) return this.#linger();
     this.#scheduled = true;
     setImmediate(this.#flush);
   }
@@ -160,9 +164,16 @@ export class Link {
     return this.#heartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
   }
 
+  #linger(): void {
+    if (this.#lingering !== null) return;
+    this.#lingering = setTimeout(this.#flush, LINGER_MILLIS);
+  }
+
   /** One write at a time: its end is the sign of progress, and meanwhile the next frames gather. */
   readonly #flush = (): void => {
     this.#scheduled = false;
+    if (this.#lingering !== null) clearTimeout(this.#lingering);
+    this.#lingering = null;
     if (this.#closed || this.#bytesInFlight > 0) return;
     const waiting = this.#queue.length;
     const pieces = this.#queue.take(WRITE_BYTES);
@@ -173,6 +184,7 @@ export class Link {
     this.#bytesInFlight = pieces.reduce((sum, piece) => sum + piece.length, last.length);
     this.#progressMillis = runningMillis();
     this.#hasSpoken = true;
+    if (pieces.length === 0) return void this.#socket.write(last, this.#written);
     this.#socket.cork();
     for (const piece of pieces) this.#socket.write(piece);
     this.#socket.write(last, this.#written);

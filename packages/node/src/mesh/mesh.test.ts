@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import { certify, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
 const certificates = await certify(3);
 let bed: TestBed;
@@ -35,6 +35,24 @@ test("two replicas exchange frames of all sizes, in order", async () => {
     expect(Buffer.compare(atZero, new Uint8Array(size).fill(index + 101))).toBe(0);
   }
   expect([...zero.faults, ...one.faults]).toEqual([]);
+});
+
+test("what is not urgent waits for the next frame, or leaves by itself after a moment", async () => {
+  const [zero, one] = [await bed.open(0), await bed.open(1)];
+  await until(() => zero.mesh.linked(1) && one.mesh.linked(0) && zero.mesh.backlogBytes(1) === 0);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  try {
+    zero.mesh.broadcast(Buffer.from("first"), false);
+    for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+    expect(zero.mesh.backlogBytes(1)).toBeGreaterThan(0);
+  } finally {
+    vi.useRealTimers();
+  }
+  zero.mesh.send(1, Buffer.from("second"));
+  await until(() => one.frames.length === 2 && zero.mesh.backlogBytes(1) === 0);
+  zero.mesh.broadcast(Buffer.from("third"), false);
+  await until(() => one.frames.length === 3);
+  expect(one.frames.map(({ frame }) => text(frame))).toEqual(["first", "second", "third"]);
 });
 
 test("three replicas: a broadcast reaches each other one once, and the totals agree", async () => {

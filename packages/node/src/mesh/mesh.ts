@@ -81,10 +81,10 @@ export class Mesh {
     this.#sendTo(this.#peer(to), frame);
   }
 
-  /** Queues the same bytes for all peers. */
-  broadcast(frame: Uint8Array): void {
+  /** Queues the same bytes for all peers. If they are not urgent, they leave with the next frame, or after a moment. */
+  broadcast(frame: Uint8Array, isUrgent = true): void {
     this.#checkFrame(frame);
-    for (const peer of this.#peers.values()) this.#sendTo(peer, frame);
+    for (const peer of this.#peers.values()) this.#sendTo(peer, frame, isUrgent);
   }
 
   /** Bytes that wait for a peer. */
@@ -154,9 +154,9 @@ export class Mesh {
     );
   }
 
-  #sendTo(peer: Peer, frame: Uint8Array): void {
+  #sendTo(peer: Peer, frame: Uint8Array, isUrgent = true): void {
     if (peer.link === undefined) peer.statistics.framesDropped += 1;
-    else peer.link.send(frame);
+    else peer.link.send(frame, isUrgent);
   }
 
   #startDialer(peer: Peer, tls: ConnectionOptions): void {

@@ -4,7 +4,7 @@ import type { MeshFault, MeshPeer, PeerStatistics } from "./options.ts";
 /** What the mesh does with a live link. */
 export interface LiveLink {
   readonly backlogBytes: number;
-  send(frame: Uint8Array): void;
+  send(frame: Uint8Array, isUrgent?: boolean): void;
   pause(): void;
   resume(): void;
   close(fault?: MeshFault): void;

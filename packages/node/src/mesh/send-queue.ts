@@ -1,5 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { HEADER_BYTES } from "@destiny/core/wire/frame-parser";
+import { Writer } from "@destiny/core/wire/writer";
 
 /**
  * Smaller frames are copied together, since a write costs more than a copy; larger ones are written as they
@@ -89,22 +90,19 @@ export class SendQueue {
 
   /** The small frames at the head, copied together, with the header of the large one that follows them. */
   #takeRun(budget: number): Uint8Array {
-    const run = new Uint8Array(this.#runBytes(budget));
-    const view = new DataView(run.buffer);
-    let at = 0;
-    while (at < run.length) {
+    const bytes = this.#runBytes(budget);
+    const run = Writer.pooled(bytes);
+    while (run.length < bytes) {
       const frame = this.#frameAt(this.#first);
-      view.setUint32(at, frame.length, true);
-      at += HEADER_BYTES;
+      run.u32(frame.length);
       if (frame.length >= COPY_BELOW_BYTES) {
         this.#taken = HEADER_BYTES;
         break;
       }
-      run.set(frame, at);
-      at += frame.length;
+      run.raw(frame);
       this.#drop();
     }
-    return run;
+    return run.finish();
   }
 
   #runBytes(budget: number): number {

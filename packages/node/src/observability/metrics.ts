@@ -43,6 +43,28 @@ export function createMetrics(options: { readonly processMetrics: boolean }): Me
   };
 }
 
+/** Values on their way to a metric. The library takes many at once in a fraction of the time: its code is in no cache between two slots. */
+class Recorded {
+  readonly #values: Float64Array = new Float64Array(64);
+  readonly #take: (value: number) => void;
+  #count = 0;
+
+  constructor(take: (value: number) => void) {
+    this.#take = take;
+  }
+
+  add(value: number): void {
+    this.#values[this.#count] = value;
+    this.#count += 1;
+    if (this.#count === this.#values.length) this.flush();
+  }
+
+  flush(): void {
+    for (const value of this.#values.subarray(0, this.#count)) this.#take(value);
+    this.#count = 0;
+  }
+}
+
 type SpanRecorders = Pick<
   Metrics,
   "batchProposed" | "certified" | "combined" | "verified" | "groupSynced" | "httpAnswered"
@@ -50,9 +72,16 @@ type SpanRecorders = Pick<
 
 function spanRecorders(registry: Registry): SpanRecorders {
   const registers = [registry];
-  const histogram = (name: string, help: string, buckets: number[]): Histogram =>
-    new Histogram({ name, help, buckets, registers });
-  const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
+  const histogram = (name: string, help: string, buckets: number[]): Recorded => {
+    const made: Histogram = new Histogram({ name, help, buckets, registers, collect: () => values.flush() });
+    const values: Recorded = new Recorded((value) => made.observe(value));
+    return values;
+  };
+  const counter = (name: string, help: string): Recorded => {
+    const made: Counter = new Counter({ name, help, registers, collect: () => values.flush() });
+    const values: Recorded = new Recorded((value) => made.inc(value));
+    return values;
+  };
   const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BYTES);
   const certify = histogram("destiny_certify_seconds", "Time to make our own shares, per group", SECONDS);
   const certifyCount = counter("destiny_certified_total", "Own shares made");
@@ -73,19 +102,19 @@ function spanRecorders(registry: Registry): SpanRecorders {
     registers,
   });
   return {
-    batchProposed: (bytes) => batch.observe(bytes),
+    batchProposed: (bytes) => batch.add(bytes),
     certified(count, seconds) {
-      certifyCount.inc(count);
-      certify.observe(seconds);
+      certifyCount.add(count);
+      certify.add(seconds);
     },
-    combined: (seconds) => combine.observe(seconds),
+    combined: (seconds) => combine.add(seconds),
     verified(count, seconds) {
-      verifyCount.inc(count);
-      verify.observe(seconds);
+      verifyCount.add(count);
+      verify.add(seconds);
     },
     groupSynced(records, seconds) {
-      groupRecords.observe(records);
-      sync.observe(seconds);
+      groupRecords.add(records);
+      sync.add(seconds);
     },
     httpAnswered: (method, status, seconds) => http.observe({ method, status }, seconds),
   };

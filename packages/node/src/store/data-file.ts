@@ -1,6 +1,7 @@
-import { closeSync, existsSync, fdatasync, fstatSync, ftruncate, openSync, readSync, write } from "node:fs";
+import { closeSync, existsSync, fstatSync, ftruncate, openSync, readSync } from "node:fs";
 import { promisify } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { writeZeroes } from "@destiny/crypto/files/writing";
 import { PageClaims } from "./page-claims.ts";
 import { TreeCheck, type TreeHeader } from "./tree-check.ts";
 import { pageHead } from "./tree-page.ts";
@@ -38,10 +39,7 @@ const GROWTH_BYTES = 16 * 1024 * 1024;
 const LARGE_BYTES = 256 * 1024;
 /** Growth starts when less than this is left, so that no commit has to wait for it. */
 const HEADROOM_BYTES = 8 * 1024 * 1024;
-const ZEROES: Uint8Array = new Uint8Array(1024 * 1024);
-const writeTo = promisify(write);
 const truncate = promisify(ftruncate);
-const syncData = promisify(fdatasync);
 /** Pages that a commit may add beside its values: the branches of the tree and the list of free pages. */
 const COMMIT_OVERHEAD_PAGES = 256;
 
@@ -146,16 +144,8 @@ export class DataFile {
   async #append(isSparse: boolean): Promise<void> {
     const end = Math.ceil((this.#bytes + 1) / GROWTH_BYTES) * GROWTH_BYTES;
     if (isSparse) await truncate(this.#fd, end);
-    else await this.#writeZeroes(end);
+    else await writeZeroes(this.#fd, { start: this.#bytes, end });
     this.#bytes = end;
-  }
-
-  async #writeZeroes(end: number): Promise<void> {
-    for (let at = this.#bytes; at < end; ) {
-      const { bytesWritten } = await writeTo(this.#fd, ZEROES, 0, Math.min(ZEROES.length, end - at), at);
-      at += bytesWritten;
-      await syncData(this.#fd);
-    }
   }
 }
 

@@ -193,7 +193,8 @@ export class GroupCommit {
       ...accountAfter(this.#account, group),
       ...(this.#ahead !== null && { run: this.#ahead.run, position: this.#stored + group.length }),
     };
-    const operations: Operation[] = group.flatMap((unit) => unit.operations);
+    const operations: Operation[] = [];
+    for (const unit of group) for (const operation of unit.operations) operations.push(operation);
     const bytes = group.reduce((sum, unit) => sum + unit.bytes, 0);
     operations.push({ key: METADATA_KEYS.account, value: Buffer.from(JSON.stringify(account)) });
     this.#startedMillis = performance.now();

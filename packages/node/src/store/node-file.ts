@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
-import { writeAll } from "@destiny/crypto/files/write-all";
+import { writeAll } from "@destiny/crypto/files/writing";
 import { prefetchFilePages } from "@destiny/crypto/memory/file-pages";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";

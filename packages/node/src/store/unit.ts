@@ -64,7 +64,7 @@ const REMOVED = 0xffff_ffff;
 
 /** A unit in bytes. */
 export function encodeUnit({ operations, keys, checksum, bytes }: Unit): Uint8Array {
-  const out = new Writer(bytes + 32 * operations.length + 16);
+  const out = Writer.pooled(bytes + 32 * operations.length + 16);
   out
     .u32(keys >>> 0)
     .u32(checksum >>> 0)

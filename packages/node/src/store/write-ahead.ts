@@ -7,7 +7,7 @@ import { encodeUnit, type Unit } from "./unit.ts";
  * What is longer waits for the store's file, which takes it once. By the keeper it is copied three times and written twice, and
  * that costs more than the file's second flush.
  */
-const KEPT_BYTES_MAX = 32 * 1024;
+const KEPT_BYTES_MAX = 128 * 1024;
 /** Bytes that the keeper has and the store's file has not, above which the file comes first. */
 const AHEAD_BYTES_MAX = 2 * 1024 * 1024;
 

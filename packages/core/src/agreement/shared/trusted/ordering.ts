@@ -126,7 +126,7 @@ export class Ordering<Slot extends TrustedSlot>
     const slot = this.slots.claim(seq);
     const { extension } = this.place.base.standing;
     const draft = { kind: MessageKind.Prepare, view: this.view, seq, digest: value.digest, extension };
-    slot.proposal = new Proposal({ ...draft, certificate: NOTHING, share: NOTHING, value, evidence });
+    slot.proposal = new Proposal({ certificate: NOTHING, share: NOTHING, value, evidence, ...draft });
     this.voting.sign(slot, slot.proposal);
     return seq;
   }
