@@ -99,10 +99,15 @@ function readReplicaMessage(input: Reader): ReplicaMessage {
       return { type: "welcome", replica: input.u16(), coordinator: input.u16() };
     case Kind.Proven:
       return readProven(input);
-    case Kind.Plain: {
-      const place = { client: input.digest(), timestamp: input.u48(), seq: input.u48(), entry: input.u16() };
-      return { type: "plain", ...place, results: readResults(input) };
-    }
+    case Kind.Plain:
+      return {
+        type: "plain",
+        client: input.digest(),
+        timestamp: input.u48(),
+        seq: input.u48(),
+        entry: input.u16(),
+        results: readResults(input),
+      };
     case Kind.Refusal:
       return readRefusal(input);
     default:
