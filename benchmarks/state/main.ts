@@ -1,5 +1,5 @@
 // What a state costs that grows: memory, restarts, lost disks, checkpoints. Usage: npm run bench:state -- --help
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
@@ -9,20 +9,21 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { Command, InvalidArgumentError } from "commander";
+import { memoryOf, processorSecondsOf, writtenTo } from "./linux-counters.ts";
 
 const ABOUT = `
 Three replicas on this machine, with all defaults. For each number of keys a new cluster is filled, and then measured: memory
 of a replica; what each writes for 600 puts of scattered keys, one after the other, and the longest of them; a clean restart; and
 a start after its data folder was deleted, until it has what the others have. The speed of that is of keys and values, and without
 the start of the process. One replica is looked at, the last, and the first for what sending its state costs. With --minutes, eight
-puts of scattered keys are under way all the time before the restarts. Bytes written are those of the whole disk, divided by three:
+puts of scattered keys are under way all the time before the restarts. At the end they are under way while the replica is down, and
+then while it fetches the state once more. Bytes written are those of the whole disk, divided by three:
 let nothing else write to it.`;
 
 const REPLICAS = 3;
 const OBSERVED = 2;
 /** One of those that send their state to it. */
 const SENDER = 0;
-const SECTOR_BYTES = 512;
 const VALUE_BYTES = 500;
 const PUTS = 600;
 /** Commands under one signature while the cluster is filled. */
@@ -47,6 +48,9 @@ interface Row {
   readonly fetchMBPerSecond: number;
   /** The same for further losses of the disk: the peers have just read their state. */
   readonly againMBPerSecond: readonly number[];
+  /** Puts while the replica is down, and then while it fetches the state. */
+  readonly without: Load;
+  readonly beside: Load;
   /** Of a replica that has sent its state. */
   readonly senderPeakMB: number;
   /** Of the replica's process, from its start until then. */
@@ -54,9 +58,10 @@ interface Row {
   readonly viewChanges: number;
 }
 
-/** What some minutes of puts came to. */
+/** What puts came to that were under way all the time. */
 interface Load {
-  readonly minutes: number;
+  /** By one replica, for each put. */
+  readonly writtenKB: number;
   readonly putsPerSecond: number;
   readonly longestMillis: number;
 }
@@ -102,13 +107,20 @@ async function run({ keys, minutes, json }: Options): Promise<void> {
       line(`written by a replica for ${PUTS} puts`, (row) => `${row.writtenMB} MB`),
       line("a put: median, longest", (row) => `${row.medianMillis} ms, ${row.longestMillis} ms`),
       line("the longest put beside the first checkpoint", (row) => `${row.firstLongestMillis} ms`),
-      ...(minutes === 0 ? [] : [line(`${minutes} minutes of load`, ({ load }) => describe(load as Load))]),
+      ...(minutes === 0
+        ? []
+        : [
+            line(`${minutes} minutes of load`, ({ load }) => describe(load as Load)),
+            line("written by a replica for each of these puts", ({ load }) => `${load?.writtenKB} kB`),
+          ]),
       line("view changes before the restarts", (row) => `${row.viewChanges}`),
       line("restart of one replica", (row) => `${row.restartSeconds} s`),
       line("a lost disk fetched again", (row) => `${row.fetchSeconds} s`),
       line("speed of that, without the start", (row) => `${row.fetchMBPerSecond} MB/s`),
       line("processor time of that replica", (row) => `${row.fetchProcessorSeconds} s`),
       line("speed of a second and a third time", (row) => `${row.againMBPerSecond.join(", ")} MB/s`),
+      line("load while that replica is down", (row) => describe(row.without)),
+      line("load while it fetches the state", (row) => describe(row.beside)),
       line("peak memory of a replica that sent its state", (row) => `${row.senderPeakMB} MB`),
     ]),
   );
@@ -130,7 +142,7 @@ async function measure(keys: number, minutes: number): Promise<Row> {
     const client = await connect({ cluster: cluster.description, deadlineMillis: 120_000 });
     await fill(cluster, client, keys);
     const puts = await putScattered(cluster, client, keys);
-    const load = minutes === 0 ? null : await putFor(minutes, client, keys);
+    const load = minutes === 0 ? null : await putUntil(pause(60_000 * minutes), cluster, client, keys);
     const viewChanges = await viewsOf(cluster);
     const row = { keys, ...puts, load, viewChanges, ...memoryOf(pidOf(cluster)) };
     note(JSON.stringify(row)); // The rest may take long.
@@ -138,9 +150,13 @@ async function measure(keys: number, minutes: number): Promise<Row> {
     const fetch = await timeOfFetch(cluster, keys);
     const fetchProcessorSeconds = processorSecondsOf(pidOf(cluster));
     const again = [await timeOfFetch(cluster, keys), await timeOfFetch(cluster, keys)];
+    await cluster.stopReplica(OBSERVED);
+    const without = await putUntil(pause(10_000), cluster, client, keys);
+    await cluster.startReplica(OBSERVED);
+    const beside = await putUntil(timeOfFetch(cluster, keys), cluster, client, keys);
     await client.close();
     return {
-      ...{ ...row, fetchProcessorSeconds },
+      ...{ ...row, fetchProcessorSeconds, without, beside },
       restartSeconds: tenths(restart.seconds),
       fetchSeconds: tenths(fetch.seconds),
       fetchMBPerSecond: fetch.speed,
@@ -211,14 +227,23 @@ async function putScattered(
   };
 }
 
-/** Writes scattered keys for some minutes, and says after each how fast it went. */
-async function putFor(minutes: number, client: Client, keys: number): Promise<Load> {
+/** Writes scattered keys until something has ended, and says after each minute how fast it went. */
+async function putUntil(
+  end: Promise<unknown>,
+  cluster: LocalCluster,
+  client: Client,
+  keys: number,
+): Promise<Load> {
   const start = performance.now();
-  const end = start + 60_000 * minutes;
+  const before = writtenTo(cluster.replicaDirectory(SENDER));
+  let isOver = false;
+  const ended = end.finally(() => {
+    isOver = true;
+  });
   let done = 0;
   let longest = 0;
   const one = async (): Promise<void> => {
-    for (let now = performance.now(); now < end; ) {
+    for (let now = performance.now(); !isOver; ) {
       done += 1;
       await client.submit([put((done * 7_919) % keys, done % 256)]);
       const next = performance.now();
@@ -227,10 +252,11 @@ async function putFor(minutes: number, client: Client, keys: number): Promise<Lo
     }
   };
   const report = setInterval(() => note(`${done} puts, longest ${Math.round(longest)} ms`), 60_000);
-  await Promise.all(Array.from({ length: UNDER_WAY }, one));
+  await Promise.all([ended, ...Array.from({ length: UNDER_WAY }, one)]);
   clearInterval(report);
   const putsPerSecond = Math.round((1_000 * done) / (performance.now() - start));
-  return { minutes, putsPerSecond, longestMillis: Math.round(longest) };
+  const writtenKB = tenths((writtenTo(cluster.replicaDirectory(SENDER)) - before) / REPLICAS / done / 1e3);
+  return { writtenKB, putsPerSecond, longestMillis: Math.round(longest) };
 }
 
 /** Stops a replica, changes something, and starts it: seconds until it has executed what the others had, from the start and from when it is ready. */
@@ -295,33 +321,6 @@ function pidOf(cluster: LocalCluster, id = OBSERVED): number {
   const pid = cluster.processes.get(id)?.pid;
   if (pid === undefined) throw new Error("the replica does not run");
   return pid;
-}
-
-/**
- * Bytes written to the disk that holds the folder, by whomever. What Linux counts for a single process is far more than it writes: where one
- * block of a large piece of the page cache changes, all of it counts.
- */
-function writtenTo(folder: string): number {
-  const { dev } = statSync(folder);
-  const device = `${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
-  const sectors = readFileSync(`/sys/dev/block/${device}/stat`, "utf8").trim().split(/\s+/)[6];
-  return Number(sectors) * SECTOR_BYTES;
-}
-
-function memoryOf(pid: number): Pick<Row, "residentMB" | "peakMB"> {
-  const kB = (name: string): number =>
-    numberIn(`/proc/${pid}/status`, new RegExp(`^${name}:\\s+(\\d+)`, "m"));
-  return { residentMB: Math.round(kB("VmRSS") / 1e3), peakMB: Math.round(kB("VmHWM") / 1e3) };
-}
-
-/** Linux counts in hundredths of a second, in the fourteenth and fifteenth field. */
-function processorSecondsOf(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
-  return Math.round((Number(fields[11]) + Number(fields[12])) / 10) / 10;
-}
-
-function numberIn(path: string, pattern: RegExp): number {
-  return Number(pattern.exec(readFileSync(path, "utf8"))?.[1]);
 }
 
 function pause(millis: number): Promise<void> {
