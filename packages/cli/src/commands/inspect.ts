@@ -50,7 +50,7 @@ function describe({ cluster, replica, records, checkpoint, damage }: Inspection)
   const saved =
     checkpoint === null
       ? "no checkpoint yet"
-      : `checkpoint at slot ${checkpoint.seq}: ${checkpoint.pages} of ${checkpoint.pageCount} pages, ` +
+      : `checkpoint at slot ${checkpoint.seq}: ${checkpoint.pageCount} pages (${checkpoint.pages} with those of older ones), ` +
         `${checkpoint.nodes} nodes of the state's tree, ${checkpoint.metaBytes} bytes of other state`;
   return [
     `replica ${replica} of cluster ${cluster}`,
