@@ -60,10 +60,7 @@ export interface Agreement {
   hasDecided(seq: SequenceNumber): boolean;
   /** Proposes at the next slot, which it returns. Only when {@link mayPropose}. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber;
-  /**
-   * The header of a proposal of ours that our trusted subsystem is certifying: what refers to it may be certified together with it.
-   * Absent in protocols that rely on no trusted subsystem.
-   */
+  /** The header of a proposal of ours that our signer is certifying: what refers to it may be certified together with it. */
   draft?(seq: SequenceNumber): Proposal | null;
   /** A message that the edge found authentic: {@link AgreementProtocol.checks} passed. */
   receive(from: ReplicaId, message: Message): void;

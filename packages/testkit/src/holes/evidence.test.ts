@@ -89,3 +89,22 @@ test.each(CLUSTERS)(
     for (const replica of correct) expect(cluster.executed(replica)).toEqual(["alpha", "beta"]);
   },
 );
+
+test.each(CLUSTERS)(
+  "the O-primary's own batch has its certified header as evidence, and not the draft by which it was ordered: $name",
+  ({ name, n }) => {
+    const cluster = Cluster.of(name, { n, seed: 1, parameters: IMPATIENT });
+    cluster.submit(0, "alpha");
+    cluster.run(SECOND / 20);
+    const sent = cluster.sent.filter((letter) => letter.from === 0 && letter.to === 1 && isProposal(letter));
+    expect(sent.map(({ instance }) => instance)).toEqual([0, cluster.oInstance]);
+    const [{ certificate, digest }, { evidence }] = sent.map(({ message }) => message) as [
+      Proposal,
+      Proposal,
+    ];
+    expect(certificate).not.toHaveLength(0);
+    expect(evidence).toMatchObject([{ instance: 0, message: { certificate, digest } }]);
+    for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(["alpha"]);
+    expect(cluster.reports).toEqual([]);
+  },
+);

@@ -96,6 +96,16 @@ const RELAYS: readonly PlantedBug[] = plant("destiny", 5, {
     protocol: "dqpbft",
     replicas: 4,
   },
+  "pbft-draft-as-evidence": {
+    title: "PBFT: the O-primary sends the unsigned header of its own batch as evidence",
+    source: "the rule for an O-primary's own batches in ordering/dqbft/README.md",
+    file: PROPOSALS,
+    find: "context.superior.evidence?.(draft) ?? draft.evidence;",
+    replace: "draft.evidence;",
+    test: [EVIDENCE, "the O-primary's own batch"],
+    protocol: "dqpbft",
+    replicas: 4,
+  },
 });
 
 /** What must be timed, and what must not: variants of dqbft.md 14. */

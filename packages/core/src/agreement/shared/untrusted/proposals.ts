@@ -59,7 +59,8 @@ export class Proposals<Slot extends UntrustedSlot> {
     jobs.certify(headerClaim(context.instance, draft), (result) => {
       if (result.type !== "certified") return this.#instance.mute();
       const certificate = this.#instance.certificateOf(this.#instance.self, result.certificate);
-      const proposal = new Proposal({ ...draft, certificate });
+      const evidence = context.superior.evidence?.(draft) ?? draft.evidence;
+      const proposal = new Proposal({ ...draft, certificate, evidence });
       slot.bodies.set(proposal.digest, proposal);
       if (slot.proposal !== draft) return;
       slot.proposal = proposal;

@@ -83,6 +83,11 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     return this.#hub.proposals.propose(value, evidence);
   }
 
+  draft(seq: SequenceNumber): Proposal | null {
+    const proposal = this.active ? (this.#instance.slots.find(seq)?.proposal ?? null) : null;
+    return proposal?.view === this.view && proposal.certificate.length === 0 ? proposal.header() : null;
+  }
+
   receive(from: ReplicaId, message: Message): void {
     // Votes first: in a large cluster hardly anything else comes.
     if (message instanceof Vote && this.#hub.phase.receive(from, message)) return;
