@@ -35,6 +35,7 @@ test.each([
     "a forged step into a configuration that was not known yet left its receiver with a wrong key table for good",
   ],
   ["dqsbft", 4, 31, "a view that was slow to open met what a later one had decided otherwise"],
+  ["dqsbft", 4, 281, "a share that was signed and dropped counted as given: a fault of the oracle itself"],
   ["dqpbft", 4, 6, "a crash made a replica forget the view changes that it had acknowledged"],
   ["single-pbft", 4, 311, "a new primary died, and those whom its NewView had not reached could not go on"],
   ["chained-hotstuff", 5, 364, "who missed a commit that later blocks did not show never heard of it"],

@@ -142,6 +142,31 @@ test("S5: a collector may have executed what its own share, which went nowhere, 
   expect(votes.certified(1, 5)).toBe(A);
 });
 
+test.each([
+  ["was given by all", [0, 1, 2, 3]],
+  ["lacks only its own share too", [0, 1, 2]],
+])(
+  "S2: who executes a later view's value, which %s, has not given what it signed and dropped before",
+  (_, givers) => {
+    const { oracle, votes } = open();
+    for (const signer of [0, 1, 2]) gives(oracle, signer, FAST, "fast");
+    oracle.signed(signed(3, FAST));
+    const message = new Writer(46).u16(0x5350).u48(3).u48(5).digest(B).finish();
+    for (const signer of [0, 1, 2, 3]) oracle.signed(signed(signer, { type: "fast", instance: 1, message }));
+    const share = { view: 3, seq: 5, digest: B, share: NOTHING, fast: NOTHING };
+    for (const giver of givers) oracle.sent(parcel(giver, 1, new SbftShare(share)));
+    oracle.executed(3, 1, 5);
+    expect(votes.certified(1, 5)).toBe(B);
+  },
+);
+
+test("S2: the same where votes are messages", () => {
+  const votes = new VoteLedger(4, 3, undefined, false);
+  for (const voter of [0, 3]) votes.vote(voter, { instance: 1, seq: 5, view: 0, digest: A, extension: 0 });
+  for (const voter of [1, 3]) votes.vote(voter, { instance: 1, seq: 5, view: 2, digest: B, extension: 0 });
+  expect(votes.certifiedTo(2, 1, 5)).toBe(B);
+});
+
 test("S2: a sound certificate decides, whoever shows it", () => {
   const { oracle, votes } = open();
   for (const signer of [0, 2, 3]) oracle.signed(signed(signer, PREPARED));

@@ -74,10 +74,15 @@ export class CollectedProofs implements Observer {
 
   /**
    * A replica has executed what a slot holds. A collector may do so that alone has the certificate, of shares that it was given and
-   * of its own, which goes nowhere; and it may crash before that leaves it.
+   * of its own, which goes nowhere; and it may crash before that leaves it. That was in the newest view in which only its share is
+   * lacking: what it signed in an earlier one it may have dropped.
    */
   executed(replica: ReplicaId, instance: InstanceId, seq: SequenceNumber): void {
-    for (const [key, { rule, ballot, givers }] of this.#tallies.get(`${instance} ${seq}`) ?? []) {
+    const tallies = [...(this.#tallies.get(`${instance} ${seq}`) ?? [])];
+    for (const [key, { rule, ballot, givers }] of tallies.sort(
+      ([, a], [, b]) => b.ballot.view - a.ballot.view,
+    )) {
+      if (this.#options.votes.certified(instance, seq) !== null) return;
       const lacking = this.#needed(rule) - givers.size;
       if (lacking === 1 && this.#signers.get(key)?.has(replica) === true) this.#give(replica, rule, ballot);
     }

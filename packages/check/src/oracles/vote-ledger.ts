@@ -117,15 +117,15 @@ export class VoteLedger implements Observer {
 
   /**
    * The same, for a replica that has executed it. Where votes are messages, its own may be missing: what followed from it was
-   * durable, and it crashed before the vote had left.
+   * durable, and it crashed before the vote had left. That was in the newest view in which only its vote is lacking.
    */
   certifiedTo(replica: ReplicaId, instance: InstanceId, seq: SequenceNumber): Digest | null {
     const certified = this.certified(instance, seq);
     if (certified !== null || this.#trusted) return certified;
-    for (const { ballot, voters } of this.#slots.get(`${instance} ${seq}`)?.votes.values() ?? []) {
-      const missing = this.#quorum - voters.size;
-      if (missing === 1 && !voters.has(replica)) this.vote(replica, ballot);
-    }
+    const [newest] = [...(this.#slots.get(`${instance} ${seq}`)?.votes.values() ?? [])]
+      .filter(({ voters }) => this.#quorum - voters.size === 1 && !voters.has(replica))
+      .sort((a, b) => b.ballot.view - a.ballot.view);
+    if (newest !== undefined) this.vote(replica, newest.ballot);
     return this.certified(instance, seq);
   }
 
