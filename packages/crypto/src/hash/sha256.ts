@@ -11,12 +11,8 @@ const JOIN_MAX = 4096;
 
 const buffer: ArrayBuffer = new ArrayBuffer(JOIN_MAX);
 const joined: Uint8Array = new Uint8Array(buffer);
-const addon: Addon | Error = loadAddon<Addon>();
-/** OpenSSL looks its algorithm up and allocates for every call, which takes longer than hashing a key. */
-const digestOfJoined: (length: number) => Digest =
-  addon instanceof Error
-    ? (length) => hash("sha256", joined.subarray(0, length), "binary")
-    : (length) => addon.sha256(buffer, length);
+/** Loaded at the first digest: an import alone loads no native code. */
+let addon: Addon | Error | undefined;
 
 /** SHA-256 of some bytes, as 32 bytes. */
 export function sha256(bytes: Uint8Array): Uint8Array {
@@ -32,6 +28,14 @@ export function digestOf(...parts: Uint8Array[]): Digest {
     length += part.length;
   }
   return digestOfJoined(length);
+}
+
+/** OpenSSL looks its algorithm up and allocates for every call, which takes longer than hashing a key. */
+function digestOfJoined(length: number): Digest {
+  addon ??= loadAddon<Addon>();
+  return addon instanceof Error
+    ? hash("sha256", joined.subarray(0, length), "binary")
+    : addon.sha256(buffer, length);
 }
 
 function digestOfLong(parts: readonly Uint8Array[]): Digest {
