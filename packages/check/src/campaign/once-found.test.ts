@@ -34,6 +34,12 @@ test.each([
     109,
     "a forged step into a configuration that was not known yet left its receiver with a wrong key table for good",
   ],
+  [
+    "single-hybster",
+    3,
+    340,
+    "a slot number that the disk had changed made a restart look at billions of slots",
+  ],
   ["dqsbft", 4, 31, "a view that was slow to open met what a later one had decided otherwise"],
   ["dqsbft", 4, 281, "a share that was signed and dropped counted as given: a fault of the oracle itself"],
   ["dqpbft", 4, 6, "a crash made a replica forget the view changes that it had acknowledged"],

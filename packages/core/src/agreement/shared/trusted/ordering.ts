@@ -360,7 +360,7 @@ export class Ordering<Slot extends TrustedSlot>
 
   /** Tells the layer above what the view that was entered proposes. */
   announce(): void {
-    for (let seq = this.low + 1; seq <= this.#known; seq += 1) {
+    for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
       const { proposal = null } = this.slots.find(seq) ?? {};
       if (proposal === null || proposal.value === null || proposal.certificate.length === 0) continue;
       this.context.superior.proposed(proposal);
@@ -391,7 +391,7 @@ export class Ordering<Slot extends TrustedSlot>
   resume(): void {
     const { stable, base } = this.place;
     this.#proposed = Math.max(this.#proposed, base.standing.maximum, stable, this.low);
-    for (let seq = this.low + 1; seq <= this.#known; seq += 1) {
+    for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
       const slot = this.slots.find(seq);
       if (slot === undefined) continue;
       if (slot.proposal !== null) this.#proposed = Math.max(this.#proposed, seq);
