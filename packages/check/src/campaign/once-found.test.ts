@@ -40,6 +40,12 @@ test.each([
     340,
     "a slot number that the disk had changed made a restart look at billions of slots",
   ],
+  [
+    "single-hybster",
+    3,
+    447,
+    "the state of a replica that was down was read: a fault of the simulation itself",
+  ],
   ["dqsbft", 4, 31, "a view that was slow to open met what a later one had decided otherwise"],
   ["dqsbft", 4, 281, "a share that was signed and dropped counted as given: a fault of the oracle itself"],
   ["dqpbft", 4, 6, "a crash made a replica forget the view changes that it had acknowledged"],

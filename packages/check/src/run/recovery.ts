@@ -1,5 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { hex } from "../oracles/read-bytes.ts";
 import { type OracleName, Violation } from "../oracles/violation.ts";
@@ -78,8 +79,14 @@ function correct({ faulty, faults }: Stage): ReplicaId[] {
 /** Where a replica is, and the digest of its service's state. */
 function stateOf(stage: Stage, self: ReplicaId): string {
   const { state } = stage.service(self);
-  const pages = Array.from({ length: state.pageCount }, (_, page) => digestOf(state.page(page)));
-  return `${stage.replica(self).status().executed} ${hex(digestOf(Buffer.from(pages.join(""), "latin1")))}`;
+  try {
+    const pages = Array.from({ length: state.pageCount }, (_, page) => digestOf(state.page(page)));
+    return `${stage.replica(self).status().executed} ${hex(digestOf(Buffer.from(pages.join(""), "latin1")))}`;
+  } catch (error) {
+    // A crash loses the nodes of a state that was fetched and not saved yet. The replica has a state again after its restart.
+    if (error instanceof DamagedStateError && !stage.world.host(self).alive) return `replica ${self} is down`;
+    throw error;
+  }
 }
 
 function describe(stage: Stage): string {
