@@ -107,7 +107,8 @@ export class ClientTable implements PagedState {
     for (let oldest = this.#kept.takeExcess(); oldest !== null; oldest = this.#kept.takeExcess()) {
       const { client, reply } = oldest;
       const record = this.#claim(client);
-      invariant(record.replies.shift() === reply, "the oldest of all replies is its client's oldest");
+      invariant(record.replies[0] === reply, "the oldest of all replies is its client's oldest");
+      record.replies.shift();
       record.bytes -= resultBytes(reply);
     }
   }

@@ -23,7 +23,7 @@ import type { KeyTables, TrustedIdentity } from "./key-tables.ts";
 import { RequestVerdicts } from "./request-verdicts.ts";
 import { VerifiedCache } from "./verified-cache.ts";
 
-/** Answers about replicas' signatures that are remembered: those of several windows. */
+/** Answers about signatures of replicas and of clients' wishes that are remembered: those of several windows. */
 const CACHE_MAX = 4_096;
 
 /** Clients' signatures of one message that are under way at a time, 10 ms of work: others' come in between. */
@@ -68,10 +68,18 @@ export class Verifier {
   /** Our own log needs no check of certificates, but execution must know about what clients and new subsystems sign. */
   async clientsOnly(checks: readonly Check[]): Promise<void> {
     const unknown: ClientCheck[] = [];
+    const wishes: Promise<void>[] = [];
     for (const check of checks) {
-      if (check.type === "client" && !this.#isKnown(check)) unknown.push(check);
-      else if (check.type === "admission") await this.#admission(check);
+      if (check.type === "admission") await this.#admission(check);
+      if (check.type !== "client" || this.#isKnown(check)) continue;
+      if (check.statement.type === "request") unknown.push(check);
+      else wishes.push(this.#assignment(check));
     }
+    if (wishes.length > 0) await Promise.all(wishes);
+    await this.#verifyRequests(unknown);
+  }
+
+  async #verifyRequests(unknown: readonly ClientCheck[]): Promise<void> {
     for (let first = 0; first < unknown.length; first += CLIENTS_MAX) {
       const some = unknown.slice(first, first + CLIENTS_MAX);
       const verdicts = await this.#options.signatures.verifyMany(some.map((check) => this.#signedOf(check)));
@@ -134,6 +142,13 @@ export class Verifier {
 
   async #admission(check: AdmissionCheck): Promise<void> {
     check.subject.valid ??= (await this.#options.admission?.(check)) ?? false;
+  }
+
+  /** Every replica relays a client's wish, and the order has it once more. The statement does not name the key. */
+  async #assignment(check: ClientCheck): Promise<void> {
+    const signed = this.#signedOf(check);
+    const about = [signed.message, signed.publicKey, signed.signature];
+    check.subject.valid = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
   }
 
   /** Whether a client's signature needs no verification: its subject has the answer then. */
