@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "./kernel/features.ts";
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 
@@ -57,6 +58,8 @@ export interface Parameters {
    * clusters that are older than that.
    */
   readonly treeFrom?: SequenceNumber | undefined;
+  /** Which changes to results, digests and messages apply: see `kernel/features.ts`. Versions before 0.3.0 wrote no level. */
+  readonly featureLevel?: number | undefined;
 }
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
@@ -97,6 +100,7 @@ export function defaultParameters(n: number, overrides: Partial<Parameters> = {}
     clientsMax: 100_000,
     slowReplicas: 0,
     treeFrom: 0,
+    featureLevel: NEWEST_FEATURE_LEVEL,
     ...overrides,
   };
   checkParameters(parameters);

@@ -3,11 +3,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { clusterOf, type Genesis, preambleOf } from "./genesis.ts";
+import { clusterOf, type Genesis, parametersOf, preambleOf } from "./genesis.ts";
 import { checkSubsystem, openSchemes } from "./open-schemes.ts";
 import { parseGenesis, readGenesis } from "./read-genesis.ts";
 
@@ -73,6 +74,24 @@ test("a genesis of the first release is read, and is the cluster that it was", (
   const first = readGenesis(fileURLToPath(new URL("first-release.json", import.meta.url)));
   const identity = Buffer.from(clusterOf(first), "latin1").toString("hex");
   expect(identity).toBe("57db3e01e2f99e71f0cb135132a0e38c26b712a71e381a927dc8cecee509c9c4");
+});
+
+test("a new cluster has the newest feature level, and a released cluster has the level of its version", () => {
+  const first = readGenesis(fileURLToPath(new URL("first-release.json", import.meta.url)));
+  const second = parseGenesis(spoilt((copy) => delete copy.parameters.featureLevel));
+  const parameters = [first, second, genesis].map(parametersOf);
+  expect(parameters.map((each) => each.featureLevel)).toEqual([1, 2, NEWEST_FEATURE_LEVEL]);
+  expect(parameters.map((each) => hasFeature(each, "failureTexts"))).toEqual([false, true, true]);
+});
+
+test("replicas whose genesis files name different feature levels belong to different clusters", () => {
+  const lower = parseGenesis(spoilt((copy) => (copy.parameters.featureLevel = NEWEST_FEATURE_LEVEL - 1)));
+  expect(clusterOf(lower)).not.toBe(clusterOf(genesis));
+});
+
+test("a feature level above the newest is refused with the advice to upgrade", () => {
+  const later = spoilt((copy) => (copy.parameters.featureLevel = NEWEST_FEATURE_LEVEL + 1));
+  expect(() => parseGenesis(later)).toThrow(/featureLevel.*install a newer Destiny/);
 });
 
 test("a genesis of format 1 names the identity that it had before an address changed", () => {

@@ -91,6 +91,14 @@ function bornWith(parameters: Parameters): Parameters {
   return treeFrom === 0 ? parameters : others;
 }
 
+/** The parameters that the replicas run with. A genesis that names no feature level has the level with the number of its format. */
+export function parametersOf({
+  parameters,
+  format,
+}: Genesis): Parameters & { readonly featureLevel: number } {
+  return { ...parameters, featureLevel: parameters.featureLevel ?? format };
+}
+
 /** What everything that is signed in this cluster starts with. */
 export function preambleOf(genesis: Genesis): Preamble {
   return { cluster: clusterOf(genesis), configuration: FIRST_CONFIGURATION };

@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -64,6 +65,12 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   intakeBytesMax: whole(LIMITS.requestBytesMax, 2 ** 40),
   clientsMax: whole(1, CLIENTS_MAX),
   treeFrom: whole(0, EPOCH_MAX).optional(),
+  featureLevel: whole(1, Number.MAX_SAFE_INTEGER)
+    .max(
+      NEWEST_FEATURE_LEVEL,
+      `is above ${NEWEST_FEATURE_LEVEL}, the highest level of this version: install a newer Destiny`,
+    )
+    .optional(),
 } satisfies Record<keyof Parameters, z.ZodType>);
 
 const member = z.strictObject({ publicKey: hexOf(KEY_BYTES), proof: hexOf(SHARE_BYTES) });

@@ -1,4 +1,5 @@
 import { STATE_KINDS } from "@destiny/core/frames";
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -24,7 +25,7 @@ import {
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
 import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
-import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
+import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import { Store } from "../store/store.ts";
@@ -153,15 +154,15 @@ function createReplica(
 ): Replica {
   const { genesis, id } = configuration;
   const protocol = protocolOf(genesis.protocol);
+  const parameters = parametersOf(genesis);
   return new Replica({
     self: id,
     faults: faultsOfGenesis(genesis),
     ordering: protocol.ordering,
     replies: protocol.replies,
-    parameters: genesis.parameters,
+    parameters,
     admission: admissionOf(genesis),
-    // Clusters of the first format keep their replies without.
-    explainsFailures: genesis.format !== 1,
+    explainsFailures: hasFeature(parameters, "failureTexts"),
     hash: digestOf,
     ...around,
   });

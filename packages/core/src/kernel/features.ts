@@ -1,0 +1,27 @@
+/**
+ * Feature levels. A change to results, state digests or messages applies only in clusters whose genesis names its level or a higher
+ * one. A cluster that an earlier version created therefore replays its log as it executed the log, and its replicas agree while
+ * they run different versions.
+ *
+ * Level 1 is the behaviour of version 0.1.0, level 2 of version 0.2.0, and level 3 of version 0.3.0.
+ */
+
+/** The highest level that this version supports. New clusters get this level. */
+export const NEWEST_FEATURE_LEVEL = 3;
+
+/** For each feature, the lowest level that has the feature. */
+const FIRST_LEVEL = {
+  /** The reply to a failed command contains the text of the error. */
+  failureTexts: 2,
+} as const;
+
+/** A behaviour on which all replicas of a cluster must agree. */
+export type Feature = keyof typeof FIRST_LEVEL;
+
+/** Whether a cluster with these parameters has the feature. Parameters without a level count as level 1. */
+export function hasFeature(
+  parameters: { readonly featureLevel?: number | undefined },
+  feature: Feature,
+): boolean {
+  return (parameters.featureLevel ?? 1) >= FIRST_LEVEL[feature];
+}
