@@ -4,12 +4,19 @@ import { defineConfig } from "vitest/config";
 const conditions = ["source"];
 
 const IGNORED = ["**/node_modules/**", "**/dist/**"];
-/** Faults under load, random simulations, a damaged byte at a time, browsers, the package built and installed. */
-const LONG = [
-  "tests/long/**/*.test.ts",
+/** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
+const CAMPAIGNS = [
+  "tests/long/campaigns.test.ts",
   "packages/check/src/campaign/once-found.test.ts",
   "packages/node/src/store/store-sweep.test.ts",
 ];
+/** Long tests with real processes: faults under load, floods, browsers. */
+const LONG = ["tests/long/**/*.test.ts"];
+/** Tests that only `npm run test:full` runs: the installed package, and upgrades from released versions. */
+const FULL = ["tests/full/**/*.test.ts"];
+
+/** A cluster of real processes fills a small machine, so one file runs at a time. */
+const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookTimeout: 120_000 };
 
 export default defineConfig({
   resolve: { conditions },
@@ -26,7 +33,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/src/**/*.test.ts"],
-          exclude: [...IGNORED, ...LONG],
+          exclude: [...IGNORED, ...CAMPAIGNS],
           // Loading the modules anew for every file takes longer than all the tests.
           isolate: false,
           // Vitest leaves one processor free, which is half of a small machine.
@@ -35,28 +42,23 @@ export default defineConfig({
         },
       },
       {
-        // Whole clusters of real processes, from the build: one file at a time, or they starve one another.
         extends: true,
         test: {
           name: "e2e",
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
-          exclude: [...IGNORED, ...LONG],
-          fileParallelism: false,
-          testTimeout: 180_000,
-          hookTimeout: 120_000,
+          exclude: [...IGNORED, ...LONG, ...FULL],
+          ...ONE_FILE_AT_A_TIME,
         },
       },
       {
         extends: true,
-        test: {
-          name: "long",
-          include: LONG,
-          maxConcurrency: 2,
-          fileParallelism: false,
-          testTimeout: 180_000,
-          hookTimeout: 120_000,
-        },
+        test: { name: "long", include: LONG, exclude: [...IGNORED, ...CAMPAIGNS], ...ONE_FILE_AT_A_TIME },
       },
+      {
+        extends: true,
+        test: { name: "campaigns", include: CAMPAIGNS, maxConcurrency: 2, ...ONE_FILE_AT_A_TIME },
+      },
+      { extends: true, test: { name: "full", include: FULL, ...ONE_FILE_AT_A_TIME } },
     ],
   },
 });

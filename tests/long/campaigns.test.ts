@@ -1,4 +1,4 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { isTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
@@ -12,20 +12,20 @@ async function expectNoViolation(protocol: string, seeds: number, ...options: st
   expect(JSON.parse(stdout)).toMatchObject({ protocol, seeds, violations: 0 });
 }
 
-test.concurrent.each(CATALOGUE)(
+test.concurrent.each(TESTED_PROTOCOLS)(
   "$name: a hundred random simulations with faults show no violation",
   ({ name }) => expectNoViolation(name, 100),
   HANG_MILLIS,
 );
 
-test.concurrent.each(CATALOGUE)(
-  "$name: nor do some with five replicas",
+test.concurrent.each(TESTED_PROTOCOLS)(
+  "$name: ten simulations with five replicas show no violation",
   ({ name }) => expectNoViolation(name, 10, "--replicas", "5"),
   HANG_MILLIS,
 );
 
-test.concurrent.each(["single-sbft", "dqsbft"])(
-  "%s: nor do some in which one of six replicas is slow",
+test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
+  "%s: ten simulations in which one of six replicas is slow show no violation",
   (name) => expectNoViolation(name, 10, "--replicas", "6", "--slow", "1"),
   HANG_MILLIS,
 );

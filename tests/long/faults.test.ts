@@ -1,9 +1,10 @@
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
+import { IS_FULL_RUN, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { afterEach, describe, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
 import { whileUndisseminated } from "../support/undisseminated.ts";
 
-/** Two replicas may fail in these, and one in the others. */
+/** These protocols run with f = 2, and the other protocols with f = 1. */
 const LARGER = ["destiny", "single-linear-hybster"];
 
 function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: number; f: number } {
@@ -12,10 +13,10 @@ function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: nu
   return { protocol: name, replicas, f: faults(replicas).f };
 }
 
-/** Those in which references to batches are ordered apart from the batches. */
-const COMPOSED = CATALOGUE.map(clusterOf).filter(({ protocol }) => /^(destiny|dq)/.test(protocol));
-/** A restart of all takes its time: of one protocol by day, of the others at night. */
-const RESTARTED = process.env["DESTINY_NIGHTLY"] === undefined ? COMPOSED.slice(0, 1) : COMPOSED;
+/** Protocols in which references to batches are ordered apart from the batches. */
+const COMPOSED = TESTED_PROTOCOLS.map(clusterOf).filter(({ protocol }) => /^(destiny|dq)/.test(protocol));
+/** A rolling restart is slow, so a normal run does it for one protocol. */
+const RESTARTED = IS_FULL_RUN ? COMPOSED : COMPOSED.slice(0, 1);
 
 let scene: FaultScene | undefined;
 
@@ -30,7 +31,7 @@ async function start(...cluster: Parameters<typeof FaultScene.start>): Promise<F
 }
 
 // One cluster for what can follow one another: the second fault meets instances that are in later views.
-test.each(CATALOGUE)(
+test.each(TESTED_PROTOCOLS)(
   "$name: SIGKILL of the primary that orders, of f at once, of all, and restarts",
   async (entry) => {
     const { protocol, replicas, f } = clusterOf(entry);

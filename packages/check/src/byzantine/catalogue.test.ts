@@ -1,4 +1,4 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
@@ -6,7 +6,7 @@ import { BEHAVIOUR_NAMES } from "./catalogue.ts";
 
 const HANG_MILLIS = 600_000;
 
-test.each(CATALOGUE)(
+test.each(TESTED_PROTOCOLS)(
   "$name: no kind of Byzantine replica breaks a promise",
   { timeout: HANG_MILLIS },
   (protocol) => {

@@ -1,11 +1,12 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { isTested } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { playSeed } from "./subject.ts";
 
 // Seeds that have shown a violation, and what was wrong. A plan follows from its seed and the way plans are drawn, so a change to
 // the latter may draw something else; what a bug needs is then pinned down by the test beside its code.
-test.each([
+const SEEDS: readonly [protocol: string, n: number, seed: number, fault: string][] = [
   [
     "destiny",
     3,
@@ -60,7 +61,9 @@ test.each([
   ],
   ["rcc-sbft", 4, 281, "a vote that the disk had changed made a replica ask itself for a view, and stop"],
   ["dispel", 7, 412, "a replica that saw no stable checkpoint executed beyond its window"],
-])("%s of %i, seed %i: %s", (name, n, seed) => {
+];
+
+test.each(SEEDS.filter(([name]) => isTested(name)))("%s of %i, seed %i: %s", (name, n, seed) => {
   const { finding } = playSeed({ protocol: present(findProtocol(name), "a protocol"), n }, seed);
   expect(finding).toBeNull();
 });
