@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { brokenLinks } from "./links.mjs";
 import { referencesOf } from "./references.mjs";
-import { dependencyFlaws, scriptFlaws } from "./shipped-packages.mjs";
+import { dependencyFlaws, scriptFlaws, versionFlaws } from "./shipped-packages.mjs";
 
 const root = execFileSync("git", ["rev-parse", "--show-toplevel"], { encoding: "utf8" }).trim();
 const quoted = (text) => text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
@@ -70,7 +70,7 @@ for (const link of brokenLinks(root, files)) {
   process.stderr.write(`${link}: leads nowhere\n`);
   violations += 1;
 }
-for (const flaw of [...dependencyFlaws(root), ...scriptFlaws(root)]) {
+for (const flaw of [...dependencyFlaws(root), ...scriptFlaws(root), ...versionFlaws(root)]) {
   process.stderr.write(`package.json: ${flaw}\n`);
   violations += 1;
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** The workspaces that the package `destiny` contains. */
@@ -44,4 +44,13 @@ export function scriptFlaws(root) {
     .map(([path]) => path.split("node_modules/").at(-1))
     .filter((name) => !(name in allowScripts))
     .map((name) => `allowScripts: say whether the install script of ${name} may run`);
+}
+
+/** Packages whose version differs from the version in the root's `package.json`. */
+export function versionFlaws(root) {
+  const versionOf = (path) => JSON.parse(readFileSync(join(root, path, "package.json"), "utf8")).version;
+  const version = versionOf(".");
+  return readdirSync(join(root, "packages"), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && versionOf(`packages/${entry.name}`) !== version)
+    .map(({ name }) => `version: packages/${name} must have version ${version}, as the root has`);
 }

@@ -4,6 +4,7 @@ import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name
 import { EXIT, Failure, UsageError } from "./output/failure.ts";
 import { interrupt } from "./output/interruption.ts";
 import { note } from "./output/print.ts";
+import { VERSION } from "./version.ts";
 
 /** Loads a command only when it is asked for: most need no simulator, no store and no cryptography. */
 const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
@@ -39,7 +40,7 @@ export async function run(args: readonly string[]): Promise<number> {
 async function programFor(args: readonly string[]): Promise<Command> {
   const program = new Command("destiny")
     .description("Byzantine fault-tolerant replication: clusters, clients, measurements.")
-    .version("0.1.0")
+    .version(VERSION)
     .showSuggestionAfterError()
     .commandsGroup("Help:")
     .helpCommand("help [command]", "what a command does, with examples")
