@@ -13,6 +13,8 @@ export const NEWEST_FEATURE_LEVEL = 3;
 const FIRST_LEVEL = {
   /** The reply to a failed command contains the text of the error. */
   failureTexts: 2,
+  /** Every replica sends `Milestones`, so a replica that has started waits for those of its peers. */
+  milestones: 2,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

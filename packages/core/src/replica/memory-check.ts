@@ -1,8 +1,10 @@
 import type { Effect } from "../effects/effects.ts";
 import { type Outbox, Port } from "../effects/port.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
+import { hasFeature } from "../kernel/features.ts";
 import { type ReplicaId, ROOT } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import type { Parameters } from "../parameters.ts";
 import { Milestones } from "../wire/milestones.ts";
 
 /** What a driver knows of the memory that it gives a replica. */
@@ -14,15 +16,22 @@ export interface MemoryOrigin {
 export interface MemoryCheckOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  readonly parameters: Parameters;
   readonly outbox: Outbox;
   readonly origin: MemoryOrigin;
 }
+
+/** Later versions send `Milestones` with every `Status`. A peer that sends this many statuses and no milestones runs version 0.1.0. */
+const STATUSES_WITHOUT_MILESTONES = 2;
 
 /**
  * Keeps a replica that was started on an older copy of its memory from contradicting what it has signed since. After a start
  * nothing is signed until f + 1 peers remember no more of this replica than it does itself; if f + 1 remember more, nothing is signed
  * at all. Where fewer than f + 1 run, those that make a quorum with it are enough after a status period: a cluster of which f
  * are down can be started. A replica that has lost its data, and knows it, believes what f + 1 peers remember of it.
+ *
+ * Version 0.1.0 keeps no milestones. In a cluster that this version can join, such a peer counts as a peer that remembers nothing.
+ * A faulty peer gains nothing by posing as that version, because it can also claim to remember nothing.
  */
 export class MemoryCheck implements Outbox {
   readonly #self: ReplicaId;
@@ -35,6 +44,8 @@ export class MemoryCheck implements Outbox {
   readonly #newest: number[];
   /** By peer: our newest milestone that it knows of. */
   readonly #heard = new Map<ReplicaId, number>();
+  /** By peer that has sent no milestones: the number of its statuses. Null if every peer must send milestones. */
+  readonly #statuses: Map<ReplicaId, number> | null;
   /** What is to be signed once it is safe; null from then on. */
   #withheld: Effect[] | null = [];
   #isOld = false;
@@ -47,13 +58,19 @@ export class MemoryCheck implements Outbox {
   /** Whether enough peers for a quorum had agreed one status period ago. */
   #couldDecide = false;
 
-  constructor({ self, faults, outbox, origin }: MemoryCheckOptions) {
+  constructor({ self, faults, parameters, outbox, origin }: MemoryCheckOptions) {
     this.#self = self;
     this.#faults = faults;
     this.#outbox = outbox;
     this.#port = new Port(outbox, ROOT);
     this.#lost = origin.lost;
     this.#newest = Array.from({ length: faults.n }, () => 0);
+    this.#statuses = hasFeature(parameters, "milestones") ? null : new Map();
+  }
+
+  /** Whether the replica signs nothing, because too few peers have confirmed that its memory is current. */
+  get withholds(): boolean {
+    return this.#withheld !== null;
   }
 
   push(effect: Effect): void {
@@ -91,9 +108,17 @@ export class MemoryCheck implements Outbox {
     this.#couldDecide = canDecide;
   }
 
+  /** Counts the statuses of peers that have sent no milestones. */
+  onStatus(from: ReplicaId): void {
+    if (this.#statuses === null || this.#withheld === null || this.#heard.has(from)) return;
+    this.#statuses.set(from, (this.#statuses.get(from) ?? 0) + 1);
+    this.#judge();
+  }
+
   onMilestones(from: ReplicaId, { asks, newest }: Milestones): void {
     if (newest.length !== this.#faults.n) return this.#port.report(from, Misbehaviour.BadValue);
     this.#learn(from, newest[from] ?? 0);
+    this.#statuses?.delete(from);
     this.#heard.set(from, newest[this.#self] ?? 0);
     this.#judge();
     if (asks) this.#port.send(from, this.#message(false));
@@ -120,7 +145,9 @@ export class MemoryCheck implements Outbox {
 
   /** Peers whose word lets us sign. */
   #agreeing(): number {
-    return this.#heard.size - (this.#lost ? 0 : this.#unknown().length);
+    const counts = [...(this.#statuses?.values() ?? [])];
+    const withoutMilestones = counts.filter((count) => count >= STATUSES_WITHOUT_MILESTONES).length;
+    return withoutMilestones + this.#heard.size - (this.#lost ? 0 : this.#unknown().length);
   }
 
   #refuse(): void {

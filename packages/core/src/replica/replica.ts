@@ -29,7 +29,7 @@ import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
 import { encodeBatch, requestsOf } from "../wire/batch.ts";
 import type { Check } from "../wire/check.ts";
-import { type AssignRequest, ExecProof, ExecSig, type Message } from "../wire/messages.ts";
+import { type AssignRequest, ExecProof, ExecSig, type Message, Status } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
@@ -84,7 +84,7 @@ export interface ReplicaStatus {
   readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
   readonly clients: number;
   readonly queuedBytes: number;
-  /** Highest slot of the global order that any peer has lately spoken of, less ours; null if too few have spoken to tell. */
+  /** Highest slot of the global order that any peer has lately spoken of, less ours; null while too few peers have answered. */
   readonly lag: number | null;
   /** How far the peers are by their own word; those that have said nothing yet are missing. */
   readonly peers: readonly PeerProgress[];
@@ -203,6 +203,7 @@ export class Replica {
     }
     if (this.#keeper.receive(from, message)) return this.#pump();
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
+    if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#desks);
     // What proves an execution makes nothing else possible.
     if (!(message instanceof ExecSig || message instanceof ExecProof)) this.#pump();
@@ -292,7 +293,7 @@ export class Replica {
       checkpoint: this.#keeper.checkpoint,
       clients: this.#clients.size,
       queuedBytes: this.#desk.queuedBytes,
-      lag: this.#status.lag,
+      lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,
       transfer: this.#keeper.transfer,
       transfers: this.#transfers,
