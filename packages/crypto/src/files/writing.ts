@@ -1,4 +1,4 @@
-import { fdatasync, write, writeSync } from "node:fs";
+import { closeSync, fdatasync, fsyncSync, openSync, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
 
 /**
@@ -29,5 +29,15 @@ export async function writeZeroes(
     while (at < synced)
       at += (await writeTo(fd, ZEROES, 0, Math.min(FILL_BYTES, synced - at), at)).bytesWritten;
     await syncData(fd);
+  }
+}
+
+/** Makes the names in a directory durable: files that were created, renamed or removed. */
+export function syncDirectory(directory: string): void {
+  const fd = openSync(directory, "r");
+  try {
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
   }
 }

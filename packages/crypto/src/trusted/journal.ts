@@ -2,12 +2,13 @@ import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, renameSync
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
-import { FILL_BYTES, writeAll } from "../files/writing.ts";
+import { FILL_BYTES, syncDirectory, writeAll } from "../files/writing.ts";
 import {
   encodeHeader,
   encodeKept,
   encodeRecord,
   HEADER_BYTES,
+  type JournalHeader,
   RECORD_BYTES,
   type RecordPlace,
   slotsOfKept,
@@ -101,9 +102,20 @@ export class Journal {
     const { header, entries } = found;
     for (const entry of entries) counters.replay(entry);
     for (const record of found.kept) kept.add(record);
-    journal.#epoch = header.epoch;
+    journal.#confirmFile(header);
     journal.#startFile();
     return journal;
+  }
+
+  /**
+   * Makes the name of the file that was found durable, and then its epoch in the anchor. The previous process may have been killed before
+   * it did either. Without this step each such crash would put the journal one more epoch ahead of the anchor.
+   */
+  #confirmFile({ epoch, snapshot }: JournalHeader): void {
+    syncDirectory(this.#directory);
+    this.#epoch = epoch;
+    if (epoch > this.#mark.epoch) this.#mark = { epoch, records: snapshot };
+    this.#anchor.advance(this.#mark);
   }
 
   /**
@@ -217,9 +229,7 @@ function replaceFile(directory: string, bytes: Uint8Array): number {
 function putInPlace(directory: string, path: string, file: number): number {
   fsyncSync(file);
   renameSync(path, join(directory, JOURNAL_FILE));
-  const parent = openSync(directory, "r");
-  fsyncSync(parent);
-  closeSync(parent);
+  syncDirectory(directory);
   return file;
 }
 

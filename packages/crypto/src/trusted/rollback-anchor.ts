@@ -14,7 +14,7 @@ export interface JournalMark {
 /**
  * A second place that remembers how far the journal had come, so that an old copy of the journal is recognised. It is
  * only as good as the place: a file, as here, falls to a host that restores both files; a TPM's NV counter holding the
- * epoch would not. `advance` is called once per start and per compaction, so slow hardware can follow.
+ * epoch would not. `advance` is called twice per start and once per compaction, so slow hardware can follow.
  */
 export interface RollbackAnchor {
   /** Takes the anchor over: every later `note` or `advance` of an earlier holder throws {@link AnchorLost}. */

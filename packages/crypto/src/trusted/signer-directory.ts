@@ -13,7 +13,7 @@ import {
   statSync,
   writeSync,
 } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { COUNTER_MAX, DIGEST_BYTES, type Digest, REPLICAS_MAX, ROOT } from "@destiny/core/kernel/ids";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
@@ -24,6 +24,7 @@ import type { BlsBackend } from "../bls/backend.ts";
 import { drawShareSecret } from "../certificates/keys.ts";
 import type { SchemeKind } from "../certificates/scheme.ts";
 import { readJson } from "../files/read-json.ts";
+import { syncDirectory } from "../files/writing.ts";
 import { digestOf } from "../hash/sha256.ts";
 import { Journal } from "./journal.ts";
 import { isGroupOurs } from "./own-group.ts";
@@ -84,6 +85,7 @@ export function bearSigner(directory: string, birth: SignerBirth, backend: BlsBa
   });
   if (existsSync(directory)) rmdirSync(directory);
   renameSync(draft, directory);
+  syncDirectory(dirname(directory));
   return true;
 }
 

@@ -1,0 +1,88 @@
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Counter } from "@destiny/core/wire/statement";
+import { afterEach, expect, test } from "vitest";
+import { Journal } from "./journal.ts";
+import type { CounterEntry } from "./request.ts";
+import type { JournalMark, RollbackAnchor } from "./rollback-anchor.ts";
+
+const owner = "o".repeat(32);
+const ENTRY: CounterEntry = {
+  kind: "independent",
+  instance: 0,
+  counter: Counter.Order,
+  value: { view: 1, seq: 1 },
+  old: { view: 1, seq: 0 },
+  message: "m".repeat(32),
+};
+const root = mkdtempSync(join(tmpdir(), "destiny-journal-"));
+afterEach(() => rmSync(root, { recursive: true }));
+
+class Crash extends Error {}
+
+/** An anchor whose process crashes at a chosen step. Each write and each sync is a step. */
+class CrashingAnchor implements RollbackAnchor {
+  written: JournalMark = { epoch: 1, records: 0 };
+  durable: JournalMark = this.written;
+  stepsLeft = Number.POSITIVE_INFINITY;
+
+  claim(): void {}
+  close(): void {}
+
+  read(): JournalMark {
+    return this.written;
+  }
+
+  note(mark: JournalMark): void {
+    this.#step();
+    this.written = mark;
+  }
+
+  advance(mark: JournalMark): void {
+    this.note(mark);
+    this.#step();
+    this.durable = mark;
+  }
+
+  #step(): void {
+    this.stepsLeft -= 1;
+    if (this.stepsLeft < 0) throw new Crash();
+  }
+}
+
+function open(directory: string, anchor: CrashingAnchor): { journal: Journal; entries: CounterEntry[] } {
+  const entries: CounterEntry[] = [];
+  const counters = { replay: (entry: CounterEntry) => entries.push(entry), exportState: () => ({ entries }) };
+  return { journal: Journal.open({ directory, owner, anchor, recordsPerFile: 4 }, counters), entries };
+}
+
+function startAndCrash(directory: string, anchor: CrashingAnchor, steps: number): void {
+  anchor.stepsLeft = steps;
+  try {
+    open(directory, anchor).journal.close();
+  } catch (error) {
+    if (!(error instanceof Crash)) throw error;
+  }
+  anchor.stepsLeft = Number.POSITIVE_INFINITY;
+}
+
+test("a signer keeps its counters through repeated crashes at any steps of its start", async () => {
+  const [original, anchorBefore] = [mkdtempSync(join(root, "original-")), new CrashingAnchor()];
+  Journal.create(original, owner);
+  const { journal } = open(original, anchorBefore);
+  await journal.commit([ENTRY]);
+  journal.close();
+
+  const steps = [0, 1, 2, 3, 4];
+  for (const crashes of steps.flatMap((first) => steps.map((next) => [first, next, next]))) {
+    const directory = join(root, crashes.join("-"));
+    cpSync(original, directory, { recursive: true });
+    const anchor = Object.assign(new CrashingAnchor(), anchorBefore);
+    for (const step of crashes) startAndCrash(directory, anchor, step);
+    anchor.written = anchor.durable; // The last crash is a power failure.
+    const last = open(directory, anchor);
+    last.journal.close();
+    expect(last.entries, `crashes at steps ${crashes}`).toEqual([ENTRY]);
+  }
+});
