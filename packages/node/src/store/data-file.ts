@@ -68,6 +68,8 @@ export class DataFile {
   #bytes: number;
   /** No page beyond this one can be in use. */
   #lastPageBound: number;
+  /** Pages reserved for commits that have not ended. LMDB's headers do not count them yet. */
+  #reservedPages = 0;
   #growing: Promise<void> | null = null;
 
   /** Opens the file of a store that is open. */
@@ -108,29 +110,40 @@ export class DataFile {
   }
 
   /**
-   * Makes the file long enough for a commit with so many bytes in so many values. To be awaited before each.
+   * Runs a commit of so many bytes in so many values, once the file is long enough for it and for all other commits under way.
    *
    * The space is filled with zeroes and synced beforehand: a sync of blocks that the file has had before costs
    * a third of one that must also record where new blocks are, and does not wait for the other processes on
    * the same file system. For a large commit that is nothing beside its bytes.
    */
-  async reserve(values: number, valueBytes: number): Promise<void> {
+  async reserve(values: number, valueBytes: number, commit: () => Promise<void>): Promise<void> {
     const pages = Math.ceil(valueBytes / this.#pageBytes) + 2 * values + COMMIT_OVERHEAD_PAGES;
     if ((this.#lastPageBound + pages) * this.#pageBytes + HEADROOM_BYTES >= this.#bytes) {
-      this.#lastPageBound = newestHeader(this.#fd, this.#path).lastPage;
+      this.#lastPageBound = this.#lastCommittedPage() + this.#reservedPages;
     }
     this.#lastPageBound += pages;
-    const needed = (this.#lastPageBound + 1) * this.#pageBytes;
-    const isLarge = valueBytes >= LARGE_BYTES;
-    while (needed > this.#bytes) await this.#grow(isLarge);
-    // A failure comes up again when the space is needed.
-    if (needed + HEADROOM_BYTES > this.#bytes) this.#grow(isLarge).catch(() => undefined);
+    this.#reservedPages += pages;
+    try {
+      const needed = (this.#lastPageBound + 1) * this.#pageBytes;
+      const isLarge = valueBytes >= LARGE_BYTES;
+      while (needed > this.#bytes) await this.#grow(isLarge);
+      // A failure comes up again when the space is needed.
+      if (needed + HEADROOM_BYTES > this.#bytes) this.#grow(isLarge).catch(() => undefined);
+      await commit();
+    } finally {
+      this.#reservedPages -= pages;
+    }
   }
 
   /** Once a growth under way has ended: it may still be writing. */
   async close(): Promise<void> {
     await this.#growing?.catch(() => undefined);
     closeSync(this.#fd);
+  }
+
+  /** The headers are not compared with each other: commits under way may replace both between the two reads. */
+  #lastCommittedPage(): number {
+    return Math.max(...[0, this.#pageBytes].map((at) => readHeader(this.#fd, at, this.#path).lastPage));
   }
 
   /** One growth at a time, beyond all pages that LMDB may use: its length counts only once it is written. */

@@ -12,7 +12,7 @@ afterEach(() => void vi.useRealTimers());
 async function stalled(): Promise<{ readonly commit: GroupCommit; readonly failures: StoreFailure[] }> {
   const failures: StoreFailure[] = [];
   const database = { mapBytes: 1, commit: () => new Promise<void>(() => {}) } as Partial<SealedDatabase>;
-  const file = { bytes: 1, reserve: async () => {} } as Partial<DataFile>;
+  const file = { bytes: 1, reserve: (_values, _bytes, commit) => commit() } as Partial<DataFile>;
   const parts = { database: database as SealedDatabase, file: file as DataFile };
   const told = { failed: (failure: StoreFailure) => void failures.push(failure), synced: () => {} };
   const commit = new GroupCommit({ ...parts, account: { keys: 0, checksum: 0 } }, told, null);

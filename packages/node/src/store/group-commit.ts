@@ -213,14 +213,15 @@ export class GroupCommit {
     );
   }
 
-  async #commit(operations: readonly Operation[], bytes: number): Promise<void> {
-    await this.#file.reserve(operations.length, bytes);
-    if (this.#file.bytes > this.#database.mapBytes) {
-      throw new Error(
-        `its file has outgrown the address space of this process (${this.#database.mapBytes} bytes)`,
-      );
-    }
-    await this.#database.commit(operations);
+  #commit(operations: readonly Operation[], bytes: number): Promise<void> {
+    return this.#file.reserve(operations.length, bytes, () => {
+      if (this.#file.bytes > this.#database.mapBytes) {
+        throw new Error(
+          `its file has outgrown the address space of this process (${this.#database.mapBytes} bytes)`,
+        );
+      }
+      return this.#database.commit(operations);
+    });
   }
 
   #takeGroup(): Unit[] {

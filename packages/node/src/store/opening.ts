@@ -1,18 +1,9 @@
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { syncDirectory } from "@destiny/crypto/files/writing";
 import { mapBytesFor } from "./address-space.ts";
 import { DataFile, damaged } from "./data-file.ts";
 import {
@@ -244,15 +235,6 @@ export function checkDataFile(dir: string): boolean {
 
 function instanceEnd(instance: number): Buffer {
   return after(logKey({ instance, kind: KIND_MAX, seq: COUNTER_MAX }));
-}
-
-function syncDirectory(dir: string): void {
-  const fd = openSync(dir, "r");
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
 }
 
 function messageOf(error: unknown): string {

@@ -43,9 +43,8 @@ export class KeptTail {
     const file = new DataFile(dataPath(dir));
     try {
       const bytes = units.reduce((sum, unit) => sum + unit.bytes, 0);
-      await file.reserve(operations.length + 1, bytes);
-      const value = Buffer.from(JSON.stringify(after));
-      await database.commit([...operations, { key: METADATA_KEYS.account, value }]);
+      const all = [...operations, { key: METADATA_KEYS.account, value: Buffer.from(JSON.stringify(after)) }];
+      await file.reserve(all.length, bytes, () => database.commit(all));
     } catch (error) {
       throw openingError(dataPath(dir), error);
     } finally {

@@ -41,8 +41,8 @@ async function play(groups: readonly (readonly Change[])[]): Promise<void> {
       await file.reserve(
         operations.length,
         operations.reduce((sum, { value }) => sum + (value?.byteLength ?? 0), 0),
+        () => database.commit(operations),
       );
-      await database.commit(operations);
       expect(checkDataFile(dir)).toBe(true);
     }
     await database.close();
