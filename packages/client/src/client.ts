@@ -5,6 +5,7 @@ import { homeOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
+import { checkOptionNames } from "./check-options.ts";
 import type { ClusterDescription } from "./cluster-description.ts";
 import {
   type ConnectOptions,
@@ -26,6 +27,7 @@ import { Timestamps } from "./timestamps.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
 const SEED_BYTES = 32;
+const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
 /** A client that lives so long looks for a replica that is nearer than its coordinator. */
 const SEEK_MILLIS = 3_000;
 /** And again so often: what was nearest may have been down, or the client has left it for another reason. */
@@ -155,6 +157,7 @@ export class Client {
   ): Promise<VerifiedReply> {
     const { signal, deadlineMillis = this.#parts.options.deadlineMillis } = options;
     return new Promise((resolve, reject) => {
+      checkOptionNames(options, SUBMIT_OPTIONS);
       const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
       signal?.throwIfAborted();
       this.#tickets += 1;

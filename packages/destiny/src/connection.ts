@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import { checkOptionNames } from "@destiny/client/check-options";
 import {
   decodeExisted,
   decodeValue,
@@ -15,6 +16,8 @@ import { type CallOptions, execute, type Operation, type Reading, type Transport
 
 /** Whether a key existed: a byte that says that the command succeeded, and one that answers. */
 const FLAG_RESULT_BYTES = 2;
+
+const CALL_OPTIONS: Record<keyof CallOptions, true> = { timeoutMillis: true, signal: true };
 
 const existed: Reading<boolean> = { encoding: "existed", decode: decodeExisted };
 const bytes: Reading<Uint8Array | undefined> = { encoding: "bytes", decode: decodeValue };
@@ -60,7 +63,11 @@ export class Connection {
 
   /** Has an operation executed that is neither of the store nor of a defined service. */
   execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T> {
-    return execute(this.#transport, prepare, reading, options);
+    const checkAndPrepare = (): Operation => {
+      checkCallOptions(options);
+      return prepare();
+    };
+    return execute(this.#transport, checkAndPrepare, reading, options);
   }
 
   /** Ends the connection. Calls that have not settled reject with the code `CLOSED`. */
@@ -79,6 +86,16 @@ export class Connection {
       resultBytesMax: FLAG_RESULT_BYTES,
     });
     return this.execute(prepare, existed, options);
+  }
+}
+
+function checkCallOptions(options: CallOptions | undefined): void {
+  try {
+    checkOptionNames(options, CALL_OPTIONS);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    const advice = "Nothing was sent. For a conditional write, define a service with such a command";
+    throw new DestinyError("BAD_ARGUMENT", `${error.message}. ${advice}`, { cause: error });
   }
 }
 

@@ -1,4 +1,5 @@
 import { Bundler } from "@destiny/client/bundler";
+import { checkOptionNames } from "@destiny/client/check-options";
 import { connect } from "@destiny/client/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/connect-options";
 import { RefusedError } from "@destiny/client/errors";
@@ -9,6 +10,14 @@ import { DestinyError, toDestinyError } from "./errors.ts";
 
 const SEED_BYTES = 32;
 const TIMEOUT_MILLIS = 30_000;
+/** Node takes `gateways` too, so that one program runs in both environments. */
+const CONNECT_OPTIONS: Record<keyof CommonOptions | "key" | "gateways", true> = {
+  coordinator: true,
+  timeoutMillis: true,
+  connectTimeoutMillis: true,
+  key: true,
+  gateways: true,
+};
 
 /** What an environment adds: how it reaches the replicas, and the key. */
 type Surroundings = Pick<ClientOptions, "cluster" | "links"> & { readonly seed?: Uint8Array | undefined };
@@ -16,9 +25,11 @@ type Surroundings = Pick<ClientOptions, "cluster" | "links"> & { readonly seed?:
 /** Connects a client of the cluster. Rejects with a {@link DestinyError}. */
 export async function openConnection(
   { seed, ...surroundings }: Surroundings,
-  { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis }: CommonOptions,
+  options: CommonOptions,
 ): Promise<Connection> {
+  const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis } = options;
   try {
+    checkOptionNames(options, CONNECT_OPTIONS);
     const client = await connect({
       ...surroundings,
       deadlineMillis: timeoutMillis,
