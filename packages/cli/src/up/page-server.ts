@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { refuseConditions } from "@destiny/node/gateway/conditions";
 import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
 import { pageFile } from "@destiny/node/gateway/page-files";
 import { readBody } from "@destiny/node/gateway/read-body";
@@ -93,6 +94,7 @@ export class PageServer {
 
   async #answer(request: IncomingMessage): Promise<Answer> {
     guard(request, { port: this.#port, key: this.#key });
+    refuseConditions(request);
     const { method = "", url = "" } = request;
     if (method === "GET" || method === "HEAD") return this.#read(url);
     const [, first = "", second = "", third = ""] = url.split("/");

@@ -40,3 +40,19 @@ export function encodeBroken(reason: string): Uint8Array {
 export function decodeBroken(message: Uint8Array): string | undefined {
   return message[0] === BROKEN ? decodeUtf8(message.subarray(1)) : undefined;
 }
+
+/** How often a gateway sends a heartbeat to each client that it relays for. */
+export const HEARTBEAT_MILLIS = 1_000;
+
+/** No replica has this number, so clients that know no heartbeats ignore them. */
+const NO_REPLICA = 0xffff;
+
+/** The frame by which a gateway shows that it runs. */
+export function encodeHeartbeat(): Uint8Array {
+  return encodeRelayed({ replica: NO_REPLICA, message: encodeBroken("") });
+}
+
+/** Whether {@link encodeHeartbeat} made the frame. */
+export function isHeartbeat({ replica }: Relayed): boolean {
+  return replica === NO_REPLICA;
+}

@@ -39,6 +39,8 @@ export interface ReplicaConfiguration {
   readonly listen: ListenAddresses;
   /** As {@link ReplicaSettings.origins}. */
   readonly origins: readonly string[];
+  /** As {@link ReplicaSettings.hostNames}. */
+  readonly hostNames: readonly string[];
   readonly dataDirectory: string;
   readonly signerDirectory: string;
   /** Where the trusted signer is to listen: short enough, and in a folder of this user alone. */
@@ -74,6 +76,7 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
     self,
     listen: settings.listen,
     origins: settings.origins,
+    hostNames: settings.hostNames ?? [],
     dataDirectory: resolve(directory, settings.data),
     signerDirectory,
     signerSocketPath: socketPathFor(signerDirectory),

@@ -48,6 +48,8 @@ export interface ReplicaSettings {
   readonly listen: ListenAddresses;
   /** Origins of pages that may use the HTTP gateway from a browser (CORS), such as `https://app.example.org`; `*` for all. */
   readonly origins: readonly string[];
+  /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
+  readonly hostNames?: readonly string[] | undefined;
   /** Folder of the store. */
   readonly data: string;
   /** Folder of the trusted signer. */
@@ -103,6 +105,15 @@ const origin = z
   .refine((text) => originOf(text) !== undefined, "must be a web site, such as https://app.example.org, or *")
   .transform((text) => originOf(text) ?? text);
 
+const HOST_NAMES_MAX = 64;
+
+const hostName = z
+  .string()
+  .regex(
+    /^[\w.-]{1,253}$/,
+    "must be a host name without scheme, port or wildcard, such as destiny.example.org",
+  );
+
 const settings: z.ZodType<ReplicaSettings> = z.strictObject({
   format: z.literal(SETTINGS_FORMAT, "must be 1: a later program made this file"),
   id: z
@@ -117,6 +128,7 @@ const settings: z.ZodType<ReplicaSettings> = z.strictObject({
     status: listenAddress.nullable().default(null),
   }),
   origins: z.array(origin).max(ORIGINS_MAX).default([]),
+  hostNames: z.array(hostName).max(HOST_NAMES_MAX).optional(),
   data: path,
   signer: path,
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),

@@ -15,7 +15,9 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import {
   decodeRelayed,
   encodeBroken,
+  encodeHeartbeat,
   encodeRelayed,
+  HEARTBEAT_MILLIS,
   RELAYED_OVERHEAD_BYTES,
 } from "@destiny/core/wire/relayed";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -25,7 +27,8 @@ import { HttpError } from "./http-error.ts";
 const RELAYS_MAX = 256;
 /** Bytes that may wait for a client that does not read, before its relay ends. */
 const BACKLOG_BYTES_MAX = 16_777_216;
-const KEEP_ALIVE_MILLIS = 30_000;
+/** Heartbeats after which a relay ends if its client has stopped acknowledging them. */
+const UNACKNOWLEDGED_MAX = 60;
 
 /** One client, its connections to replicas, and the response that carries what comes from them. */
 interface Relay {
@@ -33,6 +36,8 @@ interface Relay {
   readonly user: Pick<LinkUser, "client" | "hello">;
   readonly links: Map<ReplicaId, Link>;
   readonly response: ServerResponse;
+  /** Heartbeats since the client's last request. Null until it acknowledges one: clients before version 0.3.0 never do. */
+  unacknowledged: number | null;
 }
 
 /** A relay that has a name and waits for its response. */
@@ -61,19 +66,26 @@ export class ClientRelays {
   open(hello: Uint8Array): OpenRelay {
     const client = this.#clientOf(hello);
     if (this.#relays.size >= RELAYS_MAX) {
-      throw new HttpError(503, "busy", "The gateway relays for too many clients.", { "Retry-After": "1" });
+      throw new HttpError(503, "busy", `The gateway relays for ${RELAYS_MAX} clients at most.`, {
+        "Retry-After": "1",
+      });
     }
     const name = randomBytes(16).toString("hex");
     const begin = (response: ServerResponse): void => {
+      // Others may have taken the last places while this response waited for its connection.
+      if (this.#relays.size >= RELAYS_MAX) return void response.end();
       const relay: Relay = {
         pool: new LinkPool(this.#cluster),
         user: { client, hello },
         links: new Map(),
         response,
+        unacknowledged: null,
       };
       this.#relays.set(name, relay);
-      response.socket?.setKeepAlive(true, KEEP_ALIVE_MILLIS);
+      const heartbeats = setInterval(() => sendHeartbeat(relay), HEARTBEAT_MILLIS);
+      sendHeartbeat(relay);
       response.once("close", () => {
+        clearInterval(heartbeats);
         this.#relays.delete(name);
         for (const link of relay.links.values()) link.close();
       });
@@ -81,10 +93,11 @@ export class ClientRelays {
     return { name, begin };
   }
 
-  /** Hands the client's messages to the replicas that it names. Throws an {@link HttpError}. */
+  /** Hands the client's messages to the replicas that it names; an empty body acknowledges heartbeats. Throws an {@link HttpError}. */
   send(name: string, body: Uint8Array): void {
     const relay = this.#relays.get(name);
     if (relay === undefined) throw new HttpError(404, "no-such-relay", "The relay has ended: open another.");
+    if (body.length === 0 || relay.unacknowledged !== null) relay.unacknowledged = 0;
     const parser = new FrameParser(REPLY_BYTES_MAX + RELAYED_OVERHEAD_BYTES, (frame) =>
       this.#pass(frame, relay),
     );
@@ -122,7 +135,8 @@ export class ClientRelays {
   }
 
   #dial(replica: ReplicaId, relay: Relay): Link | null {
-    const answer = (from: ReplicaId, message: Uint8Array): void => write(relay.response, from, message);
+    const answer = (from: ReplicaId, message: Uint8Array): void =>
+      write(relay.response, encodeRelayed({ replica: from, message }));
     const link = relay.pool.open(replica, {
       ...relay.user,
       events: {
@@ -147,7 +161,13 @@ function decodeHello(bytes: Uint8Array): ReturnType<typeof decodeClientMessage> 
   }
 }
 
-function write(response: ServerResponse, replica: ReplicaId, message: Uint8Array): void {
+function sendHeartbeat(relay: Relay): void {
+  if (relay.unacknowledged !== null) relay.unacknowledged += 1;
+  if ((relay.unacknowledged ?? 0) > UNACKNOWLEDGED_MAX) relay.response.destroy();
+  else write(relay.response, encodeHeartbeat());
+}
+
+function write(response: ServerResponse, frame: Uint8Array): void {
   if (response.writableLength > BACKLOG_BYTES_MAX) response.destroy();
-  else if (!response.writableEnded) response.write(encodeRelayed({ replica, message }));
+  else if (!response.writableEnded) response.write(frame);
 }

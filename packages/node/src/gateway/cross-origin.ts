@@ -1,8 +1,11 @@
 import type { IncomingMessage } from "node:http";
+import { hasBrowserHeaders } from "./browser-headers.ts";
 import { HttpError } from "./http-error.ts";
 
 /** Stands for every origin. */
 const ANY = "*";
+/** What browsers call an origin that they do not reveal. */
+const HIDDEN = "null";
 /** How long a browser may remember what it was allowed, in seconds. */
 const REMEMBERED = "600";
 
@@ -39,13 +42,25 @@ export class CrossOrigin {
     };
   }
 
-  /** Browsers send some requests of foreign pages without asking: throws an {@link HttpError} if that page may not. */
-  check({ headers: { origin, host } }: IncomingMessage): void {
-    if (origin === undefined || this.#allows(origin) || isOwn(origin, host)) return;
+  /** Whether the request comes from a page of a listed site. A page cannot forge its `Origin` header. */
+  isListed({ headers: { origin } }: IncomingMessage): boolean {
+    return origin !== undefined && this.#allows(origin);
+  }
+
+  /**
+   * Browsers send some requests of foreign pages without a preflight. Throws an {@link HttpError} unless the request comes from a
+   * program, from the gateway's own page or from a listed site.
+   */
+  check({ headers }: IncomingMessage): void {
+    const site = headers["sec-fetch-site"];
+    if (!hasBrowserHeaders(headers) || site === "same-origin" || site === "none") return;
+    const origin = headers.origin ?? originOf(headers.referer);
+    if (this.#allows(origin) || (site === undefined && isOwn(origin, headers.host))) return;
+    const pages = origin === HIDDEN ? "Pages that hide their origin" : `Pages of ${origin.slice(0, 256)}`;
     throw new HttpError(
       403,
       "origin",
-      `Pages of ${origin.slice(0, 256)} may not use this gateway: its operator can list them as "origins" in replica.json.`,
+      `${pages} may not use this gateway: its operator can list sites as "origins" in replica.json.`,
     );
   }
 
@@ -57,4 +72,8 @@ export class CrossOrigin {
 /** Whether the page came from this gateway. */
 function isOwn(origin: string, host: string | undefined): boolean {
   return URL.canParse(origin) && new URL(origin).host === host;
+}
+
+function originOf(referer: string | undefined): string {
+  return referer !== undefined && URL.canParse(referer) ? new URL(referer).origin : HIDDEN;
 }

@@ -1,14 +1,15 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { isIP } from "node:net";
 import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { isLoopback } from "../configuration/addresses.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
+import { refuseConditions } from "./conditions.ts";
 import { CrossOrigin } from "./cross-origin.ts";
+import { HostCheck, type HostOptions } from "./host-check.ts";
 import { HttpError, httpErrorOf } from "./http-error.ts";
+import { IdleConnections } from "./idle-connections.ts";
 import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./refuse-connection.ts";
-import { type Answer, jsonText } from "./routes.ts";
+import { type Answer, jsonText, touchesData } from "./routes.ts";
 
 /** What the gateway spends at most, and how long it waits. */
 export interface GatewayLimits {
@@ -20,15 +21,13 @@ export interface GatewayLimits {
 }
 
 /** All that a gateway must know. */
-export interface GatewayOptions {
+export interface GatewayOptions extends HostOptions {
   /** Port 0 takes any free one. */
   readonly listen: HostPort;
   /** The setting in `replica.json` that says so, for messages. */
   readonly setting: "listen.http" | "listen.status";
   /** Answers a request. May reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
-  /** Origins whose pages may use the gateway from a browser; `*` for all. */
-  readonly origins: readonly string[];
   readonly limits: GatewayLimits;
   /** Once per answer. */
   readonly answered: (method: string, status: number, seconds: number) => void;
@@ -37,7 +36,8 @@ export interface GatewayOptions {
 }
 
 const HEADERS_TIMEOUT_MILLIS = 10_000;
-const IDLE_TIMEOUT_MILLIS = 5_000;
+/** Longer than proxies keep an idle connection (nginx 60 s, Go 90 s, Caddy 120 s): a request on one that is just closing fails. */
+const IDLE_TIMEOUT_MILLIS = 125_000;
 const CHECK_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
 const CLOSING_MILLIS = 2_000;
@@ -48,7 +48,8 @@ const SAFETY = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store
 export class HttpGateway {
   readonly #options: GatewayOptions;
   readonly #server: Server;
-  readonly #guarded: boolean;
+  readonly #hostCheck: HostCheck;
+  readonly #idle: IdleConnections;
   readonly #crossOrigin: CrossOrigin;
   /** The last response of each connection. */
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
@@ -60,7 +61,7 @@ export class HttpGateway {
 
   private constructor(options: GatewayOptions) {
     this.#options = options;
-    this.#guarded = isLoopback(options.listen.host);
+    this.#hostCheck = new HostCheck(options);
     this.#crossOrigin = new CrossOrigin(options.origins);
     this.#server = createServer(
       {
@@ -73,6 +74,7 @@ export class HttpGateway {
       (request, response) => void this.#onRequest(request, response),
     );
     this.#server.maxConnections = options.limits.connectionsMax;
+    this.#idle = new IdleConnections(this.#server, options.limits.connectionsMax);
     this.#server.on("clientError", (error, socket) => this.#onClientError(error, socket));
     this.#server.on("connect", (_request, socket) => refuseTunnel(socket));
     // Without a listener for "upgrade", an offer to speak HTTP/2 is ignored, and its request answered.
@@ -118,7 +120,7 @@ export class HttpGateway {
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const started = performance.now();
     response.on("error", () => undefined); // The user went away.
-    this.#responses.set(request.socket, response);
+    this.#track(request.socket, response);
     const answer = await this.#answer(request).catch((error: unknown) => this.#failure(error));
     const bare = answer.status === 204 || answer.stream !== undefined;
     response.writeHead(answer.status, {
@@ -129,24 +131,45 @@ export class HttpGateway {
       ...(bare ? {} : { "Content-Length": Buffer.byteLength(answer.body) }),
     });
     if (answer.stream === undefined) end(request, response, answer.body);
-    else {
-      this.#streams.add(response);
-      response.once("close", () => this.#streams.delete(response));
-      response.flushHeaders();
-      answer.stream(response);
-    }
+    else this.#stream(response, answer.stream);
     const { method = "" } = request;
     const seconds = (performance.now() - started) / 1_000;
     this.#options.answered(METHODS.has(method) ? method : "other", answer.status, seconds);
   }
 
+  #track(socket: Duplex, response: ServerResponse): void {
+    this.#responses.set(socket, response);
+    this.#idle.markBusy(socket);
+    response.once("finish", () => {
+      if (this.#responses.get(socket) === response) this.#idle.markIdle(socket);
+    });
+  }
+
+  /**
+   * Begins a stream once its response has the connection. Node reports no `close` for a response that is pipelined behind another,
+   * or whose connection has ended already, so a stream that began there would never be released.
+   */
+  #stream(response: ServerResponse, begin: (response: ServerResponse) => void): void {
+    if (response.socket === null) {
+      // Node sends what the response has buffered after this event.
+      response.once("socket", () => queueMicrotask(() => this.#stream(response, begin)));
+      return;
+    }
+    if (response.socket.destroyed) return;
+    this.#streams.add(response);
+    response.once("close", () => this.#streams.delete(response));
+    response.flushHeaders();
+    begin(response);
+  }
+
   async #answer(request: IncomingMessage): Promise<Answer> {
     const { answer, limits } = this.#options;
-    this.#checkHost(request);
+    if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
     if (request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined) {
       return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
     }
-    if (request.method === "POST") this.#crossOrigin.check(request);
+    if (touchesData(request)) this.#crossOrigin.check(request);
+    refuseConditions(request);
     if (this.#underWay >= limits.commandsMax) {
       throw new HttpError(503, "busy", "Too many requests are under way.", { "Retry-After": "1" });
     }
@@ -156,17 +179,6 @@ export class HttpGateway {
     } finally {
       this.#underWay -= 1;
     }
-  }
-
-  /**
-   * A page in a browser on this machine may resolve its own name to our address and then read and write as if it came from
-   * here (DNS rebinding). On a loopback address only names of this machine are served.
-   */
-  #checkHost(request: IncomingMessage): void {
-    if (!this.#guarded) return;
-    const host = (request.headers.host ?? "").replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1");
-    if (isIP(host) !== 0 || host.toLowerCase() === "localhost") return;
-    throw new HttpError(421, "host", "Name this machine by its address or as localhost.");
   }
 
   #failure(error: unknown): Answer {

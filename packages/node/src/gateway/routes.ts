@@ -123,6 +123,11 @@ export async function route(request: IncomingMessage, context: RouteContext): Pr
   }
 }
 
+/** Whether a request may execute a command or reveal a value. All others show only the replica's status and its page. */
+export function touchesData({ method, url = "" }: IncomingMessage): boolean {
+  return (method !== "GET" && method !== "HEAD") || url.startsWith(KEYS) || url.startsWith(PROOF);
+}
+
 /** `POST /relay` with a client's hello opens a relay; `POST /relay/NAME` sends through it. */
 async function relay(request: IncomingMessage, path: string, { backend }: RouteContext): Promise<Answer> {
   if (request.method !== "POST") throw notAllowed("POST");

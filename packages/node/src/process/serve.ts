@@ -8,6 +8,7 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import type { ReplicaLimits } from "../configuration/replica-settings.ts";
 import type { GatewayBackend } from "../gateway/backend.ts";
 import { ClientRelays } from "../gateway/client-relays.ts";
+import type { HostOptions } from "../gateway/host-check.ts";
 import { type GatewayLimits, HttpGateway } from "../gateway/http-gateway.ts";
 import { route, statusRoute } from "../gateway/routes.ts";
 import { protocolOf } from "../genesis/check-genesis.ts";
@@ -81,10 +82,11 @@ export async function serve(
 
 /** Only reads: whoever may look at a replica need not be allowed to write. */
 async function openStatusListener(
-  { listen, limits }: ReplicaConfiguration,
+  configuration: ReplicaConfiguration,
   own: OwnStatus,
   log: Log,
 ): Promise<HttpGateway | undefined> {
+  const { listen, limits } = configuration;
   if (listen.status === null) return undefined;
   const logger = partLog(log.logger, "status");
   const listener = await HttpGateway.open({
@@ -93,11 +95,17 @@ async function openStatusListener(
     answer: (request) => statusRoute(request, own),
     limits: httpLimitsOf(limits),
     origins: [],
+    ...namesOf(configuration),
     answered: () => undefined,
     unexpected: (err) => logger.error({ err }, "unexpected"),
   });
   own.listens("status", listener.port);
   return listener;
+}
+
+function namesOf({ hostNames, self }: ReplicaConfiguration): Pick<HostOptions, "hostNames" | "genesisNames"> {
+  const addresses = [self.client, self.http, self.status];
+  return { hostNames, genesisNames: addresses.flatMap((address) => address?.host ?? []) };
 }
 
 function httpLimitsOf({ httpConnectionsMax, httpCommandsMax }: ReplicaLimits): GatewayLimits {
@@ -163,6 +171,7 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
       answer: (request) => route(request, { backend, deadlineMillis: limits.httpDeadlineMillis }),
       limits: httpLimitsOf(limits),
       origins: configuration.origins,
+      ...namesOf(configuration),
       answered: (method, status, seconds) => metrics.httpAnswered(method, status, seconds),
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });

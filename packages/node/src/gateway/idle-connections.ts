@@ -1,0 +1,37 @@
+import type { Server } from "node:http";
+import type { Duplex } from "node:stream";
+
+/** Closes the connection that has been idle longest when a server reaches its limit, so that idle connections lock nobody out. */
+export class IdleConnections {
+  /** In the order in which they became idle. */
+  readonly #idle = new Set<Duplex>();
+  #open = 0;
+
+  constructor(server: Server, connectionsMax: number) {
+    server.on("connection", (socket: Duplex) => {
+      this.#open += 1;
+      socket.once("close", () => {
+        this.#open -= 1;
+        this.#idle.delete(socket);
+      });
+      if (this.#open >= connectionsMax) this.#closeOldest();
+    });
+  }
+
+  /** A request has arrived on the connection. */
+  markBusy(socket: Duplex): void {
+    this.#idle.delete(socket);
+  }
+
+  /** All requests of the connection are answered. */
+  markIdle(socket: Duplex): void {
+    if (!socket.destroyed) this.#idle.add(socket);
+  }
+
+  #closeOldest(): void {
+    const [oldest] = this.#idle;
+    if (oldest === undefined) return;
+    this.#idle.delete(oldest);
+    oldest.destroy();
+  }
+}
