@@ -1,9 +1,10 @@
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TICKS_PER_MILLI } from "@destiny/client/timestamps";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
-import { encodeBroken, encodeRelayed } from "@destiny/core/wire/relayed";
+import { encodeBroken, encodeHeartbeat, encodeRelayed } from "@destiny/core/wire/relayed";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { afterEach, expect, test, vi } from "vitest";
@@ -15,13 +16,17 @@ const asked = { client, timestamp: 1, operations: [Uint8Array.of(7)] };
 const servers: Server[] = [];
 
 afterEach(() => {
+  vi.useRealTimers();
   for (const server of servers.splice(0)) server.close().closeAllConnections();
 });
 
 /** A gateway that says what a test has it say. */
 async function openGateway() {
   const streams: ServerResponse[] = [];
+  const state = { frozen: false, posts: 0 };
   const server = createServer((request, response) => {
+    state.posts += 1;
+    if (state.frozen) return;
     request.resume().on("end", () => {
       if (request.url !== "/relay") return response.writeHead(204).end();
       streams.push(response.writeHead(200, { "Destiny-Relay": "a" }));
@@ -35,7 +40,7 @@ async function openGateway() {
   };
   const say = (replica: number, message: ReplicaMessage | string): void =>
     send(replica, typeof message === "string" ? encodeBroken(message) : encodeReplicaMessage(message));
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, streams, say, send };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, streams, state, say, send };
 }
 
 function openLinks(gateways: readonly string[]) {
@@ -81,5 +86,74 @@ test("a gateway that ends, or sends what is no message, is left for the next one
   second.streams[0]?.write("no frame at all");
   await vi.waitFor(() => expect(first.streams).toHaveLength(2));
   expect(events.down).toHaveBeenCalledTimes(2);
+  link.close();
+});
+
+/** Lets time pass for the timers of the links, and gives requests a moment to travel after each second. */
+async function passSeconds(seconds: number, each: () => void = () => undefined): Promise<void> {
+  for (let second = 0; second < seconds; second += 1) {
+    each();
+    await sleep(40);
+    vi.advanceTimersByTime(1000);
+  }
+}
+
+test.each([
+  ["before it answers", false],
+  ["after its welcome", true],
+])("a gateway that freezes %s is left for the next one", async (_, welcomes) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const [first, second] = [await openGateway(), await openGateway()];
+  first.state.frozen = !welcomes;
+  const { events, link } = openLinks([first.url, second.url]);
+  if (welcomes) {
+    await vi.waitFor(() => expect(first.streams).toHaveLength(1));
+    first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+    await vi.waitFor(() => expect(link.up).toBe(true));
+    first.state.frozen = true;
+  }
+  await passSeconds(6);
+  await vi.waitFor(() => expect(second.streams).toHaveLength(1));
+  expect(events.down.mock.calls[0]?.[1].message).toContain("silent");
+  link.close();
+});
+
+test("an idle gateway is kept while it sends heartbeats, and left when they end although it answers requests", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const gateway = await openGateway();
+  const { events, link } = openLinks([gateway.url]);
+  await vi.waitFor(() => expect(gateway.streams).toHaveLength(1));
+  await passSeconds(16, () => gateway.streams[0]?.write(encodeHeartbeat()));
+  // The hello, the link, and two acknowledgements.
+  await vi.waitFor(() => expect(gateway.state.posts).toBe(4));
+  expect(events.down).not.toHaveBeenCalled();
+  await passSeconds(6);
+  expect(events.down).toHaveBeenCalledOnce();
+  link.close();
+});
+
+test("an idle gateway of a version without heartbeats is kept while it answers requests", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const gateway = await openGateway();
+  const { events, link } = openLinks([gateway.url]);
+  await vi.waitFor(() => expect(gateway.streams).toHaveLength(1));
+  await passSeconds(12);
+  expect(events.down).not.toHaveBeenCalled();
+  link.close();
+});
+
+test("a link goes through whichever gateway reaches the replica", async () => {
+  const [first, second] = [await openGateway(), await openGateway()];
+  const { events, link } = openLinks([first.url, second.url]);
+  await vi.waitFor(() => expect(first.streams).toHaveLength(1));
+  first.say(0, "cut");
+  await vi.waitFor(() => expect(second.streams).toHaveLength(1));
+  second.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  await vi.waitFor(() => expect(link.up).toBe(true));
+  first.say(0, { type: "welcome", replica: 0, coordinator: 1 });
+  await sleep(40);
+  second.say(0, "cut");
+  await vi.waitFor(() => expect(events.up).toHaveBeenLastCalledWith(0, 1, expect.any(Number)));
+  expect(link.up).toBe(true);
   link.close();
 });

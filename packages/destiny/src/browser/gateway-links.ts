@@ -24,11 +24,14 @@ interface Gateway {
   readonly url: string;
   relay: GatewayRelay | undefined;
   failures: number;
+  /** The replicas to which the relay has a link, and the coordinator that each of them named. */
+  readonly welcomes: Map<ReplicaId, ReplicaId>;
 }
 
 /**
- * The links of one client to the replicas, through gateways. They are spread over all gateways that are given: one that is down or
- * lies is to the client as if some of the replicas did so, and its protocol copes with that.
+ * The links of one client to the replicas, through gateways. They are spread over all gateways that are given. A link moves to
+ * the next gateway if its own fails, goes silent or cannot reach the replica. A gateway that lies is to the client as if some of the
+ * replicas did so.
  */
 export class GatewayLinks {
   readonly #gateways: readonly Gateway[];
@@ -36,7 +39,7 @@ export class GatewayLinks {
   #user: LinkUser | undefined;
 
   constructor(gateways: readonly string[]) {
-    this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0 }));
+    this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0, welcomes: new Map() }));
   }
 
   /** As `LinkPool.open`, for a single client. */
@@ -44,7 +47,8 @@ export class GatewayLinks {
     this.#user = user;
     const path: Path = { gateway: replica % this.#gateways.length, up: false, dialledAt: 0 };
     this.#paths.set(replica, path);
-    this.#dial(replica, path);
+    // The client must get no event before this call returns.
+    queueMicrotask(() => this.#dialIfWanted(replica, path));
     return {
       get up() {
         return path.up;
@@ -56,10 +60,13 @@ export class GatewayLinks {
     };
   }
 
-  #dial(replica: ReplicaId, path: Path): void {
+  #dialIfWanted(replica: ReplicaId, path: Path): void {
+    if (this.#paths.get(replica) !== path || path.up) return;
     const gateway = this.#gateways[path.gateway];
     if (gateway === undefined || this.#user === undefined) return;
     path.dialledAt = performance.now();
+    const coordinator = gateway.welcomes.get(replica);
+    if (coordinator !== undefined) return this.#up(replica, path, coordinator);
     gateway.relay ??= new GatewayRelay(gateway.url, this.#user.hello, {
       receive: (relayed) => this.#receive(gateway, relayed),
       ended: (reason) => this.#ended(gateway, reason),
@@ -70,15 +77,17 @@ export class GatewayLinks {
   #close(replica: ReplicaId): void {
     this.#paths.delete(replica);
     if (this.#paths.size > 0) return;
-    for (const gateway of this.#gateways) gateway.relay?.close();
+    for (const gateway of this.#gateways) forgetRelay(gateway);
   }
 
   #receive(gateway: Gateway, { replica, message }: Relayed): void {
     const path = this.#paths.get(replica);
-    if (path === undefined || this.#gateways[path.gateway] !== gateway) return;
+    if (path === undefined) return;
     gateway.failures = 0;
     const broken = decodeBroken(message);
-    if (broken !== undefined) return this.#down(replica, path, new Error(broken));
+    if (broken !== undefined) return this.#onBroken(gateway, replica, path, broken);
+    if (path.up && this.#gateways[path.gateway] !== gateway)
+      return this.#noteWelcome(gateway, replica, message);
     const notice = decodeNotice(message);
     if (notice !== null) return this.#user?.events.notice(replica, bounded(notice));
     const reply = decodeReplicaMessage(message);
@@ -86,29 +95,55 @@ export class GatewayLinks {
       if (isSafe(reply)) this.#user?.events.message(replica, reply);
       return;
     }
-    path.up = true;
-    this.#user?.events.up(replica, reply.coordinator, (performance.now() - path.dialledAt) * 1000);
+    gateway.welcomes.set(replica, reply.coordinator);
+    path.gateway = this.#gateways.indexOf(gateway);
+    this.#up(replica, path, reply.coordinator);
+  }
+
+  /** The link goes through another gateway. This gateway will not repeat its welcome if the link returns to it. */
+  #noteWelcome(gateway: Gateway, replica: ReplicaId, message: Uint8Array): void {
+    if (decodeNotice(message) !== null) return;
+    const reply = decodeReplicaMessage(message);
+    if (reply.type === "welcome") gateway.welcomes.set(replica, reply.coordinator);
+  }
+
+  /** The gateway cannot reach the replica. It keeps trying, and the next gateway tries as well. */
+  #onBroken(gateway: Gateway, replica: ReplicaId, path: Path, reason: string): void {
+    gateway.welcomes.delete(replica);
+    if (this.#gateways[path.gateway] !== gateway) return;
+    path.gateway = (path.gateway + 1) % this.#gateways.length;
+    this.#down(replica, path, new Error(reason));
+    if (this.#gateways.length > 1) this.#dialIfWanted(replica, path);
   }
 
   /** Its replicas are reached through the next gateway, after a while if this one fails again and again. */
   #ended(gateway: Gateway, reason: Error): void {
-    gateway.relay = undefined;
+    forgetRelay(gateway);
     gateway.failures += 1;
     const wait = Math.min(RETRY_MIN_MILLIS * 2 ** Math.min(gateway.failures, 16), RETRY_MAX_MILLIS);
     for (const [replica, path] of [...this.#paths]) {
       if (this.#gateways[path.gateway] !== gateway) continue;
       path.gateway = (path.gateway + 1) % this.#gateways.length;
       this.#down(replica, path, reason);
-      setTimeout(() => {
-        if (this.#paths.get(replica) === path) this.#dial(replica, path);
-      }, wait);
+      setTimeout(() => this.#dialIfWanted(replica, path), wait);
     }
+  }
+
+  #up(replica: ReplicaId, path: Path, coordinator: ReplicaId): void {
+    path.up = true;
+    this.#user?.events.up(replica, coordinator, (performance.now() - path.dialledAt) * 1000);
   }
 
   #down(replica: ReplicaId, path: Path, reason: Error): void {
     path.up = false;
     this.#user?.events.down(replica, reason);
   }
+}
+
+function forgetRelay(gateway: Gateway): void {
+  gateway.relay?.close();
+  gateway.relay = undefined;
+  gateway.welcomes.clear();
 }
 
 /**

@@ -4,12 +4,18 @@ import { FrameParser } from "@destiny/core/wire/frame-parser";
 import {
   decodeRelayed,
   encodeRelayed,
+  isHeartbeat,
   RELAYED_OVERHEAD_BYTES,
   type Relayed,
 } from "@destiny/core/wire/relayed";
+import { SilenceWatch } from "./silence-watch.ts";
 
 /** One request to the gateway carries at most this much, or a single message. */
 const POST_BYTES_MAX = 4_194_304;
+/** A gateway waits 30 s for the body of a request. One that has no answer after this time is on a dead connection. */
+const POST_MILLIS_MAX = 35_000;
+/** One heartbeat in so many is acknowledged. A gateway ends the relay after 60 without an acknowledgement. */
+const ACKNOWLEDGE_EVERY = 15;
 
 /** What a relay tells. */
 export interface RelayEvents {
@@ -27,12 +33,18 @@ export class GatewayRelay {
   readonly #events: RelayEvents;
   readonly #abort = new AbortController();
   readonly #waiting: Uint8Array[] = [];
+  readonly #silence: SilenceWatch;
+  #heartbeats = 0;
   #name: string | undefined;
   #posting = false;
 
   constructor(gateway: string, hello: Uint8Array, events: RelayEvents) {
     this.#url = `${gateway.replace(/\/+$/, "")}/relay`;
     this.#events = events;
+    this.#silence = new SilenceWatch(
+      () => void this.#probe(),
+      (millis) => this.#end(new Error(`${this.#url} has been silent for ${millis} ms`)),
+    );
     void this.#run(hello);
   }
 
@@ -43,6 +55,7 @@ export class GatewayRelay {
   }
 
   close(): void {
+    this.#silence.stop();
     this.#abort.abort();
   }
 
@@ -50,6 +63,7 @@ export class GatewayRelay {
     try {
       const response = await this.#request(this.#url, hello);
       this.#name = response.headers.get("Destiny-Relay") ?? "";
+      this.#silence.heard();
       void this.#post();
       await this.#read(response);
       this.#end(new Error(`${this.#url} ended`));
@@ -60,23 +74,49 @@ export class GatewayRelay {
 
   async #read(response: Response): Promise<void> {
     const parser = new FrameParser(REPLY_BYTES_MAX + RELAYED_OVERHEAD_BYTES, (frame) =>
-      this.#events.receive(decodeRelayed(frame)),
+      this.#receive(decodeRelayed(frame)),
     );
     const reader = response.body?.getReader();
     for (let chunk = await reader?.read(); chunk?.value !== undefined; chunk = await reader?.read()) {
+      this.#silence.heard();
       if (!parser.push(chunk.value)) throw new Error(`${this.#url} sends bytes that are no frame`);
     }
+  }
+
+  #receive(relayed: Relayed): void {
+    if (!isHeartbeat(relayed)) return this.#events.receive(relayed);
+    if (this.#heartbeats % ACKNOWLEDGE_EVERY === 0) void this.#ping();
+    this.#heartbeats += 1;
+  }
+
+  /** Gateways before version 0.3.0 send no heartbeats: they show that they run by answering a request. */
+  async #probe(): Promise<void> {
+    if (this.#heartbeats === 0 && (await this.#ping())) this.#silence.heard();
+  }
+
+  /** Sends an empty request beside the messages, which may take long. True if the gateway answers it. */
+  async #ping(): Promise<boolean> {
+    if (this.#name === undefined) return false;
+    return this.#request(`${this.#url}/${this.#name}`, new Uint8Array(0)).then(
+      () => true,
+      () => false,
+    );
   }
 
   async #post(): Promise<void> {
     if (this.#posting || this.#name === undefined) return;
     this.#posting = true;
     try {
-      while (this.#waiting.length > 0) await this.#request(`${this.#url}/${this.#name}`, this.#take());
+      while (this.#waiting.length > 0) await this.#postInTime(this.#take());
     } catch (error) {
       this.#end(error);
     }
     this.#posting = false;
+  }
+
+  async #postInTime(body: Uint8Array): Promise<void> {
+    const late = setTimeout(() => this.#end(new Error(`${this.#url} does not answer`)), POST_MILLIS_MAX);
+    await this.#request(`${this.#url}/${this.#name}`, body).finally(() => clearTimeout(late));
   }
 
   #take(): Uint8Array {
@@ -112,7 +152,7 @@ export class GatewayRelay {
 
   #end(error: unknown): void {
     if (this.#abort.signal.aborted) return;
-    this.#abort.abort();
+    this.close();
     this.#events.ended(error instanceof Error ? error : new Error(String(error)));
   }
 }
