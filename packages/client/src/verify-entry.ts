@@ -47,20 +47,24 @@ export async function fetchEntry(
   cluster: ClusterDescription,
   { deadlineMillis = DEADLINE_MILLIS, verifier }: FetchEntryOptions = {},
 ): Promise<ProvenValue> {
-  const url = new URL(`/proof/${encodeURIComponent(key)}`, gateway);
+  const base = new URL(gateway);
+  // A proxy may serve the gateway under a prefix.
+  const prefix = base.pathname.replace(/\/+$/, "");
+  const url = new URL(`${prefix}/proof/${encodeURIComponent(key)}`, base);
+  const address = `${url.origin}${prefix}`;
   const response = await fetch(url, { signal: AbortSignal.timeout(deadlineMillis) }).catch((error: Error) => {
     // What `fetch` says itself is no reason.
     const { message } = error.cause instanceof Error ? error.cause : error;
-    throw new ConnectError(`no gateway answers at ${url.origin}: ${message}`);
+    throw new ConnectError(`no gateway answers at ${address}: ${message}`);
   });
-  if (!response.ok) throw new UnprovenError(`${url.origin} gives no proof: ${await reasonOf(response)}`);
+  if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await reasonOf(response)}`);
   const proven = await verifyEntry(key, new Uint8Array(await response.arrayBuffer()), cluster, verifier);
   if (proven !== null) return proven;
   const reason =
     cluster.faults.kind === "hybrid"
       ? "the proof is wrong"
       : "clients cannot verify checkpoints of this protocol";
-  throw new UnprovenError(`${url.origin}: ${reason}`);
+  throw new UnprovenError(`${address}: ${reason}`);
 }
 
 /** What the gateway says, or its status. */

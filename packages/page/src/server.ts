@@ -60,7 +60,8 @@ async function call(
 ): Promise<Response> {
   const headers = key === null ? {} : { "Destiny-Key": key };
   const signal = AbortSignal.timeout(timeout);
-  const response = await fetch(path, { ...init, headers, signal }).catch((cause: unknown) => {
+  // Relative to the page, which a proxy may serve under a prefix.
+  const response = await fetch(`.${path}`, { ...init, headers, signal }).catch((cause: unknown) => {
     throw new Error("This page's server did not answer.", { cause });
   });
   if (response.ok) return response;
