@@ -39,6 +39,8 @@ export interface ExecutorOptions {
   readonly service: Service;
   /** Whether clients are told what the service said when it threw. The same at every replica: their replies are in the state. */
   readonly explainsFailures?: boolean | undefined;
+  /** Called for each entry before anything follows from its results. If it throws, the replica must stop. */
+  readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
 }
@@ -46,6 +48,12 @@ export interface ExecutorOptions {
 const SHORT_BYTES = 64;
 /** Of one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
+
+/** A request with the encoded outcome of each of its operations. */
+export interface ExecutedRequest {
+  readonly request: Request;
+  readonly results: readonly Uint8Array[];
+}
 
 /** An executed request, for the reply. */
 export interface Answered {
@@ -84,7 +92,7 @@ export class Executor {
   execute(delivery: Delivery): Execution | null {
     const { self, hash, clients, replies } = this.#options;
     const answers = replies === "plain" || delivery.coordinator === self;
-    const executed: { readonly request: Request; readonly results: readonly Uint8Array[] }[] = [];
+    const executed: ExecutedRequest[] = [];
     const requests = requestsOf(delivery.value, hash);
     // Nothing comes before the only one.
     const within = requests.length > 1 ? new Map<Digest, number>() : null;
@@ -99,6 +107,7 @@ export class Executor {
       executed.push({ request, results });
       this.#commands += request.operations.length;
     }
+    this.#options.onResults?.(delivery, executed);
     if (executed.length === 0) return null;
     const tree = new MerkleTree(
       executed.map(({ request, results }) => leafOf(request, results, hash)),
