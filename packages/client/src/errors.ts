@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { RefusalCode } from "@destiny/core/wire/reply";
 
-/** No reply that could be verified came in time. */
+/** No reply that could be verified came before the deadline, or before the cluster forgot the request. */
 export class DeadlineError extends Error {
   override readonly name = "DeadlineError";
   /** Whether the request left this client. If not, it will never execute; if so, it may have, or may yet. */
@@ -66,4 +66,6 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [RefusalCode.Malformed, "the request is above a limit"],
   [RefusalCode.TooManyClients, "the cluster has as many clients as it takes"],
   [RefusalCode.NoHome, "the coordinator of this client serves nobody now"],
+  [RefusalCode.Expired, "the cluster no longer remembers whether this request has executed"],
+  [RefusalCode.TooFarAhead, "the request's timestamp is too far ahead"],
 ]);

@@ -13,9 +13,10 @@ import {
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Coordination } from "./coordination.ts";
 import { Comparison, CoordinatorChoice } from "./coordinator-choice.ts";
-import { ClosedError, RefusedError, SupersededError } from "./errors.ts";
+import { ClosedError, SupersededError } from "./errors.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
+import { errorOfRefusal } from "./refusal-error.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
@@ -198,19 +199,13 @@ export class Session {
     // One replica's word is nothing. If others say the same, they will when asked.
     if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
     if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
-    const error =
-      code === RefusalCode.TimestampUsed
-        ? new SupersededError(
-            "later requests of this client have executed, perhaps this one too: its reply is not kept",
-          )
-        : new RefusedError(code, agreeing);
-    this.#submissions.settle(submission, { ok: false, error });
+    this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }
 
   /**
    * Whether a correct replica's refusal says that a request has not executed and never will, so that the same operations
    * under a new timestamp execute once at most. `TimestampUsed` does so only for the last request that we signed:
-   * had it executed, it would be the client's latest, whose reply is always kept.
+   * had it executed, it would be the client's latest, for which replicas send the reply or `Expired`.
    */
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;

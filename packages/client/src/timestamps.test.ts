@@ -67,3 +67,11 @@ test("what has passed is passed over, and a key may come to its end", () => {
   timestamps.pass(2 ** 48 - 2);
   expect([timestamps.exhausted, timestamps.next(), timestamps.exhausted]).toEqual([false, 2 ** 48 - 1, true]);
 });
+
+test("a clock that is behind the cluster runs on from the timestamp that replicas name", () => {
+  let millis = 1_000;
+  const timestamps = new Timestamps(() => millis);
+  timestamps.pass(1e9);
+  millis += 10;
+  expect(timestamps.next()).toBe(1e9 + 10 * TICKS_PER_MILLI);
+});

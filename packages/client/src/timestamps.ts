@@ -1,4 +1,4 @@
-import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { CLOCK_TIMESTAMP_MAX, COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 
 /** Timestamps in one millisecond: a client that signs more per second than 64,000 on average runs ahead of its clock. */
@@ -6,8 +6,6 @@ export const TICKS_PER_MILLI = 64;
 
 const FIRST_LEAP = 1024;
 const LEAP_MAX = 2 ** 32;
-/** Timestamps that no clock reaches, however wrong: 17 million million, to be used one by one. */
-const RESERVE = 2 ** 44;
 
 /**
  * Timestamps and nonces of one client: strictly increasing, across restarts too, with nothing stored. They start at the
@@ -19,6 +17,8 @@ export class Timestamps {
   readonly #nowMillis: () => number;
   #last = 0;
   #leap = FIRST_LEAP;
+  /** Ticks that are added to a clock that is behind the cluster. */
+  #offset = 0;
 
   /** `nowMillis` is the wall clock, in milliseconds since 1970. */
   constructor(nowMillis: () => number = Date.now) {
@@ -41,8 +41,9 @@ export class Timestamps {
     return this.#last;
   }
 
-  /** All up to this one have passed. */
+  /** All up to this one have passed. A clock that is behind runs on from there, so that the client table's floor does not overtake it. */
   pass(timestamp: number): void {
+    if (timestamp > this.upcoming) this.#offset += timestamp - this.#clock();
     this.#last = Math.max(this.#last, timestamp);
   }
 
@@ -59,6 +60,6 @@ export class Timestamps {
   }
 
   #clock(): number {
-    return Math.min(Math.floor(this.#nowMillis() * TICKS_PER_MILLI), COUNTER_MAX - RESERVE);
+    return Math.min(Math.floor(this.#nowMillis() * TICKS_PER_MILLI) + this.#offset, CLOCK_TIMESTAMP_MAX);
   }
 }

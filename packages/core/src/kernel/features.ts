@@ -15,6 +15,8 @@ const FIRST_LEVEL = {
   failureTexts: 2,
   /** Every replica sends `Milestones`, so a replica that has started waits for those of its peers. */
   milestones: 2,
+  /** A full client table evicts the clients with the lowest timestamps instead of refusing new clients. */
+  clientEviction: 3,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -31,3 +31,6 @@ export const DIGEST_BYTES = 32;
 export function peersOf(self: ReplicaId, n: number): readonly ReplicaId[] {
   return Array.from({ length: n }, (_, id) => id).filter((id) => id !== self);
 }
+
+/** The highest timestamp that a client takes from its clock, in the year 2100. The 2^44 timestamps above are a reserve. */
+export const CLOCK_TIMESTAMP_MAX: number = COUNTER_MAX - 2 ** 44;

@@ -66,6 +66,7 @@ class Stage {
       executor: {
         admits: () => this.admitted,
         isAdmission: () => false,
+        isTooFarAhead: () => false,
         anyone: true,
       } as unknown as Executor,
       proofs: { proof: () => null } as unknown as ExecutionProofs,

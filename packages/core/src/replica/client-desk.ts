@@ -62,6 +62,8 @@ export class ClientDesk {
     const unadmitted = this.#unadmitted(client);
     if (unadmitted !== null) return this.#refuse(request, unadmitted);
     if (this.#options.executor.isAdmission(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
+    if (this.#options.executor.isTooFarAhead(client, timestamp))
+      return this.#refuse(request, RefusalCode.TooFarAhead);
     const coordinator = this.coordinatorOf(client);
     const ours = coordinator === this.#options.self;
     const outcome = this.#intake.add(request, ours);
@@ -79,6 +81,7 @@ export class ClientDesk {
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
     this.#forwardedBytes.set(from, spent);
+    if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
     if (this.#options.executor.isAdmission(request)) return this.#onAdmission(request);
     if (timestamp <= this.#options.clients.last(client) || !this.#coordinates(client)) return;
     if (this.#unadmitted(client) === null) this.#intake.add(request, true);
@@ -167,6 +170,12 @@ export class ClientDesk {
     });
   }
 
+  /** Clients were evicted: waiting requests at or below the new floor never execute, and `moved` clients have their first coordinator again. */
+  onEvicted(moved: readonly Digest[]): void {
+    this.onInstalled();
+    for (const client of moved) this.onAssigned(client);
+  }
+
   onAssigned(client: Digest): void {
     if (this.#coordinates(client)) this.#intake.adopt(client);
     const newest = this.#intake.of(client).at(-1);
@@ -226,6 +235,7 @@ export class ClientDesk {
 
   /** Only what certainly never executed may be called superseded: its client will send it again as a new request. */
   #fateOf({ client, timestamp }: Request): RefusalCode {
+    if (this.#options.clients.hasExpired(client, timestamp)) return RefusalCode.Expired;
     const forgotten = this.#options.clients.hasForgotten(client, timestamp);
     return forgotten ? RefusalCode.TimestampUsed : RefusalCode.Superseded;
   }

@@ -1,10 +1,11 @@
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
-import { invariant, present } from "../kernel/invariant.ts";
+import { invariant } from "../kernel/invariant.ts";
 import type { PagedState } from "../service/service.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { PATH_MAX } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
+import { chooseEviction } from "./client-eviction.ts";
 import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, resultBytes } from "./kept-replies.ts";
 
 interface ClientRecord {
@@ -21,6 +22,8 @@ interface ClientRecord {
 }
 
 const PAGES = 64;
+/** Bytes of the floor and the advised timestamp in the state. Every client's record is longer. */
+const FLOOR_BYTES = 12;
 
 /**
  * What every replica remembers of each client (DQBFT 3.2.6): part of the replicated state.
@@ -29,6 +32,9 @@ const PAGES = 64;
  * above all that executed before, whatever date it stands for. So nothing executes twice, nobody can replay an old request,
  * and a client whose clock was wrong, in either direction, goes on after the latest one, which replicas tell it
  * (`wire/client-link`).
+ *
+ * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or below the floor executes,
+ * so an evicted client's requests cannot be replayed (docs/adr/client-eviction.md).
  */
 export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
@@ -40,6 +46,9 @@ export class ClientTable implements PagedState {
   readonly #repliesMax: number;
   readonly #kept: KeptReplies;
   #size = 0;
+  #floor = 0;
+  /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
+  #advised = 0;
 
   /** `keptBytesMax`: of all clients' replies together; the same at every replica. */
   constructor(n: number, repliesMax: number, keptBytesMax?: number) {
@@ -57,8 +66,14 @@ export class ClientTable implements PagedState {
     return this.#find(client) !== undefined;
   }
 
+  /** No request of the client up to this timestamp executes any more. */
   last(client: Digest): number {
-    return this.#find(client)?.last ?? 0;
+    return Math.max(this.#find(client)?.last ?? 0, this.#floor);
+  }
+
+  /** The timestamp above which the client should sign its next request or assignment. */
+  latest(client: Digest): number {
+    return Math.max(this.last(client), this.nonce(client), this.#advised);
   }
 
   /** Who coordinates the client: the assigned replica, else the one that its key says. */
@@ -80,6 +95,40 @@ export class ClientTable implements PagedState {
     if (record === undefined || timestamp > record.last) return false;
     const [oldest] = record.replies;
     return oldest === undefined || timestamp < oldest.timestamp;
+  }
+
+  /**
+   * For a timestamp without a kept reply: whether the request may have executed as its client's latest one. Such a request must
+   * not be signed again.
+   */
+  hasExpired(client: Digest, timestamp: number): boolean {
+    return timestamp <= this.#floor || timestamp === this.#find(client)?.last;
+  }
+
+  /** Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator changes by that. */
+  evict(clientsMax: number): readonly Digest[] {
+    const clients: Digest[] = [];
+    if (this.#size <= clientsMax) return clients;
+    const timestamps = new Float64Array(this.#size);
+    for (const page of this.#pages) {
+      for (const [client, { last, nonce }] of page) {
+        timestamps[clients.length] = Math.max(last, nonce);
+        clients.push(client);
+      }
+    }
+    const { evicted, floor, advised } = chooseEviction(clients, timestamps, clientsMax);
+    const moved = evicted.filter((client) => this.coordinator(client) !== homeOf(client, this.#n));
+    for (const client of evicted) this.#remove(client);
+    this.#floor = Math.max(this.#floor, floor);
+    this.#advised = Math.max(this.#advised, advised);
+    this.#dirty.add(0);
+    return moved;
+  }
+
+  #remove(client: Digest): void {
+    for (const reply of this.#claim(client).replies) this.#kept.forget(reply);
+    this.#pages[pageOf(client)]?.delete(client);
+    this.#size -= 1;
   }
 
   /** A request has executed. */
@@ -116,6 +165,7 @@ export class ClientTable implements PagedState {
   /** An assignment has executed; an older one changes nothing. */
   assign(client: Digest, coordinator: ReplicaId, nonce: number): boolean {
     if (nonce <= this.nonce(client)) return false;
+    if (nonce <= this.#floor) return false;
     const record = this.#claim(client);
     record.coordinator = coordinator;
     record.nonce = nonce;
@@ -129,28 +179,37 @@ export class ClientTable implements PagedState {
     return dirty;
   }
 
-  /** What is remembered of all clients, or of those of whom something has changed since the last call. */
-  takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array])[] {
+  /** What is remembered of all clients, or of those of whom something has changed since the last call; null if evicted. */
+  takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array | null])[] {
     const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changed];
-    const records = clients.map((client): readonly [Digest, Uint8Array] => {
+    const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
+      const record = this.#find(client);
+      if (record === undefined) return [client, null];
       const out = new Writer(256);
-      writeRecord(client, present(this.#find(client), "a client of the table"), out);
+      writeRecord(client, record, out);
       return [client, out.finish()];
     });
     this.#changed.clear();
     return records;
   }
 
-  /** Replaces the whole table. Throws {@link DecodeError}. */
+  /** The floor and the advised timestamp; null until the first eviction, so that a table without evictions keeps its digest. */
+  floorRecord(): Uint8Array | null {
+    return this.#floor === 0 ? null : new Writer(FLOOR_BYTES).u48(this.#floor).u48(this.#advised).finish();
+  }
+
+  /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
   loadRecords(records: readonly Uint8Array[]): void {
     for (const page of this.#pages) page.clear();
-    for (const bytes of records) {
+    this.#loadFloor(records.find((bytes) => bytes.length === FLOOR_BYTES));
+    const ofClients = records.filter((bytes) => bytes.length !== FLOOR_BYTES);
+    for (const bytes of ofClients) {
       const input = new Reader(bytes);
       const [client, record] = readRecord(input);
       input.end();
       this.#pages[pageOf(client)]?.set(client, record);
     }
-    this.#size = records.length;
+    this.#size = ofClients.length;
     this.#kept.load(this.#allReplies());
     this.#changed.clear();
   }
@@ -162,19 +221,29 @@ export class ClientTable implements PagedState {
       const record = page.get(client);
       if (record !== undefined) writeRecord(client, record, out);
     }
-    return out.finish();
+    const floor = index === 0 ? this.floorRecord() : null;
+    return (floor === null ? out : out.raw(floor)).finish();
   }
 
   load(pages: readonly Uint8Array[]): void {
     if (pages.length !== PAGES) throw new DecodeError("a client table of another shape");
     this.#size = 0;
     for (const [index, bytes] of pages.entries()) {
-      const page = readPage(bytes.slice());
+      const input = new Reader(bytes.slice());
+      const page = readPage(input);
+      if (index === 0) this.#loadFloor(input.remaining === 0 ? undefined : input.raw(FLOOR_BYTES));
+      input.end();
       this.#pages[index] = page;
       this.#size += page.size;
       this.#dirty.add(index);
     }
     this.#kept.load(this.#allReplies());
+  }
+
+  #loadFloor(record: Uint8Array = new Uint8Array(FLOOR_BYTES)): void {
+    const input = new Reader(record);
+    this.#floor = input.u48();
+    this.#advised = input.u48();
   }
 
   #allReplies(): { readonly client: Digest; readonly reply: KeptReply }[] {
@@ -221,15 +290,13 @@ function writeRecord(client: Digest, record: ClientRecord, out: Writer): void {
   }
 }
 
-function readPage(bytes: Uint8Array): Map<Digest, ClientRecord> {
-  const input = new Reader(bytes);
+function readPage(input: Reader): Map<Digest, ClientRecord> {
   const page = new Map<Digest, ClientRecord>();
-  const count = input.count(bytes.length, 50);
+  const count = input.count(input.remaining, 50);
   for (let i = 0; i < count; i += 1) {
     const [client, record] = readRecord(input);
     page.set(client, record);
   }
-  input.end();
   return page;
 }
 

@@ -1,4 +1,5 @@
-import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
+import { hasFeature } from "../kernel/features.ts";
+import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Delivery } from "../ordering/orderer.ts";
 import { OperationKind } from "../service/operation.ts";
@@ -12,6 +13,7 @@ import type { AssignRequest } from "../wire/messages.ts";
 import { encodeOutcome, type Outcome, OutcomeCode, requestLeaf, sameBytes } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
+import { isTooFarAhead } from "./client-eviction.ts";
 import type { ClientTable } from "./client-table.ts";
 import { failureText } from "./failure-text.ts";
 import type { KeptReply } from "./kept-replies.ts";
@@ -43,6 +45,10 @@ export interface ExecutorOptions {
   readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
+  /** The cluster's feature level; level 1 if absent. */
+  readonly parameters?: { readonly featureLevel?: number | undefined };
+  /** Called after clients were evicted, with the evicted clients whose coordinator has changed. */
+  readonly evicted?: (moved: readonly Digest[]) => void;
 }
 
 const SHORT_BYTES = 64;
@@ -74,9 +80,14 @@ export class Executor {
   readonly #options: ExecutorOptions;
   /** Commands executed since the start, for people. */
   #commands = 0;
+  /** The size above which the client table evicts; null if it never does. */
+  readonly #evictsAbove: number | null;
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
+    const { admission, parameters = {} } = options;
+    const evicts = admission.type === "anyone" && hasFeature(parameters, "clientEviction");
+    this.#evictsAbove = evicts ? admission.clientsMax : null;
   }
 
   get commands(): number {
@@ -130,6 +141,7 @@ export class Executor {
       clients.record(client, reply);
       return { client, timestamp, reply: answers ? reply : null };
     });
+    this.#evict();
     return { root: tree.root, answered };
   }
 
@@ -151,15 +163,39 @@ export class Executor {
       request.valid !== null,
       "the edge has looked at every signature before a value is decided here",
     );
-    if (request.valid !== true || request.coordinator >= n || !this.admits(request.client)) return false;
-    return clients.assign(request.client, request.coordinator, request.nonce);
+    if (request.valid !== true || request.coordinator >= n || !this.wants(request)) return false;
+    const moved = clients.assign(request.client, request.coordinator, request.nonce);
+    this.#evict();
+    return moved;
+  }
+
+  /**
+   * Whether the assignment is worth ordering. One that the floor has passed still is: it changes nothing, but replicas that took it
+   * earlier wait for the primary to order it.
+   */
+  wants({ client, nonce }: AssignRequest): boolean {
+    const isNew = nonce > this.#options.clients.nonce(client);
+    return isNew && this.admits(client) && !this.isTooFarAhead(client, nonce);
+  }
+
+  /** Whether a timestamp or nonce is above the limit that clusters with eviction have. */
+  isTooFarAhead(client: Digest, timestamp: number): boolean {
+    if (this.#evictsAbove === null || timestamp <= CLOCK_TIMESTAMP_MAX) return false;
+    return isTooFarAhead(timestamp, this.#options.clients.latest(client));
   }
 
   /** Whether the client may submit, as the state stands. */
   admits(client: Digest): boolean {
     const { admission, clients } = this.#options;
     if (admission.type === "list") return admission.clients.has(client);
-    return clients.has(client) || clients.size < admission.clientsMax;
+    return this.#evictsAbove !== null || clients.has(client) || clients.size < admission.clientsMax;
+  }
+
+  #evict(): void {
+    const { clients, evicted } = this.#options;
+    if (this.#evictsAbove === null || clients.size <= this.#evictsAbove) return;
+    const moved = clients.evict(this.#evictsAbove);
+    evicted?.(moved);
   }
 
   #isEffective(request: Request, coordinator: ReplicaId): boolean {
@@ -168,6 +204,7 @@ export class Executor {
       request.valid !== null,
       "the edge has looked at every signature before a value is decided here",
     );
+    if (this.isTooFarAhead(request.client, request.timestamp)) return false;
     if (request.valid !== true) return false;
     if (this.isAdmission(request)) return true;
     if (!this.admits(request.client)) return false;

@@ -101,8 +101,10 @@ class Stage {
   readonly replica: Replica;
   orderer!: InstantOrderer;
 
-  constructor(options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number } = {}) {
-    const { soleCoordinator = null, clientsMax = 10, pipeline = 4 } = options;
+  constructor(
+    options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number; featureLevel?: number } = {},
+  ) {
+    const { soleCoordinator = null, clientsMax = 10, pipeline = 4, featureLevel = 3 } = options;
     const ordering: OrderingProtocol = {
       name: "instant",
       messages: {},
@@ -118,7 +120,7 @@ class Stage {
       self: SELF,
       faults: FaultModel.hybrid(N),
       ordering,
-      parameters: defaultParameters(N, { pipeline }),
+      parameters: defaultParameters(N, { pipeline, featureLevel }),
       admission: { type: "anyone", clientsMax },
       service,
       hash: digestOf,
@@ -178,7 +180,7 @@ test("a client that had large results ordered together gets them all, though few
 });
 
 test("requests are refused for a reason", () => {
-  const stage = new Stage({ clientsMax: 1 });
+  const stage = new Stage({ clientsMax: 1, featureLevel: 2 });
   const client = clientOf("a");
   expect(code(stage.submit(client, 5, "a", false))).toBe(RefusalCode.BadSignature);
   for (const timestamp of [5, 6, 7, 9, 11]) stage.submit(client, timestamp);
@@ -186,6 +188,17 @@ test("requests are refused for a reason", () => {
   expect(code(stage.submit(client, 8))).toBe(RefusalCode.Superseded); // It certainly never executed.
   expect(code(stage.submit(client, 5))).toBe(RefusalCode.TimestampUsed); // Executed, and its reply is forgotten.
   expect(code(stage.submit(clientOf("b"), 1))).toBe(RefusalCode.TooManyClients);
+});
+
+test("a full client table takes new clients, and an evicted client's request does not execute again", () => {
+  const stage = new Stage({ clientsMax: 2 });
+  for (const [index, name] of ["a", "b", "c"].entries()) stage.submit(clientOf(name), 10 + index);
+  expect(stage.replica.status()).toMatchObject({ commands: 3, clients: 2 });
+  expect(code(stage.submit(clientOf("a"), 10))).toBe(RefusalCode.Expired);
+  stage.submit(clientOf("a"), stage.replica.latestOf(clientOf("a")) + 1);
+  expect(code(stage.submit(clientOf("a"), 10))).toBe(RefusalCode.Expired);
+  expect(code(stage.submit(clientOf("d"), 2 ** 48 - 1))).toBe(RefusalCode.TooFarAhead);
+  expect(stage.replica.status()).toMatchObject({ commands: 4, clients: 2 });
 });
 
 test("a client that has too much waiting must wait; the same request again is no more", () => {

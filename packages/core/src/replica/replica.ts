@@ -124,7 +124,7 @@ export class Replica {
   #transfers = 0;
 
   constructor(given: ReplicaOptions) {
-    const { self, faults, parameters, hash, service, memory: origin } = given;
+    const { self, faults, parameters, hash, service, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
     const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#keeper.isFetching);
     const options = { ...given, outbox };
@@ -132,14 +132,14 @@ export class Replica {
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
     this.#clients = new ClientTable(faults.n, parameters.pipeline);
-    const { identities = null } = options;
     this.#members = new Membership({ self, hash, identities, push: (effect) => this.#push(effect) });
     const [clients, members, silence] = [this.#clients, this.#members, new Silence(peersOf(self, faults.n))];
     this.#orderer = options.ordering.create({ members, superior: this.#superior(), ...silence, ...options });
     const { partitioned } = this.#orderer.routing;
     const common = { self, faults, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
     this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
-    this.#executor = new Executor({ n: faults.n, partitioned, clients, members, ...options });
+    const evicted = (moved: readonly Digest[]): void => this.#desk.onEvicted(moved);
+    this.#executor = new Executor({ n: faults.n, partitioned, clients, members, evicted, ...options });
     this.#proofs = new ExecutionProofs({
       // Of a list of references, or of a round of all instances.
       entriesMax: Math.max(parameters.orderEntriesMax, faults.n),
@@ -217,7 +217,7 @@ export class Replica {
 
   /** A client's wish for another coordinator, whose signature the edge has checked. */
   reassign(request: AssignRequest): void {
-    if (request.valid === true && this.#wants(request)) this.#orderer.routing.reassign(request);
+    if (request.valid === true && this.#executor.wants(request)) this.#orderer.routing.reassign(request);
     this.#pump();
   }
 
@@ -275,9 +275,9 @@ export class Replica {
     return this.#desk.coordinatorOf(client);
   }
 
-  /** The latest timestamp of a client that has executed here, nonces of its assignments included. */
+  /** The timestamp above which the client should sign: at least its latest executed timestamp or nonce. */
   latestOf(client: Digest): number {
-    return Math.max(this.#clients.last(client), this.#clients.nonce(client));
+    return this.#clients.latest(client);
   }
 
   /** Whether an assignment gives a client another coordinator: not where one replica proposes everything. */
@@ -310,7 +310,7 @@ export class Replica {
       assign: (request) => {
         if (this.#executor.assign(request)) this.#desk.onAssigned(request.client);
       },
-      wants: (request) => this.#wants(request),
+      wants: (request) => this.#executor.wants(request),
       outrun: (anchor) => this.#keeper.onOutrun(anchor),
       checkpoint: (seq, part) => this.#keeper.take(seq, part),
       get behind() {
@@ -332,10 +332,6 @@ export class Replica {
       else this.#proofs.onExecuted(delivery, execution);
     }
     if (delivery.coordinator === self) this.#desk.onDelivered(requestsOf(delivery.value, hash));
-  }
-
-  #wants(request: AssignRequest): boolean {
-    return this.#executor.admits(request.client) && request.nonce > this.#clients.nonce(request.client);
   }
 
   /** What was executed for us, by others: our clients are answered from the table when they ask again. */

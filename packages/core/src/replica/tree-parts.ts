@@ -111,6 +111,9 @@ export class PagedPart implements ToldPart {
   }
 }
 
+/** Name of the entry that holds the client table's floor. No client's key is empty. */
+const FLOOR_NAME = new Uint8Array(0);
+
 /** The client table: an entry for each client. */
 export class ClientPart implements ToldPart {
   readonly part: Part = Part.Clients;
@@ -123,8 +126,12 @@ export class ClientPart implements ToldPart {
   }
 
   tell(all: boolean): void {
-    for (const [client, record] of this.#clients.takeRecords(all))
-      this.#entries.put(fromDigest(client), record);
+    for (const [client, record] of this.#clients.takeRecords(all)) {
+      if (record === null) this.#entries.delete(fromDigest(client));
+      else this.#entries.put(fromDigest(client), record);
+    }
+    const floor = this.#clients.floorRecord();
+    if (floor !== null) this.#entries.put(FLOOR_NAME, floor);
   }
 
   load(found: Found): void {

@@ -115,9 +115,17 @@ function readReplicaMessage(input: Reader): ReplicaMessage {
   }
 }
 
+/**
+ * `Expired` is encoded as `Busy` with this bit set in the coordinator. Clients before 0.3.0 report a refusal with an unknown code as
+ * "not executed". After `Busy` they ignore the coordinator, wait for their deadline and report that the command may have executed.
+ */
+const EXPIRED_BIT = 0x8000;
+
 function writeRefusal(refusal: Refusal, out: Writer): Writer {
   const { client, timestamp, code, coordinator, away = [] } = refusal;
-  out.digest(client).u48(timestamp).u8(code).u16(coordinator);
+  out.digest(client).u48(timestamp);
+  if (code === RefusalCode.Expired) return out.u8(RefusalCode.Busy).u16(coordinator | EXPIRED_BIT);
+  out.u8(code).u16(coordinator);
   if (code !== RefusalCode.NoHome) return out;
   out.u32(away.length);
   for (const replica of away) out.u16(replica);
@@ -128,6 +136,9 @@ function readRefusal(input: Reader): Refusal {
   const about = { client: input.digest(), timestamp: input.u48() };
   const code = input.u8() as RefusalCode;
   const refusal: Refusal = { type: "refusal", ...about, code, coordinator: input.u16() };
+  if (code === RefusalCode.Expired) throw new DecodeError("an expiry that is not encoded as Busy");
+  if (code === RefusalCode.Busy && refusal.coordinator >= EXPIRED_BIT)
+    return { ...refusal, code: RefusalCode.Expired, coordinator: refusal.coordinator - EXPIRED_BIT };
   if (code !== RefusalCode.NoHome) return refusal;
   const count = input.count(REPLICAS_MAX, 2);
   const away: ReplicaId[] = [];

@@ -121,7 +121,7 @@ const replicaMessage: fc.Arbitrary<ReplicaMessage> = fc.oneof(
     client: digest,
     timestamp: u48,
     code: fc.constantFrom(...Object.values(RefusalCode)),
-    coordinator: u16,
+    coordinator: fc.nat(1023),
   }),
 );
 

@@ -71,10 +71,14 @@ export const RefusalCode = {
   Busy: 6,
   /** Above a limit, or not a request at all. */
   Malformed: 7,
-  /** The client table is full (only where anyone may submit). */
+  /** The client table is full (only where anyone may submit, below feature level 3). */
   TooManyClients: 8,
   /** The client's coordinator cannot serve it where its instance is now; others that cannot are in `away` (dqbft.md H25). */
   NoHome: 9,
+  /** The request will not execute from now on, and the replica no longer knows whether it has. It must not be signed again. */
+  Expired: 10,
+  /** The timestamp is beyond the range of clocks, and too far above the client's latest timestamp. */
+  TooFarAhead: 11,
 } as const;
 export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode];
 

@@ -34,7 +34,11 @@ const SWEEP_MILLIS = 1_000;
 /** One client of so many hears at each sweep that the replica is crowded: if all left at once, the next replica would be. */
 const CLIENTS_PER_TOLD = 20;
 /** The client signed a timestamp that is not after its last one. */
-const PASSED: readonly RefusalCode[] = [RefusalCode.TimestampUsed, RefusalCode.Superseded];
+const PASSED: readonly RefusalCode[] = [
+  RefusalCode.TimestampUsed,
+  RefusalCode.Superseded,
+  RefusalCode.Expired,
+];
 const NOBODY: Digest = "\0".repeat(32);
 /** Clients that share one connection. */
 const CLIENTS_PER_CONNECTION_MAX = 256;
