@@ -17,6 +17,10 @@ const FIRST_LEVEL = {
   milestones: 2,
   /** A full client table evicts the clients with the lowest timestamps instead of refusing new clients. */
   clientEviction: 3,
+  /** References inside a command behave as on plain objects, and cannot change the state after the command. */
+  plainReferences: 3,
+  /** Async functions of a service are refused; the clock, randomness, timers and the locale throw in commands; the time zone is UTC. */
+  guardedCommands: 3,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */
