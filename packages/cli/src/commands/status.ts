@@ -4,11 +4,14 @@ import { statusAddressOf } from "@destiny/node/cluster/fetch-status";
 import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { failuresOf } from "@destiny/node/live/cluster-view";
 import { divergences } from "@destiny/node/live/divergences";
+import { obstaclesOf } from "@destiny/node/live/obstacles";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { Command, Option } from "commander";
 import { instanceTable } from "../cluster/instance-table.ts";
 import { fetchStatuses } from "../cluster/statuses.ts";
+import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";
@@ -19,7 +22,8 @@ Example: destiny status --dir cluster
 
 The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer
-              lost its memory: it votes again once the others have admitted it
+              lost its memory: it votes again once the others have admitted it;
+              "not answering" if its peers have a link to it and it is silent
   executed    the last slot of the common order that it has executed
   stable      the newest checkpoint that enough replicas have confirmed
   checkpoint  its own newest one, and the start of its digest: replicas with the
@@ -35,7 +39,8 @@ The second table has a line for each instance, or one for each opinion on it:
               disseminated
   decided     the slot up to which everything in it is decided
 
-Exit status 1 if no replica answers, or two of them have different states after the same slot.`;
+Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
+have waited for 10 s while nothing has executed.`;
 
 /** `destiny status`: how each replica is. */
 export function statusCommand(): Command {
@@ -55,14 +60,16 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   const genesis = readGenesis(path);
   const statuses = await fetchStatuses(genesis);
   const differences = divergences(statuses);
+  const view = viewOf(genesis, statuses);
+  const failures = failuresOf(view);
   const answering = statuses.filter((each) => each !== null).length;
   if (json) {
     const replicas = statuses.map((report, replica) =>
       report === null ? { replica, answers: false } : { answers: true, ...report },
     );
-    printJson({ answering, divergences: differences, replicas });
-  } else printLine(tableOf(genesis, statuses));
-  if (differences.length > 0) throw new Failure(`THE REPLICAS DISAGREE: ${differences.join("; ")}`);
+    printJson({ answering, divergences: differences, failures, replicas });
+  } else
+    printLine(`${tableOf(genesis, statuses)}${failures.length === 0 ? `\n\n${view.remarks[0]?.text}` : ""}`);
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(
       'no replica has a status listener: give each one in replica.json ("listen": {"status": …}) and in genesis.json ("status")',
@@ -70,29 +77,36 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   }
   if (answering === 0) {
     throw new Failure(
-      `no replica answers: start all on this machine with destiny up --dir ${shellWord(dir)}, or each on its own with destiny start`,
+      `no replica answers: start all on this machine with destiny up --dir ${shellWord(dir)}, or each on its own with destiny start. If they run, read their logs`,
     );
   }
+  if (failures.length > 0) throw new Failure(failures.join(" "));
 }
 
 /** How each replica is, and under it how each instance is. */
 function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): string {
   const rows = statuses.map((report, id) => {
-    if (report !== null) return rowOf(report, genesis.parameters.checkpointPeriod);
+    if (report !== null) return rowOf(report);
     const replica = genesis.replicas[id];
-    const why = replica !== undefined && statusAddressOf(replica) === null ? "no listener" : "down";
+    const why =
+      replica !== undefined && statusAddressOf(replica) === null ? "no listener" : absenceOf(id, statuses);
     return [id, why, ...HEADINGS.slice(2).map(() => "-")];
   });
   const instances = instanceTable(statuses.filter((report) => report !== null));
   return `${formatTable(HEADINGS, rows)}\n\n${instances}`.trimEnd();
 }
 
+/** A process that is frozen, or is inside a service function that does not return, keeps its links open for some seconds. */
+function absenceOf(id: number, statuses: readonly (StatusReport | null)[]): string {
+  return statuses.some((report) => report?.links.includes(id)) ? "not answering" : "down";
+}
+
 const HEADINGS = ["id", "state", "executed", "stable", "checkpoint", "lag", "clients", "signer", "pid"];
 
-function rowOf(report: StatusReport, checkpointPeriod: number): (string | number)[] {
+function rowOf(report: StatusReport): (string | number)[] {
   const { replica, executed, stable, checkpoint, lag, clients, pid } = report;
   const digest = checkpoint.digest === null ? "-" : `${checkpoint.seq}:${checkpoint.digest.slice(0, 12)}`;
-  const state = stateOf(report, checkpointPeriod);
+  const state = obstaclesOf(report)[0]?.state ?? "serving";
   return [replica, state, executed, stable, digest, lag ?? "unknown", clients, signerOf(report), pid];
 }
 
@@ -100,16 +114,4 @@ function rowOf(report: StatusReport, checkpointPeriod: number): (string | number
 function signerOf({ bootEpoch, admittedWith }: StatusReport): string {
   const epoch = bootEpoch.toString(16).padStart(12, "0").slice(-6);
   return `${epoch}@${admittedWith ?? "-"}`;
-}
-
-/** Some lag is nothing: peers speak of slots that are on their way. */
-function stateOf(report: StatusReport, checkpointPeriod: number): string {
-  const { lag, transfer } = report;
-  if (transfer !== null) {
-    const { seq, pages, pagesDone } = transfer;
-    return pages === 0 ? `fetching state ${seq}` : `fetching state ${seq}: ${pagesDone} of ${pages} pages`;
-  }
-  if (report.admittedWith === null) return "awaiting admission";
-  if (lag === null) return "hears too few peers";
-  return lag >= checkpointPeriod ? "catching up" : "serving";
 }

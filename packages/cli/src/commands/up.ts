@@ -13,8 +13,11 @@ import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit } from "@destiny/node/cluster/replica-process";
 import { CLUSTER_FILES, initCluster } from "@destiny/node/configuration/init-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { failuresOf } from "@destiny/node/live/cluster-view";
 import { Command, type Option } from "commander";
+import { fetchStatuses } from "../cluster/statuses.ts";
 import { startAll } from "../cluster/throwaway-cluster.ts";
+import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
@@ -169,7 +172,7 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
   try {
     await startAll(cluster, progress);
     progress.stage("waiting for a first command");
-    await firstCommand(cluster.description);
+    await firstCommand(cluster.description).catch((error: unknown) => explainSilence(cluster, error));
     progress.clear();
     page = await PageServer.open(cluster, switches);
     if (options.json) printJson({ ...describe(cluster), page: page.url });
@@ -183,6 +186,12 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
     progress.clear();
     await Promise.all([page?.close(), cluster.stop()]);
   }
+}
+
+/** Throws the reason why the cluster executes no commands, if the replicas know one, and else the client's error. */
+async function explainSilence({ genesis }: LocalCluster, error: unknown): Promise<never> {
+  const failures = failuresOf(viewOf(genesis, await fetchStatuses(genesis)));
+  throw failures.length === 0 ? error : new Failure(failures.join(" "));
 }
 
 function describeRest(cluster: LocalCluster, lost: number): string {

@@ -1,7 +1,7 @@
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import { expect, test } from "vitest";
 import type { PeerReport, StatusReport } from "../observability/status-report.ts";
-import { clusterView, type Known } from "./cluster-view.ts";
+import { clusterView, type Known, unreadinessOf } from "./cluster-view.ts";
 import { divergences } from "./divergences.ts";
 import type { ProcessReport } from "./live-report.ts";
 
@@ -20,14 +20,23 @@ function instances(primary = 0, active = true): InstanceStatus[] {
 
 function status(replica: number, changes: Partial<StatusReport> = {}): StatusReport {
   const well = { executed: 100, stable: 64, lag: 0, transfer: null, admittedWith: 0, instances: instances() };
-  return { replica, peers: [], checkpoint: { seq: 64, digest: "aa" }, ...well, ...changes } as StatusReport;
+  const peers = [0, 1, 2]
+    .filter((peer) => peer !== replica)
+    .map((peer) => ({ replica: peer, linked: true, silentSeconds: 0, executed: null, stable: null }));
+  const facts = { n: N, f: 1, quorum: 2, checkpoint: { seq: 64, digest: "aa" } };
+  return { replica, peers, ...facts, ...well, ...changes } as StatusReport;
 }
 
-function view(known: Partial<Known>) {
+/** A status whose two peers have sent nothing for so many seconds. */
+function withSilentPeers(replica: number, silentSeconds: number): StatusReport {
+  return status(replica, { peers: status(replica).peers.map((peer) => ({ ...peer, silentSeconds })) });
+}
+
+function view({ statuses = [0, 1, 2].map((id) => status(id)), ...known }: Partial<Known>) {
   const cluster = { protocol: "destiny", n: N, f: 1, quorum: 2, keyValue: true };
   const seen = clusterView({
     cluster,
-    statuses: [0, 1, 2].map((id) => status(id)),
+    statuses,
     processes: null,
     at,
     ...known,
@@ -121,8 +130,46 @@ test("states that differ come before everything else", () => {
   const { remarks } = view({ statuses: [status(0), status(1), other] });
   expect(remarks[0]).toEqual({
     level: "bad",
-    text: "The replicas disagree: replicas 0 and 2 differ after slot 64. Stop the cluster and report it.",
+    text: expect.stringMatching(
+      /^The replicas disagree: replicas 0 and 2 differ after slot 64\. .*destiny roll-back/,
+    ),
   });
+});
+
+const PROGRESS = { stalledSeconds: 0, unconfirmedSeconds: 0, differingPeers: [] };
+
+test.each([
+  ["states differ", status(0, { progress: { ...PROGRESS, unconfirmedSeconds: 3, differingPeers: [1, 2] } })],
+  ["nothing has executed", status(0, { progress: { ...PROGRESS, stalledSeconds: 10 } })],
+  ["linked peers are silent", withSilentPeers(0, 3)],
+])("readiness and the view of the cluster are both red when %s", (_, own) => {
+  expect(unreadinessOf(own)).toHaveLength(1);
+  const { remarks, replicas } = view({ statuses: [own] });
+  expect(remarks[0]?.level).toBe("bad");
+  expect(replicas[0]?.condition).toBe("blocked");
+});
+
+test("one peer with another digest, or a short wait, leaves a replica ready", () => {
+  const own = status(0, { progress: { stalledSeconds: 9, unconfirmedSeconds: 60, differingPeers: [2] } });
+  expect(unreadinessOf(own)).toEqual([]);
+  expect(view({ statuses: [own] }).remarks[0]?.level).toBe("good");
+});
+
+test("replicas that all answer have no quorum if they are cut off from each other or await admission", () => {
+  expect(view({ statuses: [0, 1, 2].map((id) => withSilentPeers(id, 9)) }).says).toMatch(/^No quorum: fewer/);
+  const waiting = [1, 2].map((id) => status(id, { admittedWith: null }));
+  expect(view({ statuses: [status(0), ...waiting] }).says).toMatch(/^No quorum: 1 of 3/);
+});
+
+test("a replica that is not ready says what it waits for", () => {
+  const reasonsOf = (change: Partial<StatusReport>): string => unreadinessOf(status(0, change)).join("; ");
+  expect(reasonsOf({ lag: 3 })).toBe("");
+  expect(reasonsOf({ peers: [] })).toBe("it reaches 1 of the 2 replicas that a decision takes");
+  expect(reasonsOf({ transfer: { seq: 128, pages: 256, pagesDone: 4 } })).toMatch(/state of slot 128/);
+  expect(reasonsOf({ lag: null })).toBe("it hears too few peers to know how far they are");
+  expect(reasonsOf({ admittedWith: null, lag: 64 })).toBe(
+    "its trusted signer awaits admission; it is 64 slots behind",
+  );
 });
 
 test("replicas differ only if they have other digests after the same slot", () => {

@@ -3,14 +3,10 @@ import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { divergences } from "./divergences.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
+import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
 
-/** Peers speak every second: after so many without a word, something is wrong. */
-const SILENT_SECONDS = 3;
-/** Slots of the global order by which a replica may be behind on the way. */
-const LAG_SLOTS = 64;
-
-/** How well a replica does: it takes part, it is on its way to, or it does not. */
-export type Condition = "working" | "recovering" | "away";
+/** Whether a replica takes part, will take part again by itself, runs but cannot execute, or is not there. */
+export type Condition = "working" | "recovering" | "blocked" | "away";
 
 /** One replica, by its own word, that of its process, or that of its peers. */
 export interface ReplicaView {
@@ -48,14 +44,17 @@ export interface ClusterView {
 
 /** What is known of a cluster: the word of the replicas that answer, and of the processes if somebody runs them here. */
 export interface Known {
-  readonly cluster: ClusterFacts;
+  readonly cluster: Pick<ClusterFacts, "n" | "f" | "quorum">;
   readonly statuses: readonly StatusReport[];
   readonly processes: readonly ProcessReport[] | null;
   /** Milliseconds since 1970. */
   readonly at: number;
 }
 
-/** Puts together what replicas say of themselves and of each other. */
+/**
+ * Puts together what replicas say of themselves and of each other. `/readyz`, `destiny status` and the live page all show this
+ * judgement.
+ */
 export function clusterView(known: Known): ClusterView {
   const { statuses, cluster } = known;
   const [furthest] = [...statuses].sort((a, b) => b.executed - a.executed);
@@ -64,6 +63,18 @@ export function clusterView(known: Known): ClusterView {
   const replicas = Array.from({ length: cluster.n }, (_, id) => replicaView(id, known, { instances, order }));
   const remarks = remarksOn({ cluster, statuses, replicas, instances, order });
   return { replicas, order, instances, remarks };
+}
+
+/** Why a replica is not ready: its own obstacles, or else what it knows against the whole cluster. Empty if the replica is ready. */
+export function unreadinessOf(status: StatusReport): readonly string[] {
+  const own = obstaclesOf(status).map(({ reason }) => reason);
+  if (own.length > 0) return own;
+  return failuresOf(clusterView({ cluster: status, statuses: [status], processes: null, at: 0 }));
+}
+
+/** Why the cluster cannot execute commands, or is about to stop; empty if commands execute. */
+export function failuresOf({ remarks }: ClusterView): readonly string[] {
+  return remarks.filter(({ level }) => level === "bad").map(({ text }) => text);
 }
 
 /** The instance that orders comes after those of all replicas, or is the only one. Whoever is in the highest view knows best. */
@@ -108,16 +119,16 @@ function stateOfProcess(process: ProcessReport | null, at: number): State | null
 
 function stateByItself(status: StatusReport | null): State | null {
   if (status === null) return null;
-  const { transfer, admittedWith, lag } = status;
-  if (transfer !== null) {
-    const { pages, pagesDone } = transfer;
-    const done = pages === 0 ? "" : `: ${pagesDone} of ${pages} pages`;
-    return { condition: "recovering", state: `fetching the state${done}` };
-  }
-  if (admittedWith === null) return { condition: "recovering", state: "awaiting admission" };
-  if (lag === null) return { condition: "recovering", state: "hears too few peers" };
-  if (lag >= LAG_SLOTS) return { condition: "recovering", state: `catching up, ${lag} slots behind` };
-  return { condition: "working", state: "working" };
+  const [obstacle] = obstaclesOf(status);
+  if (obstacle === undefined) return { condition: "working", state: "working" };
+  return { condition: BLOCKING.has(obstacle.kind) ? "blocked" : "recovering", state: obstacle.state };
+}
+
+/** Obstacles that the replica cannot overcome by catching up. */
+const BLOCKING: ReadonlySet<Obstacle["kind"]> = new Set(["disagreement", "no-quorum", "stalled"]);
+
+function has(status: StatusReport, kind: Obstacle["kind"]): boolean {
+  return obstaclesOf(status).some((obstacle) => obstacle.kind === kind);
 }
 
 /** If its process runs here, it was asked and did not answer. */
@@ -134,33 +145,62 @@ type Sight = Omit<ClusterView, "remarks"> & Pick<Known, "cluster" | "statuses">;
 
 function remarksOn(sight: Sight): readonly Remark[] {
   const { replicas, order, statuses } = sight;
-  const disagreement = divergences(statuses).map((text): Remark => {
-    return { level: "bad", text: `The replicas disagree: ${text}. Stop the cluster and report it.` };
-  });
-  const progress = progressOf(sight);
-  if (progress.level === "bad") return [...disagreement, progress];
-  const recovering = replicas.filter(({ condition }) => condition === "recovering");
+  const failures = [disagreementOf(statuses), missingQuorumOf(sight) ?? stallOf(statuses)];
+  const bad = failures.flatMap((text): Remark[] => (text === null ? [] : [{ level: "bad", text }]));
+  if (bad.length > 0) return bad;
+  const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
-    ...disagreement,
-    progress,
-    ...recovering.map(({ id, state }) => notice(`Replica ${id} is ${state}.`)),
+    progressOf(sight),
+    ...hindered.map(({ id, state }) =>
+      notice(`Replica ${id} ${state.startsWith("hears") ? "" : "is "}${state}.`),
+    ),
     ...suspicions(order),
     ...absentCoordinators(sight),
   ];
 }
 
-/** Whether commands go on, and why not. */
+function disagreementOf(statuses: readonly StatusReport[]): string | null {
+  const agreed = Math.max(0, ...statuses.map(({ stable }) => stable));
+  const [first] = divergences(statuses);
+  if (first === undefined && !statuses.some((status) => has(status, "disagreement"))) return null;
+  const finding = first ?? `no checkpoint after slot ${agreed} can become stable`;
+  return (
+    `The replicas disagree: ${finding}. If the service is not deterministic, stop all replicas, correct the service, ` +
+    `and go back to the last agreed state (slot ${agreed}) with destiny roll-back.`
+  );
+}
+
+/** A replica does not vote while it is away, is cut off from the others, or awaits admission. */
+function missingQuorumOf({ replicas, cluster: { n, quorum } }: Sight): string | null {
+  const present = replicas.filter(({ condition }) => condition !== "away");
+  const voting = present.filter(({ status }) => status === null || !has(status, "admission"));
+  const connected = voting.filter(({ status }) => status === null || !has(status, "no-quorum"));
+  if (connected.length >= quorum) return null;
+  if (voting.length >= quorum) {
+    return `No quorum: fewer than ${quorum} of ${n} replicas reach each other. Commands wait until they do. Nothing is lost.`;
+  }
+  const missing = quorum - voting.length;
+  return `No quorum: ${voting.length} of ${n} replicas work, and it takes ${quorum}. Commands wait until ${missing} more ${missing === 1 ? "is" : "are"} back. Nothing is lost.`;
+}
+
+/** A stalled replica shows that the cluster stands still only if no other replica is known to be further. */
+function stallOf(statuses: readonly StatusReport[]): string | null {
+  const furthest = Math.max(...statuses.map(({ executed }) => executed));
+  const stalled = statuses.find(
+    (status) => has(status, "stalled") && status.executed === furthest && (status.lag ?? 0) === 0,
+  );
+  if (stalled === undefined) return null;
+  const time = duration(stalled.progress?.stalledSeconds ?? 0);
+  return `Commands wait at replica ${stalled.replica}, and nothing has executed for ${time}. Read the logs of the replicas.`;
+}
+
+/** How commands go on in a cluster that has a quorum. */
 function progressOf(sight: Sight): Remark {
   const { replicas, cluster } = sight;
   const { n, f, quorum } = cluster;
   const away = replicas.filter(({ condition }) => condition === "away");
   const voting = replicas.filter(({ condition }) => condition === "working").length;
   const absent = away.map(({ id, state }) => `Replica ${id} ${verbBefore(state)}${state}.`);
-  if (n - away.length < quorum) {
-    const missing = quorum - (n - away.length);
-    const text = `No quorum: ${n - away.length} of ${n} replicas work, and it takes ${quorum}. Commands wait until ${missing} more ${missing === 1 ? "is" : "are"} back. Nothing is lost.`;
-    return { level: "bad", text };
-  }
   const interruption = interruptionOf(sight, away);
   if (interruption !== null) return notice([...absent, interruption].join(" "));
   if (away.length > 0) {

@@ -65,6 +65,12 @@ export class LiveView {
       p99: quantile(0.99),
     });
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
+    this.notePeers(peers);
+  }
+
+  /** Notes which peers have sent something since the last call. */
+  notePeers(peers: LiveSource["peers"]): void {
+    const at = this.#now();
     for (const { peer, framesIn } of peers) {
       if (this.#heard.get(peer)?.frames !== framesIn) this.#heard.set(peer, { frames: framesIn, at });
     }

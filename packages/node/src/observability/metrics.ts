@@ -1,5 +1,5 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { Counter, collectDefaultMetrics, Histogram, Registry } from "prom-client";
+import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
 import type { HostRecorder } from "../host/types.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
@@ -26,7 +26,7 @@ export interface Metrics extends HostRecorder {
 /** Makes the metrics of one replica. `processMetrics` adds memory, processor time and event-loop lag of the process. */
 export function createMetrics(options: { readonly processMetrics: boolean }): Metrics {
   const registry = new Registry();
-  if (options.processMetrics) collectDefaultMetrics({ register: registry });
+  if (options.processMetrics) addProcessMetrics(registry);
   const samples = new Samples(registry);
   let source: (() => MetricsSource) | undefined;
   return {
@@ -41,6 +41,14 @@ export function createMetrics(options: { readonly processMetrics: boolean }): Me
     },
     contentType: registry.contentType,
   };
+}
+
+/** The library names three gauges `…_total`, which Prometheus reserves for counters. Declared as untyped, they can keep their names. */
+function addProcessMetrics(registry: Registry): void {
+  collectDefaultMetrics({ register: registry });
+  for (const metric of registry.getMetricsAsArray()) {
+    if (metric instanceof Gauge && metric.name.endsWith("_total")) Object.assign(metric, { type: "untyped" });
+  }
 }
 
 /** Values on their way to a metric. The library takes many at once in a fraction of the time: its code is in no cache between two slots. */

@@ -6,10 +6,10 @@ import { expect, test } from "vitest";
 import type { NodeStatus } from "../host/types.ts";
 import { openLog, partLog } from "./logger.ts";
 import { createMetrics } from "./metrics.ts";
-import { unreadinessOf } from "./own-status.ts";
+import { type ProgressSource, ProgressWatch } from "./progress-watch.ts";
 import { statusReport } from "./status-report.ts";
 
-function status(executed: number): NodeStatus {
+function status(executed: number): NodeStatus & { ready: boolean } {
   const traffic = { framesIn: 5, framesOut: 6, bytesIn: 7, bytesOut: 8 };
   return {
     replica: 1,
@@ -57,6 +57,7 @@ function status(executed: number): NodeStatus {
     clients: { connections: 1, clients: 1, underWayBytes: 0, accepted: 4, ...traffic },
     store: { liveRecords: 1, historyBytes: 2, pendingBytes: 3, fileBytes: 4, groups: 5 },
     held: 11,
+    ready: false,
     misbehaviour: new Map([
       ["2 bad-share", 4],
       ["- client-malformed", 1],
@@ -73,18 +74,19 @@ test("a scrape shows the state of the moment, totals as counters", async () => {
   expect(text).toContain("# TYPE destiny_commands_total counter");
   expect(text).toContain("destiny_commands_total 710");
   expect(text).toContain("destiny_executed_slots 71");
-  expect(text).toContain('destiny_instance_known{instance="0"} 72');
-  expect(text).toContain('destiny_instance_view{instance="0"} 3');
-  expect(text).toContain('destiny_instance_active{instance="0"} 0');
-  expect(text).toContain('destiny_view_changes_total{instance="0"} 3');
-  expect(text).toContain('destiny_reinstatements_total{instance="0"} 1');
-  expect(text).toContain('destiny_complaints_total{instance="0"} 2');
-  expect(text).toContain('destiny_instance_complainers{instance="0"} 2');
-  expect(text).toContain('destiny_instance_probation_slots{instance="0"} 9');
+  expect(text).toContain('destiny_instance_known{instance="0",protocol_instance="0"} 72');
+  expect(text).toContain('destiny_instance_view{instance="0",protocol_instance="0"} 3');
+  expect(text).toContain('destiny_instance_active{instance="0",protocol_instance="0"} 0');
+  expect(text).toContain('destiny_view_changes_total{instance="0",protocol_instance="0"} 3');
+  expect(text).toContain('destiny_reinstatements_total{instance="0",protocol_instance="0"} 1');
+  expect(text).toContain('destiny_complaints_total{instance="0",protocol_instance="0"} 2');
+  expect(text).toContain('destiny_instance_complainers{instance="0",protocol_instance="0"} 2');
+  expect(text).toContain('destiny_instance_probation_slots{instance="0",protocol_instance="0"} 9');
   expect(text).toContain('destiny_mesh_linked{peer="2"} 1');
   expect(text).toContain('destiny_mesh_dropped_frames_total{peer="2"} 9');
   expect(text).toContain("destiny_store_groups_total 5");
   expect(text).toContain("destiny_client_accepted_total 4");
+  expect(text).toContain("destiny_ready 0");
   expect(text).toContain("destiny_held_effects 11");
   expect(text).toContain("destiny_transfer_pages 10");
   expect(text).toContain("destiny_state_transfers_total 4");
@@ -125,6 +127,12 @@ test("the process itself is measured where one replica is one process", async ()
   expect(text).toContain("process_resident_memory_bytes");
 });
 
+test("only counters and untyped metrics are named _total, and the released names remain", async () => {
+  const text = await createMetrics({ processMetrics: true }).text();
+  expect(text).not.toMatch(/^# TYPE \w+_total gauge$/m);
+  expect(text).toMatch(/^nodejs_active_handles_total \d+$/m);
+});
+
 test("a log line is one JSON object with level, time, replica and part", async () => {
   const output = join(mkdtempSync(join(tmpdir(), "destiny-log-")), "log");
   const log = openLog({ level: "info", replica: 3, output });
@@ -148,6 +156,8 @@ test("a status report is plain JSON with digests in hex", () => {
   const report = statusReport(status(70), {
     ...{ cluster: "\u0000".repeat(32), addresses, keyValue: true },
     silentSeconds: (peer) => 10 * peer,
+    checkpointPeriod: 64,
+    progress: { stalledSeconds: 0, unconfirmedSeconds: 0, differingPeers: [] },
   });
   expect(JSON.parse(JSON.stringify(report))).toEqual(report);
   expect(report).toMatchObject({
@@ -165,15 +175,18 @@ test("a status report is plain JSON with digests in hex", () => {
   });
 });
 
-test("a replica is ready once it serves as others do, and else says what it waits for", () => {
-  const well = { links: [0, 2], quorum: 2, transfer: null, admittedWith: 0, lag: 3 };
-  const reasonsOf = (change: Partial<Parameters<typeof unreadinessOf>[0]>): string =>
-    unreadinessOf({ ...well, ...change }, 64).join("; ");
-  expect(reasonsOf({})).toBe("");
-  expect(reasonsOf({ links: [] })).toBe("it reaches 1 of the 2 replicas that a decision takes");
-  expect(reasonsOf({ transfer: { seq: 128, pages: 256, pagesDone: 4 } })).toMatch(/state of slot 128/);
-  expect(reasonsOf({ lag: null })).toBe("it hears too few peers to know how far they are");
-  expect(reasonsOf({ admittedWith: null, lag: 64 })).toBe(
-    "its trusted signer awaits admission; it is 64 slots behind",
-  );
+test("a standstill is timed from when it began, and digests that differed before the last stable checkpoint are forgotten", () => {
+  let seconds = 0;
+  const watch = new ProgressWatch(() => seconds * 1_000);
+  const after = (elapsed: number, core: Partial<ProgressSource["core"]>, mismatches = 0) => {
+    seconds += elapsed;
+    const misbehaviour = new Map([["2 other-state", mismatches]]);
+    return watch.observe({ core: { ...status(130).core, ...core }, misbehaviour });
+  };
+  const fine = { stalledSeconds: 0, unconfirmedSeconds: 0, differingPeers: [] };
+  expect(after(0, {})).toEqual(fine);
+  const stuck = { queuedBytes: 9, checkpoint: { seq: 128, root: null } };
+  expect(after(60, stuck)).toEqual(fine);
+  expect(after(12, stuck, 1)).toEqual({ stalledSeconds: 12, unconfirmedSeconds: 12, differingPeers: [2] });
+  expect(after(1, { ...stuck, executed: 131, stable: 128 }, 1)).toEqual(fine);
 });

@@ -1,9 +1,12 @@
+import { runningMillis } from "@destiny/crypto/time/running-time";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { RunningReplica } from "../host/types.ts";
+import type { NodeStatus, RunningReplica } from "../host/types.ts";
+import { unreadinessOf } from "../live/cluster-view.ts";
 import type { LiveView } from "../live/live-view.ts";
 import type { Metrics } from "./metrics.ts";
+import { ProgressWatch } from "./progress-watch.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "./status-report.ts";
 
 /** What the status of this process is made of. */
@@ -18,6 +21,7 @@ export interface OwnStatusParts {
 /** How the replica of this process is, from before it runs. */
 export class OwnStatus implements StatusBackend {
   readonly #parts: OwnStatusParts;
+  readonly #progress = new ProgressWatch(runningMillis);
   #replica: RunningReplica | null = null;
   #ports: { readonly http?: number; readonly status?: number } = {};
 
@@ -47,45 +51,39 @@ export class OwnStatus implements StatusBackend {
     };
   }
 
+  /** The replica's present status. To be called every second, so that a standstill is noticed before somebody asks. */
+  sample(replica: RunningReplica): NodeStatus {
+    const status = replica.status();
+    this.#progress.observe(status);
+    return status;
+  }
+
   status(): StatusReport | null {
     const replica = this.#replica;
     if (replica === null) return null;
     const { configuration, live, keyValue } = this.#parts;
-    return statusReport(replica.status(), {
+    const status = replica.status();
+    live.notePeers(status.peers);
+    return statusReport(status, {
       cluster: configuration.preamble.cluster,
       addresses: this.addressesOf(replica),
       keyValue,
       silentSeconds: (peer) => live.silentSeconds(peer),
+      checkpointPeriod: configuration.genesis.parameters.checkpointPeriod,
+      progress: this.#progress.observe(status),
     });
   }
 
   unreadiness(): readonly string[] {
     const status = this.status();
     if (status === null) return ["the replica is starting"];
-    return unreadinessOf(status, this.#parts.configuration.genesis.parameters.checkpointPeriod);
+    return unreadinessOf(status);
   }
 
   metrics(): Promise<string> {
     return this.#parts.metrics.text();
   }
 }
-
-/** Why a running replica cannot serve as others do; empty if it can. */
-export function unreadinessOf(
-  { links, quorum, transfer, admittedWith, lag }: ReadinessFacts,
-  checkpointPeriod: number,
-): readonly string[] {
-  const reached = links.length + 1;
-  return [
-    ...(reached < quorum ? [`it reaches ${reached} of the ${quorum} replicas that a decision takes`] : []),
-    ...(transfer === null ? [] : [`it fetches the state of slot ${transfer.seq} from its peers`]),
-    ...(admittedWith === null ? ["its trusted signer awaits admission"] : []),
-    ...(lag === null ? ["it hears too few peers to know how far they are"] : []),
-    ...(lag !== null && lag >= checkpointPeriod ? [`it is ${lag} slots behind`] : []),
-  ];
-}
-
-type ReadinessFacts = Pick<StatusReport, "links" | "quorum" | "transfer" | "admittedWith" | "lag">;
 
 function at(address: HostPort | null, port: number | undefined): HostPort | null {
   return address === null || port === undefined ? null : { host: address.host, port };

@@ -10,7 +10,7 @@ import type { StoreStatistics } from "../store/store.ts";
 export type MetricsSource = Pick<
   NodeStatus,
   "core" | "peers" | "store" | "clients" | "held" | "misbehaviour"
->;
+> & { readonly ready: boolean };
 
 /** A metric that is read off the state: its name without prefix, what it says, and how to read it. */
 type Reading<T> = readonly [name: string, help: string, read: (state: T) => number];
@@ -90,6 +90,7 @@ const STORE: readonly Reading<StoreStatistics>[] = [
 
 const HOST: readonly Reading<MetricsSource>[] = [
   ["held_effects", "What waits for the disk before it may leave", ({ held }) => held],
+  ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];
 
 const REFUSED: readonly Reading<Refused>[] = [
@@ -138,8 +139,13 @@ export class Samples {
       this.#taker(single(HOST, (source) => source)),
       this.#taker({
         readings: INSTANCE,
-        labelNames: ["instance"],
-        labels: ({ instance }) => ({ instance }),
+        // Prometheus uses `instance` for the scraped target and renames ours. That label stays for released dashboards.
+        labelNames: ["instance", "protocol_instance"],
+        labels: ({ instance }) =>
+          Object.fromEntries([
+            ["instance", instance],
+            ["protocol_instance", instance],
+          ]),
         states: ({ core }) => core.instances,
       }),
       this.#taker({

@@ -28,6 +28,16 @@ export interface PeerReport {
   readonly stable: number | null;
 }
 
+/** For how long a replica has made no progress. */
+export interface ProgressReport {
+  /** For how long commands have waited to be proposed here while no slot has executed. */
+  readonly stalledSeconds: number;
+  /** For how long a checkpoint of this replica has waited while no checkpoint has become stable. */
+  readonly unconfirmedSeconds: number;
+  /** Peers that have sent a different digest for a checkpoint since the last stable checkpoint. */
+  readonly differingPeers: readonly ReplicaId[];
+}
+
 /** How a running replica is, as `GET /status` says it: plain JSON, digests in hex. */
 export interface StatusReport {
   readonly replica: ReplicaId;
@@ -71,6 +81,10 @@ export interface StatusReport {
   readonly instances: readonly InstanceStatus[];
   /** What peers and clients sent that was refused: how often, by `peer reason`. */
   readonly refused: Readonly<Record<string, number>>;
+  /** Slots from one checkpoint to the next. Absent before version 0.3.0. */
+  readonly checkpointPeriod?: number;
+  /** Absent before version 0.3.0. */
+  readonly progress?: ProgressReport;
 }
 
 /** What a status says that the replica does not know of itself. */
@@ -79,12 +93,14 @@ export interface StatusSurroundings {
   readonly addresses: NodeAddresses;
   readonly keyValue: boolean;
   readonly silentSeconds: (peer: ReplicaId) => number;
+  readonly checkpointPeriod: number;
+  readonly progress: ProgressReport;
 }
 
 /** Puts the status of a replica in the form in which others get it. */
 export function statusReport(
   status: NodeStatus,
-  { cluster, addresses, keyValue, silentSeconds }: StatusSurroundings,
+  { cluster, addresses, keyValue, silentSeconds, ...more }: StatusSurroundings,
 ): StatusReport {
   const { replica, protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds, core, peers, misbehaviour } =
     status;
@@ -126,6 +142,7 @@ export function statusReport(
     queuedBytes,
     instances,
     refused: Object.fromEntries(misbehaviour),
+    ...more,
   };
 }
 

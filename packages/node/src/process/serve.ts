@@ -59,8 +59,8 @@ export async function serve(
     });
     try {
       own.runs(replica);
-      metrics.watch(() => replica.status());
-      live.start(() => replica.status());
+      metrics.watch(() => ({ ...replica.status(), ready: own.unreadiness().length === 0 }));
+      live.start(() => own.sample(replica));
       const gateway = await openGateway({ configuration, replica, metrics, live, own, log });
       const stop = async (): Promise<void> => {
         live.stop();

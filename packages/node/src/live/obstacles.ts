@@ -1,0 +1,77 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { StatusReport } from "../observability/status-report.ts";
+
+/** Peers send something every second. A peer that has sent nothing for this long counts as away. */
+export const SILENT_SECONDS = 3;
+/** A checkpoint normally becomes stable within milliseconds. */
+const UNCONFIRMED_SECONDS = 3;
+/** Longer than a view change takes. */
+const STALLED_SECONDS = 10;
+/** Assumed for replicas before version 0.3.0, whose status does not contain the period. */
+const DEFAULT_CHECKPOINT_PERIOD = 64;
+
+/** One reason why a replica does not serve commands. */
+export interface Obstacle {
+  readonly kind: "disagreement" | "no-quorum" | "stalled" | "transfer" | "admission" | "few-peers" | "lag";
+  /** A few words for a table. */
+  readonly state: string;
+  /** A sentence for `/readyz`. */
+  readonly reason: string;
+}
+
+/** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
+export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
+  return [disagreement, noQuorum, transfer, admission, stall, lag].flatMap((check) => check(status) ?? []);
+}
+
+function reachablePeers({ peers }: StatusReport): readonly ReplicaId[] {
+  return peers
+    .filter(({ linked, silentSeconds }) => linked && silentSeconds < SILENT_SECONDS)
+    .map(({ replica }) => replica);
+}
+
+/** A faulty peer can send any digest, so differing digests count only while too few other replicas are left to confirm a checkpoint. */
+function disagreement(status: StatusReport): Obstacle | null {
+  const { progress, quorum, stable } = status;
+  if (progress === undefined || progress.unconfirmedSeconds < UNCONFIRMED_SECONDS) return null;
+  const reachable = reachablePeers(status);
+  const others = reachable.filter((peer) => !progress.differingPeers.includes(peer));
+  if (others.length === reachable.length || others.length + 1 >= quorum) return null;
+  const reason = `the replicas have different states, and no checkpoint after slot ${stable} can become stable`;
+  return { kind: "disagreement", state: "state differs", reason };
+}
+
+function noQuorum(status: StatusReport): Obstacle | null {
+  const reached = reachablePeers(status).length + 1;
+  if (reached >= status.quorum) return null;
+  const reason = `it reaches ${reached} of the ${status.quorum} replicas that a decision takes`;
+  return { kind: "no-quorum", state: "hears too few peers", reason };
+}
+
+function transfer(status: StatusReport): Obstacle | null {
+  if (status.transfer === null) return null;
+  const { seq, pages, pagesDone } = status.transfer;
+  const state = pages === 0 ? "fetching the state" : `fetching the state: ${pagesDone} of ${pages} pages`;
+  return { kind: "transfer", state, reason: `it fetches the state of slot ${seq} from its peers` };
+}
+
+function admission({ admittedWith }: StatusReport): Obstacle | null {
+  if (admittedWith !== null) return null;
+  return { kind: "admission", state: "awaiting admission", reason: "its trusted signer awaits admission" };
+}
+
+function stall({ progress }: StatusReport): Obstacle | null {
+  if (progress === undefined || progress.stalledSeconds < STALLED_SECONDS) return null;
+  const reason = `commands wait, and nothing has executed for ${progress.stalledSeconds} s`;
+  return { kind: "stalled", state: "stalled", reason };
+}
+
+/** A small lag is normal: peers report slots that are still on their way here. */
+function lag({ lag: slots, checkpointPeriod = DEFAULT_CHECKPOINT_PERIOD }: StatusReport): Obstacle | null {
+  if (slots === null) {
+    const reason = "it hears too few peers to know how far they are";
+    return { kind: "few-peers", state: "hears too few peers", reason };
+  }
+  if (slots < checkpointPeriod) return null;
+  return { kind: "lag", state: `catching up, ${slots} slots behind`, reason: `it is ${slots} slots behind` };
+}
