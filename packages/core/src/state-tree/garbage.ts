@@ -72,6 +72,19 @@ export class NodeGarbage {
     else this.#dropped = [{ seq, ids: [...without(existing(), only)].filter((id) => id < end) }];
   }
 
+  /**
+   * This checkpoint becomes the newest again. The nodes that later checkpoints dropped are in use again or have numbers from its `end`
+   * on, and those numbers may be given to new nodes.
+   */
+  rollBack({ seq, end }: NodeRange): void {
+    const earlier = this.#dropped.filter((dropped) => dropped.seq <= seq);
+    this.#dropped = earlier.map((dropped) => ({
+      seq: dropped.seq,
+      ids: dropped.ids.filter((id) => id < end),
+    }));
+    this.#loose = this.#loose.filter((id) => id < end);
+  }
+
   /** Takes the nodes off the books that may be deleted: none of these checkpoints has them, and the newest neither. */
   take(kept: readonly NodeRange[]): readonly number[] {
     const free: number[] = [];

@@ -133,6 +133,16 @@ export class Checkpoints {
     return changes;
   }
 
+  /** Forgets the checkpoints after a slot. Their pages and nodes count as leftovers when the store is opened again. */
+  discardAfter(seq: SequenceNumber): Unit {
+    this.#headers = this.#headers.filter((header) => header.seq <= seq);
+    this.#garbage.rollBack(rangeOf(this.#headers.at(-1) ?? { seq: 0, cut: [], pageCount: 0 }));
+    return unitOf([
+      { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(this.#headers)) },
+      { key: GARBAGE_KEY, value: this.#garbage.encode(), isNode: true },
+    ]);
+  }
+
   /** The newest durable one, if there is one. */
   newest(): Checkpoint | undefined {
     const headers = this.#database.readJson<readonly CheckpointHeader[]>(METADATA_KEYS.checkpoints) ?? [];

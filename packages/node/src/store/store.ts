@@ -230,6 +230,11 @@ export class Store {
     this.#write(checkpoint.first === true || this.#writing.length > most);
   }
 
+  /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
+  discardCheckpointsAfter(seq: SequenceNumber): void {
+    this.#commit.add(this.#checkpoints.discardAfter(seq), true);
+  }
+
   /**
    * The latest durable checkpoint. Its pages are read when asked for: to be used up before the next one is
    * saved.

@@ -1,0 +1,67 @@
+import { join, resolve } from "node:path";
+import { isThere } from "@destiny/crypto/files/read-text";
+import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
+import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { type RolledBack, rollBack } from "@destiny/node/host/roll-back";
+import { Command } from "commander";
+import { UsageError } from "../output/failure.ts";
+import { formatTable, printJson, printLine } from "../output/print.ts";
+import { jsonOption } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny roll-back cluster               all replicas in that folder
+  destiny roll-back cluster/replica-0     one replica; do the same on every machine
+
+For a cluster whose replicas disagree because the service was not deterministic. Stop
+all replicas, correct the service, roll all replicas back, and start them. No command
+is lost: the commands after the last agreed state execute again, in the same order.`;
+
+/** `destiny roll-back`: takes stopped replicas back to the last agreed state. */
+export function rollBackCommand(): Command {
+  return new Command("roll-back")
+    .description("take stopped replicas that disagree back to the last agreed state")
+    .argument("<folder>", "the folder of a cluster, or of one replica")
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(run);
+}
+
+type Outcome = RolledBack & { readonly replica: number };
+
+async function run(folder: string, { json }: { readonly json?: true }): Promise<void> {
+  const replicas: Outcome[] = [];
+  for (const configuration of replicaFolders(folder).map((each) => loadReplicaConfiguration(each))) {
+    replicas.push({ replica: configuration.id, ...(await rollBack(configuration)) });
+  }
+  const mayDifferFrom = Math.min(...replicas.map(({ agreed }) => agreed)) + 1;
+  if (json) printJson({ mayDifferFrom, replicas });
+  else printLine(describe(replicas, mayDifferFrom));
+}
+
+function replicaFolders(folder: string): readonly string[] {
+  const directory = resolve(folder);
+  const isReplica = (each: string): boolean => isThere(join(each, FILES.settings));
+  if (isReplica(directory)) return [directory];
+  const genesis = join(directory, CLUSTER_FILES.genesis);
+  const named = isThere(genesis) ? readGenesis(genesis).replicas : [];
+  const found = named.map(({ id }) => join(directory, `replica-${id}`)).filter(isReplica);
+  if (found.length > 0) return found;
+  throw new UsageError(`there is no replica in ${folder}: name the folder of a cluster or of a replica`);
+}
+
+function describe(replicas: readonly Outcome[], mayDifferFrom: number): string {
+  const rows = replicas.map(({ replica, agreed, discarded }) => [
+    replica,
+    agreed,
+    discarded.join(" ") || "-",
+  ]);
+  return [
+    formatTable(["replica", "agreed slot", "discarded checkpoints"], rows),
+    "",
+    `At the next start the commands from slot ${mayDifferFrom} on execute again, in the same order.`,
+    "Their results may differ from those that clients have received. Earlier results stand.",
+    "Roll back every replica of the cluster before you start any.",
+  ].join("\n");
+}

@@ -1,0 +1,73 @@
+import { existsSync } from "node:fs";
+import { decodeFrame, STATE_KINDS } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { ROOT, type SequenceNumber } from "@destiny/core/kernel/ids";
+import { Anchor } from "@destiny/core/wire/anchor";
+import { MessageKind } from "@destiny/core/wire/messages";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { dataPath } from "../store/opening.ts";
+import { Store } from "../store/store.ts";
+import { pastOfSigner } from "./old-folder.ts";
+
+/** What a roll-back did to one replica. */
+export interface RolledBack {
+  /** Slot of the newest stable checkpoint that the replica knows; 0 stands for the initial state. */
+  readonly agreed: SequenceNumber;
+  /** Slots of the later checkpoints that were discarded. */
+  readonly discarded: readonly SequenceNumber[];
+}
+
+/**
+ * Discards the checkpoints of a stopped replica that come after its newest stable one. The log and the signer's counters stay, so the
+ * replica contradicts none of its votes, and at its next start it executes the commands after that checkpoint again.
+ * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
+ */
+export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
+  const { directory, dataDirectory, signerDirectory, signerSocketPath, preamble, limits } = configuration;
+  if (!existsSync(dataPath(dataDirectory)) || pastOfSigner(configuration) !== "started") {
+    throw new ConfigurationError(`${directory} has no data or no signer that has run: nothing to roll back`);
+  }
+  let signer: SpawnedSigner | undefined;
+  try {
+    const store = await Store.open({
+      dir: dataDirectory,
+      cluster: preamble.cluster,
+      replica: configuration.id,
+      historyBytesMax: limits.historyBytesMax,
+      keptKinds: STATE_KINDS,
+      // After a crash the signer's journal has the newest records of the store.
+      keeper: async () => {
+        signer = await spawnSigner(signerDirectory, { socketPath: signerSocketPath });
+        return signer;
+      },
+      failed: () => undefined, // `whenDurable` rejects with the same failure.
+    });
+    return await discardUnstable(store, directory).finally(() => store.close());
+  } finally {
+    await signer?.close();
+  }
+}
+
+async function discardUnstable(store: Store, directory: string): Promise<RolledBack> {
+  const agreed = stableSlotOf(store);
+  const newest = store.loadCheckpoint();
+  const saved = newest === undefined ? [] : [...newest.older, newest].map(({ seq }) => seq);
+  const discarded = saved.filter((seq) => seq > agreed);
+  if (discarded.length > 0 && agreed > 0 && !saved.includes(agreed)) {
+    throw new ConfigurationError(
+      `${directory} no longer has the agreed state of slot ${agreed}, and was not changed. If another replica has that state, ` +
+        "move data/ of this replica away: the replica then fetches the state",
+    );
+  }
+  store.discardCheckpointsAfter(agreed);
+  await store.whenDurable(store.barrier());
+  return { agreed, discarded };
+}
+
+function stableSlotOf(store: Store): SequenceNumber {
+  const [record] = store.range({ instance: ROOT, kind: MessageKind.Anchor }, 0, 0, 0);
+  const message = record === undefined ? null : decodeFrame(record.value, digestOf).message;
+  return message instanceof Anchor ? message.seq : 0;
+}
