@@ -10,7 +10,7 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test, vi } from "vitest";
 import { clusterDescriptionToJson, parseClusterDescription } from "./cluster-description.ts";
-import { openProofVerifier } from "./proof-verifier.ts";
+import { openProofVerifier } from "./open-proof-verifier.ts";
 import { toVerifiedReply } from "./verified-reply.ts";
 import { verifyReply } from "./verify-reply.ts";
 

@@ -1,0 +1,148 @@
+// Prints the public interface of a built checkout, one name on each line: exports and their members, commands and flags, HTTP routes,
+// the fields of /status, and metrics. Usage: node tools/public-interface.mjs [CHECKOUT]
+// tests/released/ holds the output for each released version.
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import ts from "typescript";
+
+const checkout = resolve(process.argv[2] ?? ".");
+const built = (path) => join(checkout, "packages", path.replace("/", "/dist/"));
+const load = (path) => import(pathToFileURL(built(`${path}.js`)).href);
+
+/** Modules of the workspaces that a manual or an example of some release imports, or whose functions it names. */
+const WORKSPACE_MODULES = [
+  "client/client",
+  "client/cluster-description",
+  "client/errors",
+  "client/key-value-client",
+  "client/open-proof-verifier",
+  "client/proof-verifier",
+  "client/service-client",
+  "client/verify-entry",
+  "client/verify-reply",
+  "core/service/define-service",
+  "node/cluster/local-cluster",
+  "node/configuration/init-cluster",
+  "node/process/replica-program",
+];
+const MODULES = [
+  ["destiny", "destiny/index"],
+  ["destiny/browser", "destiny/browser/index"],
+  ["destiny/typescript", "destiny/typescript"],
+  ...WORKSPACE_MODULES.map((path) => [`@destiny/${path}`, path]),
+];
+
+/** Requests that find out whether a route exists. The key is written first and deleted last. */
+const ROUTES = [
+  ...["PUT /kv/KEY", "GET /kv/KEY", "HEAD /kv/KEY", "GET /proof/KEY", "DELETE /kv/KEY"],
+  ...["GET /", "GET /status", "GET /metrics", "GET /livez", "GET /readyz", "GET /live", "POST /relay"],
+];
+
+function* exportedNames() {
+  const modules = MODULES.map(([name, path]) => [name, built(`${path}.d.ts`)]).filter(([, file]) =>
+    existsSync(file),
+  );
+  const options = { module: ts.ModuleKind.NodeNext, lib: ["lib.es2022.d.ts"], types: [], strict: true };
+  const program = ts.createProgram(
+    modules.map(([, file]) => file),
+    options,
+  );
+  const checker = program.getTypeChecker();
+  for (const [name, file] of modules) {
+    yield `module ${name}`;
+    const module = checker.getSymbolAtLocation(program.getSourceFile(file));
+    for (const symbol of module === undefined ? [] : checker.getExportsOfModule(module)) {
+      yield* namesOfExport(checker, symbol, `${name} ${symbol.name}`);
+    }
+  }
+}
+
+function* namesOfExport(checker, exported, name) {
+  const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+  if (symbol.flags & ts.SymbolFlags.Value) yield `value ${name}`;
+  if (symbol.flags & ts.SymbolFlags.Class)
+    yield* membersOf(checker.getTypeOfSymbol(symbol), `static ${name}`);
+  if (!(symbol.flags & ts.SymbolFlags.Type)) return;
+  yield `type ${name}`;
+  const type = checker.getDeclaredTypeOfSymbol(symbol);
+  yield* membersOf(type, `member ${name}`);
+  for (const part of type.isUnion() ? type.types : []) {
+    if (part.isStringLiteral()) yield `literal ${name} ${part.value}`;
+  }
+}
+
+/** The members that this project declares, without those inherited from `Error`, `String` and the like. */
+function* membersOf(type, name) {
+  for (const { declarations = [] } of type.getProperties()) {
+    const member = declarations.find((each) => !each.getSourceFile().fileName.includes("/node_modules/"));
+    if (member?.name !== undefined && !ts.isPrivateIdentifier(member.name))
+      yield `${name}.${member.name.getText()}`;
+  }
+}
+
+async function commandNames() {
+  const files = readdirSync(built("cli/commands")).filter((file) => file.endsWith(".js"));
+  const modules = await Promise.all(
+    files.map((file) => load(`cli/commands/${file.slice(0, -".js".length)}`)),
+  );
+  const factories = modules
+    .flatMap(Object.entries)
+    .filter(([name, make]) => /Command$/.test(name) && make.length === 0);
+  const commands = factories.map(([, make]) => make());
+  const nested = new Set(commands.flatMap((command) => command.commands.map((each) => each.name())));
+  return commands
+    .filter((command) => !nested.has(command.name()))
+    .flatMap((command) => [...namesOfCommand(command, "destiny")]);
+}
+
+function* namesOfCommand(command, parent) {
+  const name = `${parent} ${command.name()}`;
+  yield `command ${name}`;
+  for (const { short, long, argChoices = [] } of command.options) {
+    for (const flag of [short, long].filter(Boolean)) yield `flag ${name} ${flag}`;
+    for (const choice of argChoices) yield `choice ${name} ${long} ${choice}`;
+  }
+  for (const subcommand of command.commands) yield* namesOfCommand(subcommand, name);
+}
+
+/** Starts a cluster of the checkout and asks one of its gateways. */
+async function gatewayNames() {
+  const { initCluster } = await load("node/configuration/init-cluster");
+  const { LocalCluster } = await load("node/cluster/local-cluster");
+  const folder = mkdtempSync(join(tmpdir(), "destiny-interface-"));
+  const { directory } = await initCluster(
+    { replicas: 3, directory: join(folder, "cluster") },
+    () => undefined,
+  );
+  const cluster = new LocalCluster(directory);
+  try {
+    await cluster.start();
+    const { host, port } = cluster.genesis.replicas[0].http;
+    return await askGateway(`http://${host}:${port}`);
+  } finally {
+    await cluster.stop();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function askGateway(gateway) {
+  const names = [];
+  for (const route of ROUTES) {
+    const [method, path] = route.split(" ");
+    const response = await fetch(new URL(path, gateway), { method });
+    await response.body?.cancel();
+    if (response.status !== 404 && response.status !== 405) names.push(`route ${route}`);
+  }
+  const status = await (await fetch(new URL("/status", gateway))).json();
+  const metrics = await (await fetch(new URL("/metrics", gateway))).text();
+  return [
+    ...names,
+    ...Object.keys(status).map((field) => `field /status ${field}`),
+    ...[...metrics.matchAll(/^# TYPE (destiny_\w+)/gm)].map(([, metric]) => `metric ${metric}`),
+  ];
+}
+
+const names = [...exportedNames(), ...(await commandNames()), ...(await gatewayNames())];
+process.stdout.write(`${[...new Set(names)].sort().join("\n")}\n`);
