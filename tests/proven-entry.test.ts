@@ -1,6 +1,8 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { fetchEntry, verifyEntry } from "@destiny/client/verify-entry";
+import { replyToJson } from "@destiny/client/verify-reply";
 import { urlOf } from "@destiny/node/cluster/fetch-status";
+import { verifyProof } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { destiny } from "./support/command.ts";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -54,4 +56,51 @@ test("the command line reads from one replica", async () => {
     stdout: "",
     stderr: expect.stringMatching(/no value after slot \d+\n$/),
   });
+});
+
+test.each([
+  [
+    "text",
+    Uint8Array.of(0x61),
+    [{ value: "b" }, { value: undefined }, { found: false }, { valueBase64: "Yg==" }],
+  ],
+  ["bytes", Uint8Array.of(0xff), [{ valueBase64: "/g==" }, { value: "\ufffd" }, { seq: 0 }]],
+  ["no value", undefined, [{ found: true }, { value: "" }, { reply: {} }]],
+])(
+  "verifyProof accepts what `destiny get --proof` prints for %s, and no other claim",
+  async (key, value, changes) => {
+    const { directory } = cluster.local;
+    if (value !== undefined) await new KeyValueClient(await cluster.client()).put(key, value);
+    const printed = JSON.parse((await destiny("get", key, "--proof", "--dir", directory)).stdout);
+    expect(await verifyProof(printed, directory)).toBe(true);
+    for (const change of changes) {
+      expect(await verifyProof({ ...printed, ...change }, directory), JSON.stringify(change)).toBe(false);
+    }
+  },
+);
+
+test("verifyProof accepts a reply of the client library, and nothing that is no proof", async () => {
+  const { directory } = cluster.local;
+  const reply = replyToJson((await new KeyValueClient(await cluster.client()).get("key 1")).reply);
+  expect(await verifyProof(reply, directory)).toBe(true);
+  for (const other of [{ ...reply, results: ["000102"] }, { ...reply, value: "b" }, {}, JSON.parse("null")]) {
+    expect(await verifyProof(other, directory)).toBe(false);
+  }
+});
+
+test("verifyProof accepts a gateway's proof of an entry with the key's value, and with no other value", async () => {
+  const holds = async (key: string, value: string | Uint8Array | null): Promise<boolean> => {
+    const entryProof = new Uint8Array(await (await fetch(`${gateway}/proof/${key}`)).arrayBuffer());
+    return verifyProof({ key, value, entryProof }, cluster.local.directory);
+  };
+  expect([
+    await holds("key 1", Uint8Array.of(1)),
+    await holds("key 1", "\u0001"),
+    await holds("none", null),
+  ]).toEqual([true, true, true]);
+  expect([await holds("key 1", "b"), await holds("key 1", null), await holds("none", "")]).toEqual([
+    false,
+    false,
+    false,
+  ]);
 });

@@ -1,11 +1,10 @@
 import { fileURLToPath } from "node:url";
-import { verifyReply } from "@destiny/client/verify-reply";
 import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { toDestinyError } from "./errors.ts";
 import { openConnection } from "./open-connection.ts";
-import { type Proof, replyOfProof } from "./proof.ts";
+import { type AnyProof, proofHolds } from "./proof.ts";
 
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
@@ -24,13 +23,11 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
 }
 
 /**
- * Whether a proof holds, offline: that this cluster executed the request of that client, with that value as the result. Nobody
- * need be trusted, and no replica is asked.
+ * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of `withProof()`, the output of
+ * `destiny get --proof`, the result of `replyToJson`, and `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
  */
-export async function verifyProof(proof: Proof, source?: ClusterSource): Promise<boolean> {
-  const cluster = await describeCluster(source);
-  const reply = replyOfProof(proof);
-  return reply !== null && verifyReply(reply, cluster);
+export async function verifyProof(proof: AnyProof, source?: ClusterSource): Promise<boolean> {
+  return proofHolds(proof, await describeCluster(source));
 }
 
 async function readKey(key: ConnectOptions["key"]): Promise<Uint8Array | undefined> {

@@ -18,7 +18,7 @@ Examples:
 
 A file or a pipe gets exactly the bytes of the value: no line end is added. On a terminal text ends with one, and what is not text
 is described. --json gives text as value, and other bytes as valueBase64. Exit status 1 if the key has no value. With --proof,
-a JSON value is printed that anybody who has the cluster's client.json can check without the cluster (verifyReply in the client library).
+a JSON value is printed that anybody who has the cluster's client.json can check without the cluster (verifyProof in the library).
 --from orders no command: one replica answers, and need not be trusted. The value may be older than the latest write.`;
 
 interface GetOptions extends ClientOptions {

@@ -1,10 +1,9 @@
-import { verifyReply } from "@destiny/client/verify-reply";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
 import { openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
-import { type Proof, replyOfProof } from "../proof.ts";
+import { type AnyProof, proofHolds } from "../proof.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 
 /** Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing else. */
@@ -39,13 +38,11 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
 }
 
 /**
- * Whether a proof holds, offline: that this cluster executed the request of that client, with that value as the result. Nobody
- * need be trusted, and no replica is asked.
+ * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of `withProof()`, the output of
+ * `destiny get --proof`, the result of `replyToJson`, and `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
  */
-export async function verifyProof(proof: Proof, source: ClusterSource): Promise<boolean> {
-  const cluster = await describeCluster(source);
-  const reply = replyOfProof(proof);
-  return reply !== null && verifyReply(reply, cluster);
+export async function verifyProof(proof: AnyProof, source: ClusterSource): Promise<boolean> {
+  return proofHolds(proof, await describeCluster(source));
 }
 
 async function describeCluster(source: ClusterSource): ReturnType<typeof fetchCluster> {
