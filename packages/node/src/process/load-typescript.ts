@@ -1,19 +1,33 @@
-import { register } from "node:module";
+import { createRequire, register } from "node:module";
+import { readWithoutTypes } from "./strip-types.ts";
 
 /** What Node 22.18 and later say of themselves; the types of Node 20 do not know it. */
 interface Features {
   readonly typescript?: false | "strip" | "transform";
 }
 
-let asked = false;
+/** The method with which Node's own loaders run a CommonJS module. */
+interface Compilable {
+  _compile(source: string, path: string): void;
+}
+
+let isRegistered = false;
 
 /**
- * From here on this process imports TypeScript as Node 22.18 and later do by themselves: types are blanked out, and whatever is more
- * than types (`enum`, `namespace`, parameter properties) is refused.
+ * From here on this process loads TypeScript in the same way on every version of Node: types are blanked out, and syntax that is more
+ * than types (`enum`, `namespace`, parameter properties) is refused. Node's own support is not used, because it refuses files under
+ * `node_modules`, and `import` in a folder with `"type": "commonjs"`. A process that was started with
+ * `--experimental-transform-types` keeps Node's support.
  */
 export function loadTypeScript(): void {
   const { typescript } = process.features as Features;
-  if (asked || typescript) return;
-  asked = true;
+  if (isRegistered || typescript === "transform") return;
+  isRegistered = true;
   register("./typescript-hooks.js", import.meta.url);
+  // The hooks apply to `import` only.
+  const { extensions } = createRequire(import.meta.url);
+  for (const extension of [".ts", ".cts"]) {
+    extensions[extension] ??= (module, path) =>
+      (module as unknown as Compilable)._compile(readWithoutTypes(path), path);
+  }
 }

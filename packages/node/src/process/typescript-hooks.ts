@@ -1,31 +1,26 @@
-import { readFile } from "node:fs/promises";
 import type { LoadHook } from "node:module";
 import { fileURLToPath } from "node:url";
-import { transformSync } from "@swc/wasm-typescript";
+import { compileFunction } from "node:vm";
+import { readWithoutTypes } from "./strip-types.ts";
 
-/** What the compiler throws: no Error. */
-interface Refusal {
-  readonly message: string;
-  readonly startLine?: number;
-}
-
-/** For `module.register`: gives Node the JavaScript of TypeScript files, line by line where it was. */
-export const load: LoadHook = async (url, context, nextLoad) => {
-  if (!/^file:.*\.[cm]?ts$/.test(url)) return nextLoad(url, context);
+/** For `module.register`: gives Node the JavaScript of TypeScript files. The `type` of the nearest `package.json` has no effect. */
+export const load: LoadHook = (url, context, nextLoad) => {
+  if (!/^file:[^?#]*\.[cm]?ts([?#]|$)/.test(url)) return nextLoad(url, context);
   const path = fileURLToPath(url);
-  const format = url.endsWith(".cts") ? "commonjs" : "module";
-  return { format, shortCircuit: true, source: strip(await readFile(path, "utf8"), path) };
+  const source = readWithoutTypes(path);
+  // Without a source Node passes the file to `require`, which gives the module a complete `require` of its own.
+  if (isCommonJs(path, source)) return { format: "commonjs", shortCircuit: true };
+  return { format: "module", shortCircuit: true, source };
 };
 
-function strip(text: string, path: string): string {
+/** A `.ts` file is a CommonJS module if it uses the names of CommonJS and has no syntax of ES modules. */
+function isCommonJs(path: string, source: string): boolean {
+  if (!path.endsWith(".ts")) return path.endsWith(".cts");
+  if (!/\b(require|exports)\b/.test(source)) return false;
   try {
-    return transformSync(text, { mode: "strip-only", filename: path }).code;
-  } catch (error) {
-    if (error instanceof Error) throw error;
-    const { message, startLine = 1 } = error as Refusal;
-    const refused = new SyntaxError(`${message} (${path}:${startLine})`);
-    // Where it arose is the user's line, and none of ours.
-    refused.stack = String(refused);
-    throw refused;
+    compileFunction(source);
+    return true;
+  } catch {
+    return false;
   }
 }

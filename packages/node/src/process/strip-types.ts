@@ -1,0 +1,26 @@
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+
+/** What the compiler throws: no Error. */
+interface Refusal {
+  readonly message: string;
+  readonly startLine?: number;
+}
+
+/** The JavaScript of a TypeScript file, with every line in its place. Throws a `SyntaxError` that names the file and the line. */
+export function readWithoutTypes(path: string): string {
+  // The compiler is large, and most threads that import this module never need it.
+  const { transformSync } = createRequire(import.meta.url)(
+    "@swc/wasm-typescript",
+  ) as typeof import("@swc/wasm-typescript");
+  try {
+    return transformSync(readFileSync(path, "utf8"), { mode: "strip-only", filename: path }).code;
+  } catch (error) {
+    if (error instanceof Error) throw error;
+    const { message, startLine = 1 } = error as Refusal;
+    const refused = new SyntaxError(`${message} (${path}:${startLine})`);
+    // The error is in the user's file, so our frames would mislead.
+    refused.stack = String(refused);
+    throw refused;
+  }
+}
