@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -87,4 +87,24 @@ test("a file that is not there, a folder, and no word of what a file says", () =
   mkdirSync(join(folder, "sub"));
   expect(() => readText(join(folder, "sub"), "")).toThrow(/sub is a folder/);
   expect(() => readJson(file('{"seed": "5ec4e7" "b"}'), "")).not.toThrow(/5ec4e7/);
+});
+
+test("a file above the size limit is refused with its name and the limit", () => {
+  const path = file("");
+  truncateSync(path, 3 * 2 ** 30);
+  expect(() => readJson(path, "")).toThrow(`${path} is larger than 64 MiB`);
+});
+
+test.each([
+  ["unclosed", "[".repeat(100_000)],
+  ["valid", `${'{"a":'.repeat(65)}1${"}".repeat(65)}`],
+  ["closed by the wrong bracket", "[},".repeat(100_000)],
+])("deep nesting that is %s is refused with the file's name and the limit", (_, text) => {
+  const path = file(text);
+  expect(() => readJson(path, "")).toThrow(`${path} is nested too deeply: line 1 opens more than 64 levels`);
+});
+
+test("nesting up to the limit is read, and brackets inside strings do not count", () => {
+  const text = `${"[".repeat(64)}"${"[".repeat(100)}"${"]".repeat(64)}`;
+  expect(readJson(file(text), "")).toEqual(JSON.parse(text));
 });

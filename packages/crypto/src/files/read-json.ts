@@ -1,19 +1,43 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
+import { createScanner, type ParseError, printParseErrorCode, visit } from "jsonc-parser";
 import { readText } from "./read-text.ts";
 
+/** The deepest nesting of lists and objects that is read. Code that walks a value recursively needs such a limit. */
+const DEPTH_MAX = 64;
+
 /** What a JSON file holds. Throws as {@link readText}, and for what is not JSON with the line and the cause. */
-export function readJson(path: string, remedy: string): unknown {
-  return parseJson(readText(path, remedy), path);
+export function readJson(path: string, remedy: string, mebibytesMax?: number): unknown {
+  return parseJson(readText(path, remedy, mebibytesMax), path);
 }
 
 /** What a text says in JSON. The message of the `ConfigurationError` never quotes the text, which may hold secrets. */
 export function parseJson(text: string, name: string): unknown {
+  const tooDeep = offsetBeyondDepth(text);
+  if (tooDeep !== undefined) {
+    throw new ConfigurationError(
+      `${name} is nested too deeply: line ${lastLineOf(text.slice(0, tooDeep))} opens more than ${DEPTH_MAX} levels of lists and objects`,
+    );
+  }
   try {
     return JSON.parse(text);
   } catch {
     throw new ConfigurationError(`${name} is not JSON: ${faultIn(text)}`);
   }
+}
+
+/** The offset of the first bracket that exceeds the limit of nesting. */
+function offsetBeyondDepth(text: string): number | undefined {
+  const scanner = createScanner(text, true);
+  const open: string[] = [];
+  while (scanner.getPosition() < text.length) {
+    scanner.scan();
+    const symbol = text.charAt(scanner.getTokenOffset());
+    if (symbol === "[") open.push("]");
+    else if (symbol === "{") open.push("}");
+    else if (symbol === open.at(-1)) open.pop();
+    if (open.length > DEPTH_MAX) return scanner.getTokenOffset();
+  }
+  return undefined;
 }
 
 const SAYS: Readonly<Record<string, string>> = {
@@ -30,9 +54,7 @@ const SAYS: Readonly<Record<string, string>> = {
 
 function faultIn(text: string): string {
   if (text.trim() === "") return "it is empty";
-  const errors: ParseError[] = [];
-  parse(text, errors, { disallowComments: true, allowTrailingComma: false });
-  const [first] = errors;
+  const first = firstErrorIn(text);
   if (first === undefined) return "check its first and last lines";
   const code = printParseErrorCode(first.error);
   const before = text.slice(0, first.offset).trimEnd();
@@ -43,6 +65,16 @@ function faultIn(text: string): string {
   }
   const line = lastLineOf(text.slice(0, first.offset));
   return `line ${line} ${SAYS[code] ?? describeSymbol(text.charAt(first.offset))}`;
+}
+
+/** Keeps one error only: a large file that is not JSON has millions. */
+function firstErrorIn(text: string): ParseError | undefined {
+  let first: ParseError | undefined;
+  const onError = (error: ParseError["error"], offset: number, length: number): void => {
+    first ??= { error, offset, length };
+  };
+  visit(text, { onError }, { disallowComments: true, allowTrailingComma: false });
+  return first;
 }
 
 function describeSymbol(symbol: string): string {

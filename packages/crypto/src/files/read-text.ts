@@ -1,7 +1,11 @@
 import { isUtf8 } from "node:buffer";
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
+const MEBIBYTE = 1_048_576;
+/** The size limit of a file, unless the caller names another. */
+const MEBIBYTES_MAX = 64;
+const CHUNK_BYTES = 65_536;
 const LINE_FEED = 0x0a;
 /** What zip archives begin with, and so do workbooks of spreadsheet programs. */
 const ZIP = Buffer.from("PK\u0003\u0004");
@@ -10,8 +14,12 @@ const ZIP = Buffer.from("PK\u0003\u0004");
  * The text of a file that people write, edit or export: UTF-8 or UTF-16, with or without a byte-order mark. Throws
  * {@link ConfigurationError} that names the file, the line and what to do; `remedy` says what to do if there is no such file.
  */
-export function readText(path: string, remedy: string): string {
-  return decodeText(readBytes(path, remedy), path);
+export function readText(path: string, remedy: string, mebibytesMax: number = MEBIBYTES_MAX): string {
+  const bytes = readBytes(path, remedy, mebibytesMax * MEBIBYTE);
+  if (bytes !== null) return decodeText(bytes, path);
+  throw new ConfigurationError(
+    `${path} is larger than ${mebibytesMax} MiB, the limit for this file: check that it is the right file`,
+  );
 }
 
 /** Whether there is such a file or folder. Throws {@link ConfigurationError} if this user may not know. */
@@ -24,14 +32,33 @@ export function isThere(path: string): boolean {
   }
 }
 
-function readBytes(path: string, remedy: string): Uint8Array {
+function readBytes(path: string, remedy: string, bytesMax: number): Uint8Array | null {
   try {
-    return readFileSync(path);
+    return readUpTo(path, bytesMax);
   } catch (error) {
     if (isMissing(error)) throw new ConfigurationError(`${path} is missing: ${remedy}`);
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EISDIR") throw new ConfigurationError(`${path} is a folder: name a file in it`);
     throw unreadable(path, error);
+  }
+}
+
+/** The bytes of a file, or null if it has more. The bytes are also counted, because a pipe has no size. */
+function readUpTo(path: string, bytesMax: number): Uint8Array | null {
+  if (statSync(path).size > bytesMax) return null;
+  const file = openSync(path, "r");
+  try {
+    const chunk = Buffer.alloc(CHUNK_BYTES);
+    const parts: Uint8Array[] = [];
+    for (let total = 0; total <= bytesMax; ) {
+      const length = readSync(file, chunk);
+      if (length === 0) return Buffer.concat(parts);
+      parts.push(Buffer.from(chunk.subarray(0, length)));
+      total += length;
+    }
+    return null;
+  } finally {
+    closeSync(file);
   }
 }
 

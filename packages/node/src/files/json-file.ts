@@ -5,13 +5,15 @@ import { nearest } from "./nearest.ts";
 
 /** Problems that one message names: the first is mostly the cause of the rest. */
 const PROBLEMS_MAX = 3;
+/** A genesis can list millions of clients. Node holds no text of 512 MiB or more. */
+const MEBIBYTES_MAX = 500;
 
 /**
  * Reads a JSON file of this shape. Throws {@link ConfigurationError} with the place of what is wrong, and never with a
  * value: the file may hold secrets.
  */
 export function readJsonFile<T>(path: string, schema: z.ZodType<T>, remedy: string): T {
-  return checkShape(path, readJson(path, remedy), schema, remedy);
+  return checkShape(path, readJson(path, remedy, MEBIBYTES_MAX), schema, remedy);
 }
 
 /** The value, if it is of this shape; else throws {@link ConfigurationError}. */

@@ -42,7 +42,9 @@ const NUMBER_FORMATS: readonly { readonly form: RegExp; readonly read: (text: st
  * line for what can be read in two ways.
  */
 export function readTimeTable(text: string): TimeTable {
-  const tables = DELIMITERS.map((delimiter) => tableOf(linesOf(text, delimiter)));
+  // The parser takes the first line end that it meets for the only kind.
+  const uniform = text.replaceAll(/\r\n?/g, "\n");
+  const tables = DELIMITERS.map((delimiter) => tableOf(linesOf(uniform, delimiter)));
   const table = tables.find(({ names, rows }) => names.includes(rows[0]?.name ?? "")) ?? tables.at(-1);
   const { names = [], rows = [] } = table ?? {};
   const read = numberReader(rows);
@@ -70,12 +72,21 @@ function tableOf([head, ...lines]: readonly Line[]): { names: string[]; rows: Om
   const cells = [...(head?.cells ?? [])];
   while (cells.at(-1) === "") cells.pop();
   // Some programs leave out the cell above the names of the rows.
-  const names = lines.some((line) => line.cells[0] === cells[0]) ? cells : cells.slice(1);
+  const names = lines.some((line) => sameLetters(line.cells[0], cells[0])) ? cells : cells.slice(1);
   const rows = lines.map(({ line, cells: [name = "", ...times] }) => {
     while (times.length > names.length && times.at(-1) === "") times.pop();
-    return { name, line, cells: times };
+    return { name: columnOf(name, names), line, cells: times };
   });
   return { names, rows };
+}
+
+/** The heading of the column that a row's heading means: the same text, or else the same letters in another case. */
+function columnOf(row: string, columns: readonly string[]): string {
+  return columns.includes(row) ? row : (columns.find((column) => sameLetters(column, row)) ?? row);
+}
+
+function sameLetters(a = "", b = ""): boolean {
+  return a.toUpperCase() === b.toUpperCase();
 }
 
 /** Reads numbers in the one format that all of them have. */

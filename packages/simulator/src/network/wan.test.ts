@@ -73,6 +73,13 @@ test.each([
   ["a mark at the start", "\uFEFF,Zürich,Genève\nZürich,1,20.5\nGenève,40,1.234\n"],
   ["rows in another order, and units", "ms,Zürich,Genève\nGenève,40 ms,1.234 ms\nZürich,1 ms,20.5 ms\n"],
   ["no cell above the rows' names", "Zürich,Genève\nZürich,1,20.5\nGenève,40,1.234\n"],
+  ["mixed line ends", ",Zürich,Genève\nZürich,1,20.5\r\nGenève,40,1.234\r"],
+  ["mixed line ends and quotes", ',Zürich,Genève\r\nZürich,1,"20.5"\nGenève,40,"1.234"\r\n'],
+  ["headings in another letter case", ";Zürich;Genève\nZÜRICH;1;20,5\ngenève;40;1,234\n"],
+  [
+    "another letter case and no cell above the rows' names",
+    "Zürich,Genève\nzürich,1,20.5\nGENÈVE,40,1.234\n",
+  ],
 ])("a table as spreadsheets save it is read, with %s", (_, text) => {
   expect(openWan(file("table.csv", text))).toMatchObject(EXPECTED);
   expect(openWan(file("table.txt", text))).toMatchObject(EXPECTED);
