@@ -62,7 +62,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
 function Header({ children }: { readonly children?: JSX.Element["props"]["children"] }): JSX.Element {
   return (
     <header>
-      <img src="/page.svg" alt="" width="26" height="26" />
+      <img src="./page.svg" alt="" width="26" height="26" />
       <h1>Destiny</h1>
       <p>{children}</p>
     </header>

@@ -1,0 +1,136 @@
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { type RequestOptions, request } from "node:https";
+import { join } from "node:path";
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { KeyValueClient } from "@destiny/client/key-value-client";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { openBrowser } from "../support/browser.ts";
+import { destiny } from "../support/command.ts";
+import { CREDENTIALS, type Nginx, startNginx } from "../support/nginx.ts";
+import { TestCluster } from "../support/test-cluster.ts";
+import { until } from "../support/until.ts";
+
+const MANUAL = readFileSync(new URL("../../docs/proxy.md", import.meta.url), "utf8");
+const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
+/** Chromium resolves every name under localhost to this machine. */
+const NAME = "replica-0.localhost";
+let cluster: TestCluster;
+let nginx: Nginx;
+
+/** The manual's block of that language, with the values that a reader would change. */
+function fromManual(language: string, changes: Readonly<Record<string, string>> = {}): string {
+  let block = MANUAL.split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
+  for (const [example, value] of Object.entries({ "replica-0.example.org": NAME, ...changes })) {
+    if (!block.includes(example)) throw new Error(`the manual's ${language} has no ${example}`);
+    block = block.replaceAll(example, value);
+  }
+  return block;
+}
+
+function startProxy(trustedNetwork: string): Promise<Nginx> {
+  return startNginx(NAME, (port, folder) =>
+    fromManual("nginx", {
+      "127.0.0.1:7102": `127.0.0.1:${cluster.local.genesis.replicas[0]?.http?.port}`,
+      "listen 443": `listen 127.0.0.1:${port}`,
+      "/etc/nginx/destiny": folder,
+      "10.0.0.0/8": trustedNetwork,
+    }),
+  );
+}
+
+async function ask(path: string, options: RequestOptions = {}, body = "", proxy = nginx) {
+  const { port, certificate } = proxy;
+  const headers = { host: `${NAME}:${port}`, ...options.headers };
+  const tls = { ca: readFileSync(certificate), servername: NAME };
+  const sent = request({ host: "127.0.0.1", port, path, agent: false, ...tls, ...options, headers });
+  const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
+  return { status: response.statusCode, text: Buffer.concat(await response.toArray()).toString() };
+}
+
+beforeAll(async () => {
+  cluster = await TestCluster.make({ protocol: "destiny", replicas: 3 });
+  const file = join(cluster.local.replicaDirectory(0), "replica.json");
+  const settings = { ...JSON.parse(readFileSync(file, "utf8")), ...JSON.parse(fromManual("json")) };
+  writeFileSync(file, JSON.stringify(settings));
+  await cluster.local.start();
+  nginx = await startProxy("127.0.0.1");
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await nginx?.stop();
+  await cluster?.close();
+});
+
+test("keys pass the manual's nginx unchanged, under its prefix", async () => {
+  const store = new KeyValueClient(await cluster.client());
+  for (const key of ["a/b", "a//b", "a/../b", "ü ?#%2F+"]) {
+    const path = `/destiny/kv/${encodeURIComponent(key)}`;
+    expect((await ask(path, { method: "PUT" }, key)).status).toBe(201);
+    expect(new TextDecoder().decode((await store.get(key)).value)).toBe(key);
+    expect(await ask(path)).toEqual({ status: 200, text: key });
+  }
+});
+
+test("conditions, foreign pages and rebound names are refused behind nginx", async () => {
+  const put = async (headers: Record<string, string>): Promise<number | undefined> =>
+    (await ask("/destiny/kv/refused", { method: "PUT", headers }, "1")).status;
+  expect(await put({ "If-None-Match": "*" })).toBe(400);
+  expect(await put({ origin: "https://other.example" })).toBe(403);
+  expect(await put({ host: "other.example", origin: "https://other.example" })).toBe(421);
+  expect((await ask("/destiny/kv/refused")).status).toBe(404);
+});
+
+test("outside the trusted network, nginx asks for a password", async () => {
+  const proxy = await startProxy("10.0.0.0/8");
+  try {
+    expect((await ask("/destiny/status", {}, "", proxy)).status).toBe(401);
+    expect((await ask("/destiny/status", { auth: CREDENTIALS }, "", proxy)).status).toBe(200);
+  } finally {
+    await proxy.stop();
+  }
+});
+
+test("get --from keeps the prefix", async () => {
+  await ask("/destiny/kv/proven", { method: "PUT" }, "the value");
+  await until("a checkpoint has the key", async () => {
+    await ask("/destiny/kv/other", { method: "PUT" });
+    return (await ask("/destiny/proof/proven")).text.includes("the value");
+  });
+  vi.stubEnv("NODE_EXTRA_CA_CERTS", nginx.certificate);
+  const from = `https://127.0.0.1:${nginx.port}/destiny`;
+  const { stdout } = await destiny(
+    "get",
+    "proven",
+    "--from",
+    from,
+    "--dir",
+    cluster.local.directory,
+    "--json",
+  );
+  expect(JSON.parse(stdout)).toMatchObject({ found: true, value: "the value" });
+});
+
+test("the live page and destiny/browser work under the prefix", async () => {
+  const browser = await openBrowser();
+  try {
+    const page = await browser.newPage({ ignoreHTTPSErrors: true, bypassCSP: true });
+    const failed: string[] = [];
+    page.on("response", (response) => response.status() >= 400 && failed.push(response.url()));
+    const live = page.waitForResponse(/\/destiny\/live$/);
+    await page.goto(`https://${NAME}:${nginx.port}/destiny`);
+    await live;
+    const length = await page.evaluate(`(async () => {
+      const source = new Blob([${JSON.stringify(readFileSync(MODULE, "utf8"))}], { type: "text/javascript" });
+      const { connect } = await import(URL.createObjectURL(source));
+      const cluster = ${JSON.stringify(clusterDescriptionToJson(cluster.local.description))};
+      const db = await connect(cluster, { gateways: "/destiny" });
+      await db.put("from a page", "x".repeat(200_000));
+      return (await (await fetch("kv/from a page")).text()).length;
+    })()`);
+    expect([length, failed]).toEqual([200_000, []]);
+  } finally {
+    await browser.close();
+  }
+});
