@@ -73,6 +73,15 @@ function addFiles(name) {
   }
 }
 
+/**
+ * With `ignore-scripts` npm does not run this program, and would pack a package without code. To make npm fail instead, `files` names
+ * the folder tools/run-npm-pack-with--ignore-scripts=false, whose `.npmignore` is a link to the file that is written here. While
+ * that file is absent, npm stops with an error that shows the folder's name. "postpack" removes lib/, so old code is never packed.
+ */
+function allowPacking() {
+  writeFileSync(join(lib, ".npmignore"), "");
+}
+
 if (process.env.npm_package_resolved !== undefined) {
   compile();
   rmSync(lib, { recursive: true, force: true });
@@ -81,4 +90,5 @@ if (process.env.npm_package_resolved !== undefined) {
     addManifest(name);
     addFiles(name);
   }
+  allowPacking();
 }

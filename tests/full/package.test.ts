@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Program, run } from "../support/shell.ts";
+import { LOADED, loadTypeScriptServices } from "../support/typescript-services.ts";
 import { until } from "../support/until.ts";
 
 // What a newcomer does: the package is made from a clean clone and installed in an empty folder, and the program of its manual runs
@@ -99,7 +100,16 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
   } catch (error) {
     skip(`the registry has no ${runtime}@${major}: ${String(error).slice(0, 200)}`);
   }
-  await runProgram(installed, join(home, "node_modules", runtime, "bin/node"));
+  const node = join(home, "node_modules", runtime, "bin/node");
+  await runProgram(installed, node);
+  expect(await loadTypeScriptServices(node)).toEqual(LOADED);
+});
+
+test("npm pack without scripts fails, names the option to use, and makes no package", async () => {
+  const destination = mkdtempSync(join(folder, "without-scripts-"));
+  const packing = run(clone, "npm", "pack", "--ignore-scripts", "--pack-destination", destination);
+  await expect(packing).rejects.toThrow("run-npm-pack-with--ignore-scripts=false");
+  expect(readdirSync(destination)).toEqual([]);
 });
 
 const PAGE = `import { connect, verifyProof } from "destiny/browser";
@@ -156,6 +166,7 @@ test(
       ...[
         "client/verify-reply",
         "client/errors",
+        "client/open-proof-verifier",
         "core/service/define-service",
         "node/process/replica-program",
       ],
