@@ -9,6 +9,7 @@ import {
 import { OperationFailedError } from "@destiny/client/service-client";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { MalformedOperation } from "@destiny/core/service/service";
+import { DecodeError } from "@destiny/core/wire/reader";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 
 /** What went wrong, for programs. A code keeps its meaning from version to version; there may be further ones. */
@@ -33,7 +34,7 @@ export type ErrorCode =
   | "OVERLOADED"
   /** The connection was closed. */
   | "CLOSED"
-  /** The service's own function threw, the same at every replica. The state is as before the call. */
+  /** The service's own function threw, and the state is as before the call; or its result is too large, and `mayHaveExecuted` is set. */
   | "SERVICE_FAILED"
   /** The cluster's service has no such command or query: it runs another service, or another version of it. */
   | "UNKNOWN_OPERATION"
@@ -68,6 +69,20 @@ export function toDestinyError(error: unknown): unknown {
   return new DestinyError(code, `${error.message}${advice}`, { cause: error, mayHaveExecuted });
 }
 
+/** The error of a call whose command has executed. Only a failure that the replicas report as such leaves the state unchanged. */
+export function toErrorAfterReply(error: unknown): unknown {
+  if (error instanceof OperationFailedError) return toDestinyError(error);
+  if (!(error instanceof DecodeError)) return withMayHaveExecuted(toDestinyError(error));
+  const message = `the result cannot be read (${error.message}): does the cluster run this version of this service?`;
+  return new DestinyError("UNKNOWN_OPERATION", message, { cause: error, mayHaveExecuted: true });
+}
+
+/** A {@link DestinyError} with `mayHaveExecuted` set; any other error as it is. */
+export function withMayHaveExecuted(error: unknown): unknown {
+  if (!(error instanceof DestinyError) || error.mayHaveExecuted) return error;
+  return new DestinyError(error.code, error.message, { cause: error.cause, mayHaveExecuted: true });
+}
+
 type Described = readonly [code: ErrorCode, advice: string, mayHaveExecuted?: boolean];
 
 function describe(error: unknown): Described | undefined {
@@ -80,14 +95,17 @@ function describe(error: unknown): Described | undefined {
   if (error instanceof OperationFailedError) {
     return error.code === OutcomeCode.Malformed
       ? ["UNKNOWN_OPERATION", ": does the cluster run this version of this service?"]
-      : ["SERVICE_FAILED", ""];
+      : ["SERVICE_FAILED", "", error.code !== OutcomeCode.ServiceFailed];
   }
   return OTHERS.find(([type]) => error instanceof type)?.[1];
 }
 
+/** Refusals that hold for ever. After any other, a replica that has the request might still have it executed. */
+const FINAL_REFUSALS: readonly RefusalCode[] = [RefusalCode.BadSignature, RefusalCode.TooManyClients];
+
 function describeRefused({ code }: RefusedError): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
-  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", ""];
+  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", !FINAL_REFUSALS.includes(code)];
   return [
     "NOT_ADMITTED",
     '. Connect with a key that it names: { key: "client.key" } is the one that `destiny init` wrote beside client.json',

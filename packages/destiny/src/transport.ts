@@ -1,8 +1,8 @@
 import { type Answered, call } from "@destiny/client/service-client";
 import type { Executed } from "@destiny/client/verified-reply";
 import { type Answer, Call } from "./call.ts";
-import { DestinyError, toDestinyError } from "./errors.ts";
-import { type Encoding, proofOf } from "./proof.ts";
+import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
+import { type Encoding, type Proof, proofOf } from "./proof.ts";
 
 /** Of one call. */
 export interface CallOptions {
@@ -50,14 +50,31 @@ async function answer<T>(
   { encoding, decode }: Reading<T>,
   options: CallOptions,
 ): Promise<Answer<T>> {
+  let operation: Operation;
+  let executed: Executed;
   try {
-    const operation = checked(prepare);
-    const { reply, position } = await transport.execute(operation, options);
+    operation = checked(prepare);
+    executed = await transport.execute(operation, options);
+  } catch (error) {
+    // The signal's reason may be the error of another call, whose flag says nothing about this call.
+    throw error === options.signal?.reason
+      ? withMayHaveExecuted(toDestinyError(error))
+      : toDestinyError(error);
+  }
+  const { reply, position } = executed;
+  const prove = (): Proof => {
+    try {
+      return proofOf(reply, position, encoding);
+    } catch (error) {
+      throw toErrorAfterReply(error);
+    }
+  };
+  try {
     const own = { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
     const answered: Answered<T> = await call({ submit: async () => own }, operation.bytes, decode, {});
-    return { value: answered.value, prove: () => proofOf(reply, position, encoding) };
+    return { value: answered.value, prove };
   } catch (error) {
-    throw toDestinyError(error);
+    throw toErrorAfterReply(error);
   }
 }
 

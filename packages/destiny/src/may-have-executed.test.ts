@@ -1,0 +1,62 @@
+import { DeadlineError, RefusedError } from "@destiny/client/errors";
+import { errorOfRefusal } from "@destiny/client/refusal-error";
+import { MalformedOperation } from "@destiny/core/service/service";
+import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
+import { expect, test } from "vitest";
+import { Connection } from "./connection.ts";
+import { DestinyError } from "./errors.ts";
+
+/** A connection to a cluster that answers every call with this outcome, without a proof. */
+function answering(outcome: Outcome): Connection {
+  const reply = { client: "c".repeat(32), timestamp: 1, seq: 1, entry: 0, outcomes: [outcome], proof: null };
+  return new Connection({ id: "00", execute: async () => ({ reply, position: 0 }), close: async () => {} });
+}
+
+function failing(error: unknown): Connection {
+  return new Connection({ id: "00", execute: () => Promise.reject(error), close: async () => {} });
+}
+
+const done = (...bytes: number[]): Connection => answering({ ok: true, result: Uint8Array.from(bytes) });
+const failed = (code: OutcomeCode): Connection => answering({ ok: false, code });
+const put = (db: Connection): Promise<unknown> => db.put("k", "v");
+const unreadable = {
+  encoding: "bytes",
+  decode() {
+    throw new MalformedOperation("no result");
+  },
+} as const;
+const otherCall = new DestinyError("OVERLOADED", "another call failed");
+
+test.each<[string, string, () => Promise<unknown>]>([
+  ["a reply without a proof", "NO_PROOF", () => done(0).put("k", "v").withProof()],
+  ["a result that is too large", "SERVICE_FAILED", () => put(failed(OutcomeCode.ResultTooLarge))],
+  ["an outcome of a later version", "SERVICE_FAILED", () => put(failed(99 as OutcomeCode))],
+  [
+    "a result that cannot be read",
+    "BAD_ARGUMENT",
+    () => done().execute(() => ({ bytes: Uint8Array.of(0) }), unreadable),
+  ],
+  ["a result of another service", "UNKNOWN_OPERATION", () => put(done(7, 7, 7))],
+  ["an expired request", "TIMEOUT", () => put(failing(errorOfRefusal(RefusalCode.Expired, [0, 1])))],
+  [
+    "a refusal of a later version",
+    "REFUSED",
+    () => put(failing(new RefusedError(99 as RefusalCode, [0, 1]))),
+  ],
+  [
+    "an abort with another call's error",
+    "OVERLOADED",
+    () => failing(otherCall).put("k", "v", { signal: AbortSignal.abort(otherCall) }),
+  ],
+])("mayHaveExecuted is true after %s", async (_, code, call) => {
+  await expect(call()).rejects.toMatchObject({ code, mayHaveExecuted: true });
+});
+
+test.each<[string, Connection]>([
+  ["a service that threw", failed(OutcomeCode.ServiceFailed)],
+  ["an unknown operation", failed(OutcomeCode.Malformed)],
+  ["a request that was never sent", failing(new DeadlineError("late", false))],
+  ["a key that is not admitted", failing(new RefusedError(RefusalCode.NotAdmitted, [0, 1]))],
+])("mayHaveExecuted is false after %s", async (_, db) => {
+  await expect(put(db)).rejects.toMatchObject({ mayHaveExecuted: false });
+});
