@@ -319,26 +319,42 @@ test("a timestamp used up may mean that we executed, unless it was our last", ()
   expect(stage.takeRequest().operations).toEqual(second.request.operations);
 });
 
-test.each([
-  RefusalCode.BadSignature,
-  RefusalCode.NotAdmitted,
-  RefusalCode.Malformed,
-  RefusalCode.TooManyClients,
-])("refusal %d: one replica's word makes us ask the others, and enough settle it", (code) => {
-  const stage = new SessionStage(5);
+test("refusals of a forgery in the client's name do not end the genuine request", () => {
+  const stage = new SessionStage(3);
   stage.begin(0);
   const ticket = stage.submit(1);
   const request = stage.takeRequest();
-  const refuse = (from: number): void => stage.reply(from, stage.cluster.refusal(request, code));
-  refuse(0);
-  expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
-  refuse(0);
-  refuse(3);
+  for (const from of [0, 1, 2]) stage.reply(from, stage.cluster.refusal(request, RefusalCode.BadSignature));
   expect(stage.outcome(ticket)).toBeUndefined();
-  refuse(4);
-  expect(stage.error(ticket)).toBeInstanceOf(RefusedError);
-  expect(stage.error(ticket)).toMatchObject({ code, replicas: [0, 3, 4] });
 });
+
+test("an expired request is never signed again, and its outcome is unknown", () => {
+  const stage = new SessionStage(3);
+  stage.begin(0);
+  const ticket = stage.submit(1);
+  const request = stage.takeRequest();
+  for (const from of [0, 1]) stage.reply(from, stage.cluster.refusal(request, RefusalCode.Expired));
+  expect(stage.error(ticket)).toMatchObject({ name: "DeadlineError", sent: true });
+});
+
+test.each([RefusalCode.NotAdmitted, RefusalCode.Malformed, RefusalCode.TooManyClients])(
+  "refusal %d: one replica's word makes us ask the others, and enough settle it",
+  (code) => {
+    const stage = new SessionStage(5);
+    stage.begin(0);
+    const ticket = stage.submit(1);
+    const request = stage.takeRequest();
+    const refuse = (from: number): void => stage.reply(from, stage.cluster.refusal(request, code));
+    refuse(0);
+    expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
+    refuse(0);
+    refuse(3);
+    expect(stage.outcome(ticket)).toBeUndefined();
+    refuse(4);
+    expect(stage.error(ticket)).toBeInstanceOf(RefusedError);
+    expect(stage.error(ticket)).toMatchObject({ code, replicas: [0, 3, 4] });
+  },
+);
 
 test("a refusal that others do not share is told when the deadline passes", () => {
   const stage = new SessionStage(3);

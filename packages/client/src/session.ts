@@ -198,6 +198,8 @@ export class Session {
     const agreeing = submission.refuse(from, code);
     // One replica's word is nothing. If others say the same, they will when asked.
     if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
+    // Anybody can send a forgery with our key and timestamp. Its refusal says nothing about the request that we signed.
+    if (code === RefusalCode.BadSignature) return this.#goAround(now);
     if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }

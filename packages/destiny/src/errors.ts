@@ -100,12 +100,10 @@ function describe(error: unknown): Described | undefined {
   return OTHERS.find(([type]) => error instanceof type)?.[1];
 }
 
-/** Refusals that hold for ever. After any other, a replica that has the request might still have it executed. */
-const FINAL_REFUSALS: readonly RefusalCode[] = [RefusalCode.BadSignature, RefusalCode.TooManyClients];
-
+/** `Malformed`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */
 function describeRefused({ code }: RefusedError): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
-  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", !FINAL_REFUSALS.includes(code)];
+  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];
   return [
     "NOT_ADMITTED",
     '. Connect with a key that it names: { key: "client.key" } is the one that `destiny init` wrote beside client.json',
