@@ -8,7 +8,7 @@ const packageMayImport = {
   crypto: ["core"],
   client: ["core", "crypto"],
   simulator: ["core", "crypto"],
-  check: ["core", "crypto", "simulator"],
+  check: ["core", "crypto", "client", "simulator"],
   node: ["core", "crypto", "client"],
   page: ["core", "node"],
   experiments: ["core", "crypto", "client", "simulator", "check", "node"],

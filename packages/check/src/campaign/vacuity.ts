@@ -5,7 +5,7 @@ import type { CampaignResult } from "./campaign.ts";
 const SEEDS_MIN = 100;
 
 /** What must have happened in a campaign, or it has shown nothing. */
-const COUNTS = ["executed requests", "answered requests", "crash-recoveries"];
+const COUNTS = ["executed requests", "answered requests", "crash-recoveries", "evicted clients"];
 const FAULTS = [
   "loss",
   "duplication",

@@ -1,12 +1,12 @@
-import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Submission } from "@destiny/simulator/clients/client";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
 import { readOperation, Tag } from "../plan/operations.ts";
+import { evictsClients } from "../plan/plan.ts";
+import type { ClientCall } from "../stage/session-client.ts";
 import type { Stage } from "../stage/stage.ts";
 import { viewOf } from "./read-bytes.ts";
-import { type SequentialModel, sameResults } from "./sequential-model.ts";
+import { type ModelAnswer, type SequentialModel, sameResults } from "./sequential-model.ts";
 import { demand } from "./violation.ts";
 
 /** For each key. A witness makes a longer search needless. */
@@ -18,48 +18,53 @@ interface Placed {
 }
 
 /**
- * S11 and S12, at the end of a run: what clients believed is what one machine would have answered, in an order that agrees
- * with real time. The order of execution is tried as a witness first, and then a search that knows nothing of it.
+ * S4, S11 and S12, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
+ * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
+ * then a search that knows nothing of it. Rogue clients have keys of their own, and no part in this.
  */
 export function checkClients(stage: Stage, model: SequentialModel): void {
   const placed: Placed[] = [];
-  const open: Operation[] = [];
-  for (const [number, client] of stage.clients.entries()) {
-    let idle = 0;
-    for (const submission of client.submissions) {
-      // One at a time: what waits for an answer to the one before is not asked for yet.
-      const invoked = Math.max(submission.submittedAt, idle);
-      const operations = operationsOf(`${number}`, submission, invoked);
-      idle = submission.answeredAt ?? idle;
-      if (submission.answeredAt === null) {
-        open.push(...operations);
-        continue;
-      }
-      const answer = model.answer(client.key, submission.timestamp);
-      demand(
-        answer !== undefined && sameResults(answer.results, submission.results ?? []),
-        "S11 reply",
-        () =>
-          `client ${number} believes an answer to request ${submission.timestamp} that is not the model's`,
-      );
-      placed.push({ position: answer.position, operations });
+  for (const [number, { key, calls }] of stage.clients.entries()) {
+    for (const [index, call] of calls.entries()) {
+      const name = `call ${index} of client ${number}`;
+      const mayFail = evictsClients(stage.plan);
+      demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
+      const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
+      // A client may have several calls under way, so each call counts as a client of its own.
+      if (executed !== undefined)
+        placed.push({ position: executed.position, operations: operationsOf(name, call) });
     }
   }
   const order = placed.sort((a, b) => a.position - b.position).flatMap(({ operations }) => operations);
-  // What was executed and never answered has changed the state all the same: then there is no witness.
-  // Rogue clients have keys of their own, and no part in this.
-  const executed = stage.clients.reduce((sum, { key }) => sum + model.executedFor(key), 0);
-  const witnessed = placed.length === executed;
-  const flaw = witnessed ? flawOf(order) : null;
+  const flaw = flawOf(order);
   demand(flaw === null, "S12 linearizability", () => flaw ?? "");
-  const verdict = checkHistory([...order, ...open], { stepsMax: STEPS_MAX });
-  const proven = verdict.type === "linearizable" || (verdict.type === "unknown" && witnessed);
+  const verdict = checkHistory(order, { stepsMax: STEPS_MAX });
+  const proven = verdict.type !== "violation";
   demand(proven, "S12 linearizability", () => describeHistoryResult(verdict));
 }
 
-function operationsOf(client: string, submission: Submission, invoked: Micros): readonly Operation[] {
-  const { answeredAt: returned, results } = submission;
-  return submission.operations.map((bytes, index) => {
+/** The one execution of a call, if there is one. It must be what the client believes. */
+function executionOf(
+  name: string,
+  { timestamps, answer }: ClientCall,
+  modelAnswer: (timestamp: number) => ModelAnswer | undefined,
+): ModelAnswer | undefined {
+  const executed = timestamps.filter((timestamp) => modelAnswer(timestamp) !== undefined);
+  demand(executed.length <= 1, "S4 mapping", () => `${name} executed as requests ${executed.join(", ")}`);
+  if (answer === null) return modelAnswer(executed[0] ?? 0);
+  const expected = modelAnswer(answer.timestamp);
+  demand(
+    expected !== undefined && sameResults(expected.results, answer.results),
+    "S11 reply",
+    () => `${name} has an answer to request ${answer.timestamp} that is not the model's`,
+  );
+  return expected;
+}
+
+function operationsOf(client: string, call: ClientCall): readonly Operation[] {
+  const { submittedAt: invoked, answer } = call;
+  const [returned, results] = [answer?.at ?? null, answer?.results];
+  return call.operations.map((bytes, index) => {
     const { tag, key, value } = present(readOperation(bytes), "an operation of the plan");
     const result = results?.[index];
     const outcome = result === undefined ? null : outcomeOf(tag, result);

@@ -1,3 +1,4 @@
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
@@ -49,6 +50,7 @@ export function setUpOracles(stage: Stage): Oracles {
     partitioned,
     isGenuine: (request) => genuine.has(request),
     isWished: (wish) => genuine.hasWish(wish),
+    clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
     members,
   });
   const votes = new VoteLedger(n, quorum, members, faults.kind === "hybrid");

@@ -14,10 +14,11 @@ import { demand } from "./violation.ts";
 /** First byte of the operation that asks for an admission. */
 const ADMIT = 2;
 const ADMITTED = Uint8Array.of(0);
+/** Where clients are evicted, no higher timestamp executes. The real limit is higher only after timestamps that no plan has. */
+const TIMESTAMP_MAX = 2 ** 48 - 1 - 2 ** 44 + 2 ** 20;
 
 interface ModelClient {
   last: number;
-  executed: number;
   coordinator: ReplicaId;
   nonce: number;
 }
@@ -40,6 +41,8 @@ export interface SequentialModelOptions {
   readonly isWished: (wish: { client: Digest; coordinator: ReplicaId; nonce: number }) => boolean;
   /** Who is admitted again; nobody if absent. */
   readonly members?: Memberships;
+  /** Clients beyond this number are evicted; none are if absent. */
+  readonly clientsMax?: number | undefined;
 }
 
 /**
@@ -51,6 +54,9 @@ export class SequentialModel implements Observer {
   readonly #options: SequentialModelOptions;
   readonly #clients = new Map<Digest, ModelClient>();
   readonly #answers = new Map<string, ModelAnswer>();
+  /** The highest timestamp or nonce of any evicted client. */
+  #floor = 0;
+  #evictions = 0;
 
   constructor(options: SequentialModelOptions) {
     this.#options = options;
@@ -60,8 +66,8 @@ export class SequentialModel implements Observer {
     return this.#answers.size;
   }
 
-  executedFor(client: Digest): number {
-    return this.#clients.get(client)?.executed ?? 0;
+  get evictions(): number {
+    return this.#evictions;
   }
 
   answer(client: Digest, timestamp: number): ModelAnswer | undefined {
@@ -69,8 +75,9 @@ export class SequentialModel implements Observer {
   }
 
   grow(entry: LogEntry): void {
-    if (entry.type === "assign") return this.#assign(entry);
-    for (const request of requestsOf(entry.value, digestOf)) this.#request(entry, request);
+    if (entry.type === "assign") this.#assign(entry);
+    else for (const request of requestsOf(entry.value, digestOf)) this.#request(entry, request);
+    this.#evict();
   }
 
   replied(replica: ReplicaId, reply: Reply): void {
@@ -91,6 +98,25 @@ export class SequentialModel implements Observer {
     );
   }
 
+  /** The clients with the lowest timestamps leave, and among equal timestamps those with the lowest keys. */
+  #evict(): void {
+    const { clientsMax = Number.POSITIVE_INFINITY } = this.#options;
+    if (this.#clients.size <= clientsMax) return;
+    const ranked = [...this.#clients]
+      .map(([key, { last, nonce }]) => ({ key, latest: Math.max(last, nonce) }))
+      .sort((a, b) => a.latest - b.latest || (a.key < b.key ? -1 : 1));
+    const staying = clientsMax - Math.floor(clientsMax / 64);
+    for (const { key, latest } of ranked.slice(0, -staying)) {
+      this.#clients.delete(key);
+      this.#floor = Math.max(this.#floor, latest);
+      this.#evictions += 1;
+    }
+  }
+
+  #isInRange(timestamp: number): boolean {
+    return this.#options.clientsMax === undefined || (timestamp > this.#floor && timestamp <= TIMESTAMP_MAX);
+  }
+
   #assign(entry: LogEntry & { type: "assign" }): void {
     const client = this.#client(entry.client);
     demand(
@@ -99,6 +125,8 @@ export class SequentialModel implements Observer {
       () => `a client moves to coordinator ${entry.coordinator} (nonce ${entry.nonce}) and never wished so`,
     );
     if (!entry.valid || entry.coordinator >= this.#options.n || entry.nonce <= client.nonce) return;
+    if (!this.#isInRange(entry.nonce)) return;
+    this.#clients.set(entry.client, client);
     client.nonce = entry.nonce;
     client.coordinator = entry.coordinator;
   }
@@ -107,7 +135,7 @@ export class SequentialModel implements Observer {
     if (request.valid !== true) return;
     const client = this.#client(request.client);
     const { timestamp } = request;
-    if (timestamp <= client.last) return;
+    if (timestamp <= client.last || !this.#isInRange(timestamp)) return;
     const host = this.#options.members?.hostOf(request.client) ?? null;
     const wish = host === null ? null : readWish(request);
     // Any coordinator may propose an admission.
@@ -118,7 +146,7 @@ export class SequentialModel implements Observer {
       () => `slot ${seq}.${entry} executes request ${timestamp} that its client never signed`,
     );
     client.last = timestamp;
-    client.executed += 1;
+    this.#clients.set(request.client, client);
     const results =
       host !== null && wish !== null
         ? [this.#options.members?.execute(host, wish, seq) === true ? ADMITTED : MALFORMED]
@@ -132,9 +160,7 @@ export class SequentialModel implements Observer {
     if (found !== undefined) return found;
     // Bytes 29 and 30 of the key choose the home.
     const home = (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % this.#options.n;
-    const client = { last: 0, executed: 0, coordinator: home, nonce: 0 };
-    this.#clients.set(key, client);
-    return client;
+    return { last: 0, coordinator: home, nonce: 0 };
   }
 }
 

@@ -33,7 +33,11 @@ export function drawPlan(options: DrawOptions): Plan {
     ...drawCommands({ ...context, random: pick(commands) }, homes.length),
   ];
   const shape = drawShape(pick(stage));
-  const parameters = { ...shape.parameters, slowReplicas: slow };
+  const parameters = {
+    ...shape.parameters,
+    ...drawClientTable(random.fork(9), homes.length),
+    slowReplicas: slow,
+  };
   return { protocol, n, seed, ...shape, parameters, retryMicros: SECOND, homes, troubleMicros, decisions };
 }
 
@@ -77,6 +81,11 @@ function drawShape(
     overTheWire,
     latency: { min: 500, max: 1_000 * (2 + random.below(40)) },
   };
+}
+
+/** In one seed of four, the client table has no room for all clients. */
+function drawClientTable(random: Random, clients: number): Partial<Parameters> {
+  return clients > 1 && random.chance(0.25) ? { clientsMax: 1 + random.below(clients - 1) } : {};
 }
 
 /** Chance that a seed has Byzantine clients. */

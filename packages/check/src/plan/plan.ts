@@ -54,6 +54,11 @@ export interface DrawContext extends DrawOptions {
   readonly random: Random;
 }
 
+/** Whether the plan has a client table so small that clients are evicted. */
+export function evictsClients({ parameters }: Plan): boolean {
+  return parameters.clientsMax !== undefined;
+}
+
 export function shuffled(n: number, random: Random): ReplicaId[] {
   const order = Array.from({ length: n }, (_, replica) => replica);
   for (let last = n - 1; last > 0; last -= 1) {

@@ -124,8 +124,9 @@ function count({ world, clients }: Stage, { model, votes, views, members }: Orac
   if (!views.led) tally.add("runs without primaries");
   tally.add("re-admissions", members.configuration);
   tally.add("misbehaviour reports", world.reports.length);
-  for (const client of clients) {
-    tally.add("answered requests", client.submissions.length - client.outstanding);
+  tally.add("evicted clients", model.evictions);
+  for (const { calls } of clients) {
+    tally.add("answered requests", calls.filter(({ answer }) => answer !== null).length);
   }
 }
 

@@ -26,7 +26,7 @@ import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table
 import { Proposal } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
-import { clientOf, SimulatedClient } from "@destiny/simulator/clients/client";
+import { clientOf } from "@destiny/simulator/clients/client";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
 import type { HostTap, ReplicaHost } from "@destiny/simulator/cluster/replica-host";
 import { World } from "@destiny/simulator/cluster/world";
@@ -36,7 +36,9 @@ import type { Holdings } from "../oracles/memory.ts";
 import { Violation } from "../oracles/violation.ts";
 import type { Plan } from "../plan/plan.ts";
 import { Rogue } from "../rogues/rogue.ts";
+import { createClient } from "./create-client.ts";
 import { type Observer, tellAll } from "./observer.ts";
+import type { SessionClient } from "./session-client.ts";
 import { Markers, watchedOrdering } from "./watched-ordering.ts";
 import { watchedReplica } from "./watched-replica.ts";
 
@@ -60,7 +62,7 @@ export class Stage {
   readonly majorities: Majorities;
   readonly parameters: Parameters;
   readonly world: World;
-  readonly clients: readonly SimulatedClient[];
+  readonly clients: readonly SessionClient[];
   /** Called for every effect before it is performed, and for every one that leaves. */
   readonly interferences: Interference[] = [];
   readonly departures: ((host: ReplicaHost, effect: Effect) => void)[] = [];
@@ -126,6 +128,7 @@ export class Stage {
 
   start(): void {
     for (const host of this.world.hosts) this.restart(host.self);
+    for (const client of this.clients) client.start();
   }
 
   /** Starts a replica that is down, unless it was stopped for good. */
@@ -134,6 +137,7 @@ export class Stage {
     if (host.alive || this.#halted.has(self)) return;
     this.#told.started(self);
     host.start();
+    for (const client of this.clients) client.onReplicaChanged(self);
   }
 
   /** Whether it was running. */
@@ -142,6 +146,7 @@ export class Stage {
     if (!host.alive) return false;
     host.crash(kept);
     this.#told.crashed(self);
+    for (const client of this.clients) client.onReplicaChanged(self);
     return true;
   }
 
@@ -318,12 +323,11 @@ export class Stage {
     };
   }
 
-  #createClients(): readonly SimulatedClient[] {
-    const { world, faults, plan } = this;
-    return plan.homes.map((home) => {
-      const key = this.#nextKey(home);
-      return new SimulatedClient({ world, faults, key, retryMicros: plan.retryMicros, coordinator: home });
-    });
+  #createClients(): readonly SessionClient[] {
+    const plainReplies = this.#protocol.replies === "plain";
+    return this.plan.homes.map((home, number) =>
+      createClient(this, { number, key: this.#nextKey(home), home, plainReplies }),
+    );
   }
 
   /** The key of a client that nobody has yet, and that this replica coordinates. */

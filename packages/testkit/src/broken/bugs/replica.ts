@@ -57,6 +57,18 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace:
       "const found = this.#find(client);\n    if (found !== undefined) return found;\n    this.#changed.add(client);",
   },
+  "eviction-without-floor": {
+    title: "evicts a client and does not raise the floor: the client's requests execute again",
+    source: "S4; S11",
+    file: CLIENT_TABLE,
+    find: "this.#floor = Math.max(this.#floor, floor);",
+  },
+  "expired-called-superseded": {
+    title: "tells an evicted client that its request never executed: the client signs the command again",
+    source: "S4",
+    file: CLIENT_DESK,
+    find: "if (this.#options.clients.hasExpired(client, timestamp)) return RefusalCode.Expired;",
+  },
   "gc-before-stable": {
     title: "forgets slots as soon as it has taken a checkpoint, before anybody else vouches for it",
     source: "garbage collection too early; S10",
