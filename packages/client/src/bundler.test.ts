@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import { Bundler } from "./bundler.ts";
-import { DeadlineError } from "./errors.ts";
+import { DeadlineError, SupersededError } from "./errors.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
+
+const COMMAND = Uint8Array.of(0);
+const QUERY = Uint8Array.of(1);
+const PATIENT = { deadlineMillis: 60_000 };
 
 interface Call {
   readonly operations: readonly Uint8Array[];
@@ -34,9 +38,19 @@ function fakeClient() {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+/** A bundler that has seen a small result of a command and of a query, and so expects small results. */
+async function warmBundler(client: ReturnType<typeof fakeClient>): Promise<Bundler> {
+  const bundler = new Bundler(client);
+  const replies = [COMMAND, QUERY].map((operation) => bundler.execute(operation, PATIENT));
+  await turn();
+  client.calls.pop()?.answer();
+  await Promise.all(replies);
+  return bundler;
+}
+
 test("what is asked in one turn shares requests, in order, each with its own answer", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   const replies = Array.from({ length: 100 }, (_, i) =>
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000 }),
   );
@@ -62,7 +76,7 @@ test("what is asked in one turn shares requests, in order, each with its own ans
 
 test("operations with small results fill a request", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   for (let i = 0; i < 5_000; i += 1) {
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000, resultBytesMax: 2 }).catch(() => undefined);
   }
@@ -72,7 +86,7 @@ test("operations with small results fill a request", async () => {
 
 test("a bundle never outgrows a request", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   for (let i = 0; i < 5; i += 1) {
     bundler.execute(new Uint8Array(400_000), { deadlineMillis: 1_000 }).catch(() => undefined);
   }
@@ -82,7 +96,7 @@ test("a bundle never outgrows a request", async () => {
 
 test("a failed bundle fails all that is in it, and those after it go on", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   const replies = Array.from({ length: 20 }, (_, i) =>
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 500 }),
   );
@@ -98,7 +112,7 @@ test("a failed bundle fails all that is in it, and those after it go on", async 
 
 test("an operation waits no longer than it was told to, whatever it shares a request with", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   const patient = bundler.execute(Uint8Array.of(1), { deadlineMillis: 60_000 });
   const hurried = bundler.execute(Uint8Array.of(2), { deadlineMillis: 10 });
   await expect(hurried).rejects.toMatchObject({ name: "DeadlineError", sent: true });
@@ -109,7 +123,7 @@ test("an operation waits no longer than it was told to, whatever it shares a req
 
 test("an operation that is given up before its turn is never sent", async () => {
   const client = fakeClient();
-  const bundler = new Bundler(client);
+  const bundler = await warmBundler(client);
   const aborted = new AbortController();
   const many = Array.from({ length: 88 }, () =>
     bundler.execute(new Uint8Array(1), { deadlineMillis: 1_000 }),
@@ -123,4 +137,53 @@ test("an operation that is given up before its turn is never sent", async () => 
   for (const { answer } of client.calls) answer();
   await Promise.all(many);
   expect(client.calls).toHaveLength(8);
+});
+
+test("large results are under way for one request at a time, and small results for eight again", async () => {
+  const client = fakeClient();
+  const bundler = new Bundler(client);
+  const large = new Uint8Array(90_000).fill(1);
+  for (let i = 0; i < 300; i += 1) void bundler.execute(i < 33 ? large : QUERY, PATIENT);
+  const underWay: number[] = [];
+  for (let answered = 0; answered < 28; answered += 1) {
+    await turn();
+    underWay.push(client.calls.length - answered);
+    client.calls[answered]?.answer();
+  }
+  expect(underWay.slice(0, 4)).toEqual([1, 1, 1, 1]);
+  expect(underWay).toContain(8);
+});
+
+test("queries whose reply was displaced by later results are sent again", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 22 }, () => bundler.execute(QUERY, PATIENT));
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  client.calls[1]?.answer();
+  await turn();
+  client.calls[2]?.answer();
+  expect(await Promise.all(replies)).toHaveLength(22);
+});
+
+test("a command whose reply was displaced is never sent again, nor is a query before it", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 22 }, (_, i) => bundler.execute(i === 1 ? COMMAND : QUERY, PATIENT));
+  const settled = Promise.allSettled(replies);
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  client.calls[1]?.answer();
+  const [query, command] = await settled;
+  expect(query).toMatchObject({ reason: { name: "OverloadedError" } });
+  expect(command).toMatchObject({ reason: { name: "DeadlineError", sent: true } });
+  expect(client.calls).toHaveLength(2);
+});
+
+test("a lost reply that no later request explains still says that the key is in use", async () => {
+  const client = fakeClient();
+  const reply = new Bundler(client).execute(QUERY, PATIENT);
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  await expect(reply).rejects.toThrow(SupersededError);
 });

@@ -1,8 +1,10 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
 import type { Client } from "./client.ts";
-import { DeadlineError } from "./errors.ts";
+import { DeadlineError, OverloadedError, SupersededError } from "./errors.ts";
+import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";
 import type { Executed } from "./verified-reply.ts";
 
 /** What a request has beside its operations, and each operation and result beside its bytes: more than enough. */
@@ -13,6 +15,7 @@ const RESULT_OVERHEAD_BYTES = 64;
 const GRACE_MILLIS = 50;
 /** Bundles under way at once: as many as a client has requests under way. */
 const BUNDLES_MAX = 8;
+const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
 /** Of one operation. */
 export interface ExecuteOptions {
@@ -24,9 +27,8 @@ export interface ExecuteOptions {
   readonly signal?: AbortSignal;
 }
 
-interface Waiting {
-  readonly operation: Uint8Array;
-  readonly resultBytes: number;
+interface Waiting extends Sized {
+  settled: boolean;
   readonly deadline: number;
   readonly resolve: (executed: Executed) => void;
   readonly reject: (reason: unknown) => void;
@@ -34,12 +36,16 @@ interface Waiting {
 
 /**
  * Puts many operations into few signed requests. What is asked for in one turn of the event loop, or while requests are under
- * way, goes out together; an idle bundler adds no delay. Operations stay in the order in which they came.
+ * way, goes out together; an idle bundler adds no delay. Operations stay in the order in which they came. Where results are
+ * large, fewer requests are under way: see {@link ResultWindow}.
  */
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
-  readonly #waiting = new Set<Waiting>();
-  #underWay = 0;
+  #waiting = new Set<Waiting>();
+  readonly #underWay = new Set<readonly Waiting[]>();
+  readonly #window = new ResultWindow();
+  /** Totals of all that was sent: commands, and the largest size that the results could have. */
+  #sent = { commands: 0, resultBytes: 0 };
   #scheduled = false;
 
   constructor(client: Pick<Client, "submit">) {
@@ -62,6 +68,7 @@ export class Bundler {
       const abort = (): void => settle(() => reject(signal?.reason));
       const late = new Countdown(deadlineMillis + GRACE_MILLIS, expire);
       const settle = (how: () => void): void => {
+        waiting.settled = true;
         late.stop();
         signal?.removeEventListener("abort", abort);
         how();
@@ -69,6 +76,7 @@ export class Bundler {
       };
       const waiting: Waiting = {
         ...each,
+        settled: false,
         resolve: (executed) => settle(() => resolve(executed)),
         reject: (reason) => settle(() => reject(reason)),
       };
@@ -95,14 +103,17 @@ export class Bundler {
   }
 
   #next(): void {
-    while (this.#underWay < BUNDLES_MAX && this.#waiting.size > 0) {
-      this.#underWay += 1;
-      void this.#submit(this.#take());
+    while (this.#underWay.size < BUNDLES_MAX && this.#waiting.size > 0) {
+      const bundle = this.#nextBundle();
+      if (this.#underWay.size > 0 && !this.#window.fits([...this.#underWay, bundle])) return;
+      for (const each of bundle) this.#waiting.delete(each);
+      this.#underWay.add(bundle);
+      void this.#submit(bundle);
     }
   }
 
   /** As many as one request holds, and whose results one reply holds even if each is of the largest size. */
-  #take(): readonly Waiting[] {
+  #nextBundle(): readonly Waiting[] {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
     const bundle: Waiting[] = [];
@@ -115,26 +126,53 @@ export class Bundler {
         resultBytes > LIMITS.requestResultsBytesMax;
       if (full && bundle.length > 0) break;
       bundle.push(each);
-      this.#waiting.delete(each);
     }
     return bundle;
   }
 
   /** A bundle has the time of its most patient operation. */
   async #submit(bundle: readonly Waiting[]): Promise<void> {
+    const before = this.#sent;
+    const after = {
+      commands: before.commands + bundle.filter((each) => !isQuery(each)).length,
+      resultBytes: bundle.reduce((sum, each) => sum + each.resultBytes, before.resultBytes),
+    };
+    this.#sent = after;
     try {
       const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
       const operations = bundle.map(({ operation }) => operation);
       const reply = await this.#client.submit(operations, { deadlineMillis: Math.max(1, left) });
+      this.#window.observe(
+        bundle,
+        reply.outcomes.map((outcome) => (outcome.ok ? outcome.result.length : 0)),
+      );
       for (const [position, { resolve }] of bundle.entries()) {
         present(reply.outcomes[position], "one outcome per operation");
         resolve({ reply, position });
       }
     } catch (error) {
-      for (const { reject } of bundle) reject(error);
+      const displaced = this.#sent !== after && exceedsKeptBytes(this.#sent.resultBytes - before.resultBytes);
+      if (error instanceof SupersededError && displaced) {
+        this.#onReplyLost(bundle, this.#sent.commands === before.commands);
+      } else for (const { reject } of bundle) reject(error);
     } finally {
-      this.#underWay -= 1;
+      this.#underWay.delete(bundle);
       this.#next();
+    }
+  }
+
+  /**
+   * The results of later bundles have displaced this bundle's reply at the replicas. Queries are sent again, unless a command was
+   * sent with or after them: a query must not see the effect of a later command.
+   */
+  #onReplyLost(bundle: readonly Waiting[], mayRepeat: boolean): void {
+    this.#window.reset();
+    if (mayRepeat) {
+      this.#waiting = new Set([...bundle.filter(({ settled }) => !settled), ...this.#waiting]);
+      return;
+    }
+    for (const each of bundle) {
+      each.reject(isQuery(each) ? new OverloadedError(REPLY_LOST) : new DeadlineError(REPLY_LOST, true));
     }
   }
 }

@@ -11,14 +11,16 @@ export interface Link {
   close(): void;
 }
 
+/** One TLS context for all pools of the process: a context takes milliseconds to make, and holds nothing of a cluster. */
+let context: SecureContext | undefined;
+
 /**
- * The connections of one process to a cluster, one per replica, however many clients use them: for a program that acts for
+ * The connections of one process to a cluster, one per replica for every 256 clients: for a program that acts for
  * many, a connection for each would cost both ends a handshake, and every command a write and a read of its own.
  */
 export class LinkPool {
   readonly #cluster: ClusterDescription;
-  readonly #context: SecureContext = createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
-  readonly #links = new Map<ReplicaId, ReplicaLink>();
+  readonly #links = new Map<ReplicaId, Set<ReplicaLink>>();
 
   constructor(cluster: ClusterDescription) {
     this.#cluster = cluster;
@@ -28,8 +30,13 @@ export class LinkPool {
   open(replica: ReplicaId, user: LinkUser): Link | null {
     const address = this.#cluster.replicas[replica];
     if (address === undefined) return null;
-    const link = this.#links.get(replica) ?? new ReplicaLink({ address, context: this.#context });
-    this.#links.set(replica, link);
+    context ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
+    const links = this.#links.get(replica) ?? new Set();
+    const link =
+      [...links].find((each) => each.knows(user.client)) ??
+      [...links].find((each) => each.hasRoom) ??
+      new ReplicaLink({ address, context });
+    this.#links.set(replica, links.add(link));
     link.attach(user);
     return {
       get up() {
@@ -42,6 +49,6 @@ export class LinkPool {
 
   #close(replica: ReplicaId, link: ReplicaLink, client: Digest): void {
     link.detach(client);
-    if (link.idle && this.#links.get(replica) === link) this.#links.delete(replica);
+    if (link.idle) this.#links.get(replica)?.delete(link);
   }
 }

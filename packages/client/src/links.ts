@@ -1,15 +1,19 @@
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { SessionPort } from "./session-port.ts";
 
 type LinkState = "dialling" | "up" | "down";
 
+/** How long spare links stay open after they were last needed. */
+const SPARE_MICROS = 1_000_000;
+
 /** Which replicas a session has links to. */
 export class Links {
   readonly #n: number;
-  readonly #port: Pick<SessionPort, "dial">;
+  readonly #port: Pick<SessionPort, "dial" | "hangUp">;
   readonly #states = new Map<ReplicaId, LinkState>();
+  #trimAt: Micros = Number.POSITIVE_INFINITY;
 
-  constructor(n: number, port: Pick<SessionPort, "dial">) {
+  constructor(n: number, port: Pick<SessionPort, "dial" | "hangUp">) {
     this.#n = n;
     this.#port = port;
   }
@@ -34,6 +38,7 @@ export class Links {
   }
 
   dial(replica: ReplicaId): void {
+    this.#trimAt = Number.POSITIVE_INFINITY;
     if (this.#states.has(replica)) return;
     this.#states.set(replica, "dialling");
     this.#port.dial(replica);
@@ -41,5 +46,26 @@ export class Links {
 
   dialAll(): void {
     for (let replica = 0; replica < this.#n; replica += 1) this.dial(replica);
+  }
+
+  /**
+   * Closes all links except the one to `only`, once that link has been up and sufficient for a second. Replicas have a limit on
+   * connections, and a spare link takes the place of another client's only link. `only` is null while more links are needed.
+   * Returns when to call again.
+   */
+  trim(only: ReplicaId | null, now: Micros): Micros {
+    if (only === null || this.#states.size < 2 || !this.isUp(only) || this.#port.hangUp === undefined) {
+      this.#trimAt = Number.POSITIVE_INFINITY;
+      return this.#trimAt;
+    }
+    this.#trimAt = Math.min(this.#trimAt, now + SPARE_MICROS);
+    if (now < this.#trimAt) return this.#trimAt;
+    for (const replica of [...this.#states.keys()]) {
+      if (replica === only) continue;
+      this.#states.delete(replica);
+      this.#port.hangUp(replica);
+    }
+    this.#trimAt = Number.POSITIVE_INFINITY;
+    return this.#trimAt;
   }
 }

@@ -7,13 +7,15 @@ import {
   REPLY_BYTES_MAX,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
-import { encodeFrames, FrameParser } from "@destiny/core/wire/frame-parser";
+import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
-import type { Reply } from "@destiny/core/wire/reply";
+import type { Refusal, Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/crypto/time/running-time";
 import type { ReplicaAddress } from "./cluster-description.ts";
-import { describeRefusal } from "./errors.ts";
+import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
+import { handshakeQueueOf } from "./handshake-queue.ts";
 import { openTls } from "./open-tls.ts";
+import { RequestWriter } from "./request-writer.ts";
 
 /** Names the clients' protocol within TLS, so that a client never talks to another server, nor to the replicas' mesh. */
 export const CLIENT_PROTOCOL = "destiny-client/1";
@@ -30,8 +32,6 @@ const HEARTBEAT_MILLIS = 2000;
 const SILENT_HEARTBEATS_MAX = 5;
 const REDIAL_MIN_MILLIS = 50;
 const REDIAL_MAX_MILLIS = 5000;
-/** What may wait for a replica that does not read. Above, messages are dropped: the session sends again. */
-const BACKLOG_BYTES_MAX = 16_777_216;
 
 /** What a link tells one of its users. */
 export interface LinkEvents {
@@ -73,10 +73,16 @@ export class ReplicaLink {
   readonly #users = new Map<Digest, Attachment>();
   /** Hellos that wait for their welcome: they are answered in order. */
   #greeting: Attachment[] = [];
-  #socket: TLSSocket | undefined;
-  #secure = false;
-  /** Messages of this turn for the present socket. */
-  #leaving: { readonly messages: Uint8Array[]; bytes: number } = { messages: [], bytes: 0 };
+  /**
+   * The users, and former users that said hello over the present connection: the replica counts a client until the connection ends.
+   * True for those that the replica has welcomed on this connection.
+   */
+  #known = new Map<Digest, boolean>();
+  /** Present from the check of the replica's certificate to the end of the connection. */
+  #writer: RequestWriter | undefined;
+  /** Frees this link's place in the queue of handshakes. */
+  #leaveQueue: (() => void) | undefined;
+  /** Dials again, or repeats the hellos that were refused. */
   #timer: NodeJS.Timeout | undefined;
   #greetingEnd: Countdown | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
@@ -95,21 +101,34 @@ export class ReplicaLink {
   attach(user: LinkUser): void {
     const attachment = { user, welcomed: false, greetedAt: 0 };
     this.#users.set(user.client, attachment);
-    if (this.#secure) this.#hello(attachment);
+    if (!this.knows(user.client)) this.#known.set(user.client, false);
+    if (this.#writer !== undefined) this.#hello(attachment);
     else if (this.#users.size === 1 && this.#end === undefined) this.dial();
   }
 
   /** Stops using it. The last user ends it. */
   detach(client: Digest): void {
     this.#users.delete(client);
+    if (this.#writer === undefined) this.#known.delete(client);
     if (this.#users.size > 0) return;
     clearTimeout(this.#timer);
+    this.#timer = undefined;
     this.#end?.(new Error("nobody uses the link any more"));
   }
 
   /** Whether nobody uses it. */
   get idle(): boolean {
     return this.#users.size === 0;
+  }
+
+  /** Whether the connection can take one more client. */
+  get hasRoom(): boolean {
+    return this.#known.size < CLIENTS_PER_CONNECTION_MAX;
+  }
+
+  /** Whether this client has a place on the connection. */
+  knows(client: Digest): boolean {
+    return this.#known.has(client);
   }
 
   /** Whether the replica has welcomed this client. */
@@ -119,6 +138,12 @@ export class ReplicaLink {
 
   /** The first attempt. Further ones follow by themselves. */
   dial(): void {
+    const { clientHost, clientPort } = this.#options.address;
+    this.#end = (reason) => this.#onClose(reason);
+    this.#leaveQueue = handshakeQueueOf(clientHost, clientPort).enter(() => this.#open());
+  }
+
+  #open(): void {
     const { address, context } = this.#options;
     const options: ConnectionOptions = {
       secureContext: context,
@@ -139,8 +164,6 @@ export class ReplicaLink {
   }
 
   #onSecure(socket: TLSSocket): void {
-    this.#socket = socket;
-    this.#leaving = { messages: [], bytes: 0 };
     let reason: Error | undefined;
     const fail = (error: Error): void => {
       reason ??= error;
@@ -156,28 +179,16 @@ export class ReplicaLink {
 
   /** Sends a message of this client if the replica has welcomed it, and reads. */
   send(client: Digest, message: Uint8Array): void {
-    const socket = this.#socket;
-    if (socket === undefined || !this.isUp(client)) return;
-    if (socket.writableLength + this.#leaving.bytes <= BACKLOG_BYTES_MAX) this.#write(socket, message);
-  }
-
-  /** What is sent in one turn goes out in one write: many clients get their answers, and go on, together. */
-  #write(socket: TLSSocket, message: Uint8Array): void {
+    if (!this.isUp(client)) return;
     this.#hasSpoken = true;
-    const leaving = this.#leaving;
-    leaving.bytes += message.length;
-    if (leaving.messages.push(message) > 1) return;
-    setImmediate(() => {
-      leaving.bytes = 0;
-      socket.write(encodeFrames(leaving.messages.splice(0)));
-    });
+    this.#writer?.offer(message);
   }
 
   #hello(attachment: Attachment): void {
-    if (this.#socket === undefined) return;
     this.#greeting.push(attachment);
     attachment.greetedAt = performance.now();
-    this.#write(this.#socket, attachment.user.hello);
+    this.#hasSpoken = true;
+    this.#writer?.write(attachment.user.hello);
   }
 
   #greet(socket: TLSSocket, fail: (error: Error) => void): void {
@@ -202,19 +213,19 @@ export class ReplicaLink {
       const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
-    this.#secure = true;
+    this.#writer = new RequestWriter(socket);
     if (socket.alpnProtocol === NOTICE_PROTOCOL) {
       const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;
-      this.#heartbeat = setInterval(() => this.#beat(socket, fail), heartbeatMillis);
+      this.#heartbeat = setInterval(() => this.#beat(fail), heartbeatMillis);
     }
     for (const attachment of this.#users.values()) this.#hello(attachment);
   }
 
   /** Silence is counted in heartbeats, not by the clock: while this process does not run, nobody can be heard. */
-  #beat(socket: TLSSocket, fail: (error: Error) => void): void {
+  #beat(fail: (error: Error) => void): void {
     this.#silentHeartbeats += 1;
     if (this.#silentHeartbeats > SILENT_HEARTBEATS_MAX) return fail(new Error("the replica is silent"));
-    if (!this.#hasSpoken) this.#write(socket, HEARTBEAT);
+    if (!this.#hasSpoken) this.#writer?.write(HEARTBEAT);
     this.#hasSpoken = false;
   }
 
@@ -227,19 +238,44 @@ export class ReplicaLink {
     if (message.type === "welcome") return this.#onWelcome(message);
     const attachment = this.#users.get(message.client);
     if (attachment?.welcomed === true) return attachment.user.events.message(address.id, message);
-    if (message.type === "refusal") return fail(new Error(describeRefusal(message.code)));
+    if (message.type === "refusal") return this.#onRefusal(message, fail);
     // A reply to a client that is gone is nobody's fault.
     if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
+  }
+
+  /** A refusal for a client that is not welcomed: it answers the client's hello, or a request of a client that has left. */
+  #onRefusal(refusal: Refusal, fail: (error: Error) => void): void {
+    const { client } = refusal;
+    const reason = new Error(describeRefusedHello(refusal));
+    const attachment = this.#users.get(client);
+    if (this.#welcomedAt === Number.POSITIVE_INFINITY) {
+      // The replica closes a connection whose first hello it refuses. Another client goes first on the next connection.
+      if (attachment !== undefined && this.#users.delete(client)) this.#users.set(client, attachment);
+      return fail(reason);
+    }
+    if (this.#known.get(client) === true || this.#greeting[0]?.user.client !== client) return;
+    this.#greeting.shift();
+    this.#timer ??= setTimeout(() => this.#repeatHellos(), REDIAL_MAX_MILLIS * (0.5 + Math.random() / 2));
+    attachment?.user.events.down(this.#options.address.id, reason);
+  }
+
+  #repeatHellos(): void {
+    this.#timer = undefined;
+    for (const attachment of this.#users.values()) {
+      if (!attachment.welcomed && !this.#greeting.includes(attachment)) this.#hello(attachment);
+    }
   }
 
   #onWelcome({ replica, coordinator }: ReplicaMessage & { type: "welcome" }): void {
     const { address } = this.#options;
     if (replica !== address.id) throw new DecodeError(`it says that it is replica ${replica}`);
     this.#greetingEnd?.stop();
+    this.#leaveQueue?.();
     this.#welcomedAt = Math.min(this.#welcomedAt, performance.now());
     const greeted = this.#greeting.shift();
     if (greeted !== undefined) {
       greeted.welcomed = true;
+      this.#known.set(greeted.user.client, true);
       const roundTrip = (performance.now() - greeted.greetedAt) * 1000;
       return greeted.user.events.up(address.id, coordinator, roundTrip);
     }
@@ -253,16 +289,22 @@ export class ReplicaLink {
     if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failures = 0;
     this.#welcomedAt = Number.POSITIVE_INFINITY;
     clearInterval(this.#heartbeat);
-    this.#socket = undefined;
+    clearTimeout(this.#timer);
+    this.#leaveQueue?.();
+    this.#writer = undefined;
     this.#end = undefined;
     this.#silentHeartbeats = 0;
-    this.#secure = false;
+    this.#known = new Map([...this.#users.keys()].map((client) => [client, false]));
     this.#greeting = [];
     if (this.#users.size === 0) return;
     const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
     this.#failures += 1;
     // Half to all of the span, so that clients do not come back in step.
-    this.#timer = setTimeout(() => this.dial(), span * (0.5 + Math.random() / 2));
+    const redial = (): void => {
+      this.#timer = undefined;
+      this.dial();
+    };
+    this.#timer = setTimeout(redial, span * (0.5 + Math.random() / 2));
     for (const attachment of [...this.#users.values()]) {
       attachment.welcomed = false;
       attachment.user.events.down(this.#options.address.id, reason);

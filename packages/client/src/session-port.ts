@@ -23,6 +23,8 @@ export interface ProofJob {
 export interface SessionPort {
   /** Opens a link and keeps it open, redialling for ever. Once asked, asking again changes nothing. */
   dial(replica: ReplicaId): void;
+  /** Closes a link that is not needed; it may be dialled again. Absent where links are shared and stay open. */
+  readonly hangUp?: ((replica: ReplicaId) => void) | undefined;
   /** Hands a message to a link that is up. It may be lost. */
   send(replica: ReplicaId, message: Uint8Array): void;
   /** Has the certificate verified, off the event loop. */

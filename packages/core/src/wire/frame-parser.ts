@@ -25,6 +25,11 @@ export class FrameParser {
     this.#onFrame = onFrame;
   }
 
+  /** The announced length of the frame that has arrived in part; 0 if there is none. */
+  get pendingBytes(): number {
+    return this.#body?.length ?? 0;
+  }
+
   /** Hands on all frames that `chunk` completes. False once a length was out of bounds: close the stream. */
   push(chunk: Uint8Array): boolean {
     let at = 0;

@@ -1,23 +1,29 @@
 import type { TLSSocket } from "node:tls";
 import { NOTICE_PROTOCOL } from "@destiny/client/replica-link";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
-import { encodeFrame, encodeFrames, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
+import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import { LIMITS } from "@destiny/core/wire/limits";
-import type { RefusalCode } from "@destiny/core/wire/reply";
+import type { Refusal } from "@destiny/core/wire/reply";
 import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
+import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
 
 /** Version, kind, cluster and client: no frame before the hello is longer. */
 const HELLO_BYTES = 2 + 32 + 32;
 /** Version, kind, length and a request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
-/** Replies that may wait, whatever their size: each costs memory beside its bytes. */
-const WAITING_WRITES_MAX = 8_192;
 /** How long a refused client may take to read why. */
 const FAREWELL_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
+
+/**
+ * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this turn of the event loop
+ * has read enough. `frames`: too many bytes of incomplete frames are held. `replies`: the client has too many unread replies.
+ */
+export type PauseReason = "checks" | "turn" | "frames" | "replies";
 
 /** Whom a connection tells. */
 export interface ConnectionOwner {
@@ -25,6 +31,10 @@ export interface ConnectionOwner {
   readonly traffic: Traffic;
   /** A frame with bytes of its own, to be held as long as need be. */
   onFrame(connection: ClientConnection, frame: Uint8Array): void;
+  /** A chunk was read. `pendingBytes` is the length of the frame that the chunk leaves incomplete, or 0. */
+  onRead(connection: ClientConnection, bytes: number, pendingBytes: number): void;
+  /** The bytes of waiting replies have changed by this amount. */
+  onBacklog(bytes: number): void;
   /** Once: nothing more comes in. The fault is the client's; without one the connection just ended, or we closed it. */
   onClosed(connection: ClientConnection, fault: ClientFault | undefined): void;
   /** Once, last: the socket is gone. */
@@ -46,15 +56,11 @@ export class ClientConnection {
   readonly #parser: FrameParser;
   #deadline: Countdown;
   #closed = false;
-  /** Messages of this callback. */
-  readonly #leaving: Uint8Array[] = [];
-  #leavingBytes = 0;
+  readonly #replies: ReplyQueue;
+  readonly #pauses = new Set<PauseReason>();
   /** Bytes of a frame that is not complete, and when its first one came. */
   #partialBytes = 0;
   #partialSinceMillis = 0;
-  #waitingWrites = 0;
-  /** When the last write began with none before it, or ended. */
-  #progressMillis = 0;
   /** Looks at the clock since the client last sent anything. */
   #silentSweeps = 0;
 
@@ -63,6 +69,7 @@ export class ClientConnection {
     this.#owner = owner;
     this.takesNotices = socket.alpnProtocol === NOTICE_PROTOCOL;
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
+    this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
@@ -82,53 +89,56 @@ export class ClientConnection {
     this.#parser.frameBytesMax = MESSAGE_BYTES_MAX;
   }
 
-  /** Writes a message that was encoded, with all others of this callback: before what is for peers. Closes the connection if it reads too slowly. */
+  /** Bytes of replies that wait for the client to read them. */
+  get backlogBytes(): number {
+    return this.#replies.bytes;
+  }
+
+  /** Writes an encoded message, together with all others of this callback and before the messages for peers. */
   send(message: Uint8Array): void {
     if (this.#closed) return;
-    const { limits, traffic } = this.#owner;
-    const bytes = HEADER_BYTES + message.length;
-    const waiting = this.#socket.writableLength + this.#leavingBytes + bytes;
-    if (waiting > limits.backlogBytesMax || this.#waitingWrites >= WAITING_WRITES_MAX) {
-      return this.close("slow-reader");
-    }
-    if (this.#waitingWrites === 0) this.#progressMillis = runningMillis();
-    this.#waitingWrites += 1;
+    const { traffic } = this.#owner;
     traffic.framesOut += 1;
-    traffic.bytesOut += bytes;
-    this.#leavingBytes += bytes;
-    if (this.#leaving.push(message) === 1) process.nextTick(this.#flush);
+    traffic.bytesOut += HEADER_BYTES + message.length;
+    this.#replies.push(message);
   }
 
   /** Stops reading: TCP slows the client down. */
-  pause(): void {
+  pause(reason: PauseReason): void {
+    if (this.#closed) return;
+    this.#pauses.add(reason);
     this.#socket.pause();
   }
 
-  resume(): void {
-    if (!this.#closed) this.#socket.resume();
+  /** Reads again, unless the connection is paused for another reason too. */
+  resume(reason: PauseReason): void {
+    if (this.#pauses.delete(reason) && this.#pauses.size === 0 && !this.#closed) this.#socket.resume();
+  }
+
+  /**
+   * Sends a heartbeat if the client's own heartbeats are not being read. The client then keeps the connection; and if the client
+   * has ended, the write fails, which drops its unread requests.
+   */
+  beatIfPaused(): void {
+    if (this.takesNotices && this.#pauses.size > 0 && this.#replies.bytes === 0) this.send(HEARTBEAT);
   }
 
   /** What a look at the clock finds: a frame that does not end, replies that nobody reads, or a client that is gone. */
-  overdue(nowMillis: number): ClientFault | undefined {
-    const { frameTimeoutMillis, stallTimeoutMillis, silentSweepsMax } = this.#owner.limits;
-    this.#silentSweeps += 1;
-    // While we do not read, it is not the client's fault that its frame does not end, nor that it is silent.
-    if (this.#socket.isPaused()) {
-      this.#partialSinceMillis = nowMillis;
-      this.#silentSweeps = 0;
-    }
+  overdue(nowMillis: number, frameTimeoutMillis: number): ClientFault | undefined {
+    const { stallTimeoutMillis, silentSweepsMax } = this.#owner.limits;
+    this.#silentSweeps = this.#pauses.size > 0 ? 0 : this.#silentSweeps + 1;
+    // The time of a frame does not run while the server is too busy to read. Unread replies are the client's own doing.
+    if (this.#pauses.size > 0 && !this.#pauses.has("replies")) this.#partialSinceMillis = nowMillis;
     if (this.takesNotices && this.clients.size > 0 && this.#silentSweeps > silentSweepsMax) return "silent";
     if (this.#partialBytes > 0 && nowMillis - this.#partialSinceMillis > frameTimeoutMillis)
       return "slow-frame";
-    if (this.#waitingWrites > 0 && nowMillis - this.#progressMillis > stallTimeoutMillis) return "stalled";
-    return undefined;
+    return this.#replies.stalledMillis(nowMillis) > stallTimeoutMillis ? "stalled" : undefined;
   }
 
   /** Says why, as far as the client still listens, and ends the connection. */
-  refuse(code: RefusalCode, fault: ClientFault, client: Digest): void {
+  refuse(refusal: Refusal, fault: ClientFault): void {
     if (this.#closed) return;
-    const refusal = { type: "refusal", client, timestamp: 0, code, coordinator: 0 } as const;
-    this.#flush();
+    this.#replies.flush();
     this.#socket.end(encodeFrame(encodeReplicaMessage(refusal)));
     // What still comes is read and dropped, or the system would answer with a reset that overtakes our words.
     this.#socket.resume();
@@ -151,6 +161,7 @@ export class ClientConnection {
     this.#closed = true;
     this.#deadline.stop();
     this.#parser.stop();
+    this.#replies.close();
     this.#owner.onClosed(this, fault);
   }
 
@@ -162,7 +173,9 @@ export class ClientConnection {
     this.#partialBytes += chunk.length;
     // Plain bytes: a Buffer's slice would be a view where a copy is meant.
     const fits = this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
-    if (!fits && !this.#closed) this.#owner.onFrame(this, TOO_LONG);
+    if (this.#closed) return;
+    if (fits) this.#owner.onRead(this, chunk.length, this.#parser.pendingBytes);
+    else this.#owner.onFrame(this, TOO_LONG);
   }
 
   #onFrame(frame: Uint8Array): void {
@@ -173,18 +186,11 @@ export class ClientConnection {
     this.#owner.onFrame(this, frame.length === frame.buffer.byteLength ? frame : frame.slice());
   }
 
-  readonly #flush = (): void => {
-    const messages = this.#leaving.splice(0);
-    const { length } = messages;
-    this.#leavingBytes = 0;
-    if (this.#closed || length === 0) return;
-    const bytes = encodeFrames(messages);
-    // What has to wait for the client must not keep a whole buffer of the pool in memory.
-    this.#socket.write(this.#socket.writableLength > 0 ? bytes.slice() : bytes, () => {
-      this.#waitingWrites -= length;
-      this.#progressMillis = runningMillis();
-    });
-  };
+  #onBacklog(bytes: number): void {
+    if (this.#replies.bytes > this.#owner.limits.backlogBytesMax) this.pause("replies");
+    else this.resume("replies");
+    this.#owner.onBacklog(bytes);
+  }
 }
 
 /** Stands for a frame whose length is out of bounds. */

@@ -1,22 +1,22 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { ClientConnection } from "./client-connection.ts";
 
-/** Which connections are whose, and who must leave when places are scarce. */
+/** Which connections belong to which clients, and which connection is closed when a limit is reached. */
 export class ClientRegistry {
-  readonly #connectionsMax: number;
-  readonly #perClientMax: number;
   readonly #byClient = new Map<Digest, Set<ClientConnection>>();
-  /** Past their hello and without proof, oldest first. */
+  readonly #connections = new Set<ClientConnection>();
+  /** Connections that have said hello and have carried no valid signature, oldest first. */
   readonly #unproven = new Set<ClientConnection>();
-  #size = 0;
+  #hellos = 0;
 
-  constructor(connectionsMax: number, perClientMax: number) {
-    this.#connectionsMax = connectionsMax;
-    this.#perClientMax = perClientMax;
+  /** Connections with at least one client. */
+  get connections(): number {
+    return this.#connections.size;
   }
 
-  get size(): number {
-    return this.#size;
+  /** Pairs of a client and a connection. */
+  get hellos(): number {
+    return this.#hellos;
   }
 
   get clients(): number {
@@ -32,24 +32,25 @@ export class ClientRegistry {
     return this.#byClient.get(client) ?? [];
   }
 
-  /**
-   * Who must make room for one more connection of this client: undefined if nobody, null if nobody can. Whoever proved its
-   * name goes only for a newer connection under the same name.
-   */
-  displaced(client: Digest): ClientConnection | null | undefined {
+  /** The connection that makes room for `newcomer` in a full server: the oldest one without a valid signature. */
+  oldestUnproven(newcomer: ClientConnection): ClientConnection | undefined {
+    for (const connection of this.#unproven) if (connection !== newcomer) return connection;
+    return undefined;
+  }
+
+  /** The connection that makes room for one more of this client, if the client has `perClientMax` already. */
+  surplusOf(client: Digest, perClientMax: number): ClientConnection | undefined {
     const own = [...this.of(client)];
-    if (own.length >= this.#perClientMax) return own.find(({ proven }) => !proven) ?? own[0] ?? null;
-    if (this.#size < this.#connectionsMax) return undefined;
-    const [oldest] = this.#unproven;
-    return oldest ?? null;
+    return own.length < perClientMax ? undefined : (own.find(({ proven }) => !proven) ?? own[0]);
   }
 
   add(client: Digest, connection: ClientConnection): void {
     const own = this.#byClient.get(client) ?? new Set();
     own.add(connection);
     this.#byClient.set(client, own);
+    this.#connections.add(connection);
     if (!connection.proven) this.#unproven.add(connection);
-    this.#size += 1;
+    this.#hellos += 1;
   }
 
   prove(connection: ClientConnection): void {
@@ -57,11 +58,15 @@ export class ClientRegistry {
     this.#unproven.delete(connection);
   }
 
-  remove(client: Digest, connection: ClientConnection): void {
-    const own = this.#byClient.get(client);
-    if (own?.delete(connection) !== true) return;
-    if (own.size === 0) this.#byClient.delete(client);
+  /** Removes a connection with all its clients. */
+  remove(connection: ClientConnection): void {
+    if (!this.#connections.delete(connection)) return;
     this.#unproven.delete(connection);
-    this.#size -= 1;
+    this.#hellos -= connection.clients.size;
+    for (const client of connection.clients) {
+      const own = this.#byClient.get(client);
+      own?.delete(connection);
+      if (own?.size === 0) this.#byClient.delete(client);
+    }
   }
 }

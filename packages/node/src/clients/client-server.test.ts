@@ -249,7 +249,6 @@ test.each<[string, (guest: Guest) => void, number, ClientFault]>([
 });
 
 test.each<[string, (guest: Guest) => void, ClientFault]>([
-  ["a second hello", (guest) => guest.hello(), "malformed"],
   ["garbage", (guest) => guest.socket.write(encodeFrame(Uint8Array.of(1, 99))), "malformed"],
   ["another version", (guest) => guest.socket.write(encodeFrame(Uint8Array.of(2, 3, 0))), "malformed"],
   [
@@ -316,8 +315,8 @@ test("what is under way is bounded: reading goes on when the owner is done", asy
   await until(() => bed.server.statistics().underWayBytes === 0);
 });
 
-test("a client that does not read its replies is dropped, and costs no more than its bound", async () => {
-  const bed = await open({ backlogBytesMax: 2_000_000 });
+test("the client with the most unread replies is dropped when too many wait in all", async () => {
+  const bed = await open({ backlogBytesTotalMax: 2_000_000 });
   const guest = await new Guest(bed).hello().welcome();
   guest.socket.pause();
   const results = [new Uint8Array(200_000)];

@@ -1,5 +1,10 @@
 import { constants, randomInt } from "node:crypto";
 import type { TLSSocket, TlsOptions } from "node:tls";
+import {
+  CLIENTS_PER_CONNECTION_MAX,
+  ConnectionLimit,
+  refusalAtLimit,
+} from "@destiny/client/connection-limits";
 import { CLIENT_PROTOCOLS } from "@destiny/client/replica-link";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
@@ -12,13 +17,14 @@ import {
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { RefusalCode } from "@destiny/core/wire/reply";
+import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { runningMillis } from "@destiny/crypto/time/running-time";
 import { Door } from "../mesh/door.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
 import { ClientRegistry } from "./client-registry.ts";
+import { FrameBudget } from "./frame-budget.ts";
 import {
   type ClientFault,
   type ClientLimits,
@@ -28,6 +34,7 @@ import {
   DEFAULT_CLIENT_LIMITS,
 } from "./options.ts";
 import { ReadingBudget } from "./reading-budget.ts";
+import { ReadingTurns } from "./reading-turns.ts";
 import { newTraffic } from "./traffic.ts";
 
 const SWEEP_MILLIS = 1_000;
@@ -40,8 +47,6 @@ const PASSED: readonly RefusalCode[] = [
   RefusalCode.Expired,
 ];
 const NOBODY: Digest = "\0".repeat(32);
-/** Clients that share one connection. */
-const CLIENTS_PER_CONNECTION_MAX = 256;
 
 /**
  * Where clients connect: TLS 1.3 with the replica's certificate, frames with one message each. It checks form, not
@@ -50,7 +55,9 @@ const CLIENTS_PER_CONNECTION_MAX = 256;
 export class ClientServer {
   readonly #options: ClientServerOptions;
   readonly #limits: ClientLimits;
-  readonly #registry: ClientRegistry;
+  readonly #registry = new ClientRegistry();
+  readonly #turns = new ReadingTurns();
+  readonly #frames: FrameBudget;
   readonly #budget: ReadingBudget;
   readonly #owner: ConnectionOwner;
   /** Every connection with a socket, before its hello and after its end too. */
@@ -60,17 +67,24 @@ export class ClientServer {
   #door: Door | undefined;
   #sweep: NodeJS.Timeout | undefined;
   #accepted = 0;
+  /** Bytes of replies that wait for all connections together. */
+  #backlogBytes = 0;
   #closed = false;
 
   private constructor(options: ClientServerOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
-    this.#registry = new ClientRegistry(this.#limits.connectionsMax, this.#limits.connectionsPerClientMax);
+    this.#frames = new FrameBudget(this.#limits.incompleteBytesMax);
     this.#budget = new ReadingBudget(this.#limits.underWayBytesMax, this.#limits.underWayBytesTotalMax);
     this.#owner = {
       limits: this.#limits,
       traffic: newTraffic(),
       onFrame: (connection, frame) => this.#onFrame(connection, frame),
+      onRead: (connection, bytes, pendingBytes) => {
+        this.#frames.reserve(connection, pendingBytes);
+        if (connection.clients.size > 0) this.#turns.spend(connection, bytes);
+      },
+      onBacklog: (bytes) => this.#onBacklog(bytes),
       onClosed: (connection, fault) => this.#onClosed(connection, fault),
       onGone: (connection) => void this.#connections.delete(connection),
     };
@@ -100,7 +114,7 @@ export class ClientServer {
   }
 
   statistics(): ClientServerStatistics {
-    const { size: connections, clients } = this.#registry;
+    const { connections, clients } = this.#registry;
     const underWayBytes = this.#budget.total;
     return { connections, clients, underWayBytes, accepted: this.#accepted, ...this.#owner.traffic };
   }
@@ -142,38 +156,75 @@ export class ClientServer {
 
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
     const [first] = connection.clients;
-    if (frame === TOO_LONG) return connection.refuse(RefusalCode.Malformed, "frame-length", first ?? NOBODY);
+    this.#frames.release(connection);
+    if (frame === TOO_LONG) return connection.refuse(refusalOf(first ?? NOBODY), "frame-length");
     if (connection.takesNotices && first !== undefined && isHeartbeat(frame)) {
       return connection.send(HEARTBEAT);
     }
     const message = decode(frame);
     if (message?.type === "hello") return this.#onHello(connection, message);
-    if (first === undefined) return connection.refuse(RefusalCode.Malformed, "hello", NOBODY);
-    if (message === undefined) return connection.refuse(RefusalCode.Malformed, "malformed", first);
+    if (first === undefined) return connection.refuse(refusalOf(NOBODY), "hello");
+    if (message === undefined) return connection.refuse(refusalOf(first), "malformed");
     const named = message.type === "submit" ? message.request.client : message.assign.client;
-    if (!connection.clients.has(named)) return connection.refuse(RefusalCode.Malformed, "impostor", first);
+    if (!connection.clients.has(named)) return connection.refuse(refusalOf(first), "impostor");
     this.#deliver(connection, message, frame.length);
   }
 
   #onHello(connection: ClientConnection, { client, cluster }: ClientMessage & { type: "hello" }): void {
     const { replica, admits, coordinatorOf } = this.#options;
-    if (cluster !== this.#options.cluster) return connection.refuse(RefusalCode.Malformed, "cluster", client);
-    if (connection.clients.has(client)) return connection.refuse(RefusalCode.Malformed, "malformed", client);
-    if (!admits(client)) return connection.refuse(RefusalCode.NotAdmitted, "not-admitted", client);
-    const displaced = this.#registry.displaced(client);
-    const full = connection.clients.size >= CLIENTS_PER_CONNECTION_MAX;
-    if (displaced === null || displaced === connection || full) {
-      return connection.refuse(RefusalCode.Busy, "crowded", client);
+    if (cluster !== this.#options.cluster) return connection.refuse(refusalOf(client), "cluster");
+    if (!admits(client)) {
+      return this.#refuseHello(connection, refusalOf(client, RefusalCode.NotAdmitted), "not-admitted");
     }
-    displaced?.close("crowded");
-
-    if (connection.clients.size === 0) this.#accepted += 1;
-    connection.open(client);
-    this.#registry.add(client, connection);
-    this.#admissions.get(connection)?.();
+    // A client that left a shared connection and comes back says hello a second time.
+    if (!connection.clients.has(client)) {
+      const refusal = this.#makeRoom(connection, client);
+      if (refusal !== null) return this.#refuseHello(connection, refusal, "crowded");
+      if (connection.clients.size === 0) this.#accepted += 1;
+      connection.open(client);
+      this.#registry.add(client, connection);
+      this.#admissions.get(connection)?.();
+    }
     this.#notify(connection, client);
     const welcome = { type: "welcome", replica, coordinator: coordinatorOf(client) } as const;
     connection.send(encodeReplicaMessage(welcome));
+  }
+
+  /** Closes another connection if that makes room for this client. Returns the refusal if there is no room. */
+  #makeRoom(connection: ClientConnection, client: Digest): Refusal | null {
+    const { connectionsMax, connectionsPerClientMax, clientsMax } = this.#limits;
+    const registry = this.#registry;
+    if (connection.clients.size >= CLIENTS_PER_CONNECTION_MAX) {
+      return refusalAtLimit(client, ConnectionLimit.ClientsPerConnection, CLIENTS_PER_CONNECTION_MAX);
+    }
+    registry.surplusOf(client, connectionsPerClientMax)?.close("crowded");
+    const lacksConnection = connection.clients.size === 0 && registry.connections >= connectionsMax;
+    if (!lacksConnection && registry.hellos < clientsMax) return null;
+    const refusal = lacksConnection
+      ? refusalAtLimit(client, ConnectionLimit.Connections, connectionsMax)
+      : refusalAtLimit(client, ConnectionLimit.Clients, clientsMax);
+    const displaced = registry.oldestUnproven(connection);
+    displaced?.close("crowded");
+    return displaced === undefined ? refusal : null;
+  }
+
+  /** The refusal of one client leaves the connection open for the clients that share it. */
+  #refuseHello(connection: ClientConnection, refusal: Refusal, fault: ClientFault): void {
+    if (connection.clients.size === 0) return connection.refuse(refusal, fault);
+    connection.send(encodeReplicaMessage(refusal));
+    this.#report(fault, refusal.client);
+  }
+
+  #onBacklog(bytes: number): void {
+    this.#backlogBytes += bytes;
+    const { backlogBytesTotalMax } = this.#limits;
+    if (bytes <= 0 || this.#backlogBytes <= backlogBytesTotalMax) return;
+    const largestFirst = [...this.#connections].sort((a, b) => b.backlogBytes - a.backlogBytes);
+    for (const connection of largestFirst) {
+      // Frees an eighth of the limit, so that the next reply does not cause another sort.
+      if (this.#backlogBytes <= backlogBytesTotalMax - backlogBytesTotalMax / 8) return;
+      connection.close("slow-reader");
+    }
   }
 
   #notify(connection: ClientConnection, client: Digest): void {
@@ -203,16 +254,21 @@ export class ClientServer {
 
   #onClosed(connection: ClientConnection, fault: ClientFault | undefined): void {
     this.#budget.forget(connection);
-    for (const client of connection.clients) this.#registry.remove(client, connection);
+    this.#turns.forget(connection);
+    this.#frames.release(connection);
+    this.#registry.remove(connection);
     const [first] = connection.clients;
     if (fault !== undefined) this.#report(fault, first);
   }
 
   #closeOverdue(): void {
     const now = runningMillis();
+    const { frameTimeoutMillis, blockingFrameTimeoutMillis } = this.#limits;
     for (const connection of [...this.#connections]) {
-      const fault = connection.overdue(now);
-      if (fault !== undefined) connection.close(fault);
+      const blocks = this.#frames.blocksOthers(connection);
+      const fault = connection.overdue(now, blocks ? blockingFrameTimeoutMillis : frameTimeoutMillis);
+      if (fault === undefined) connection.beatIfPaused();
+      else connection.close(fault);
     }
   }
 
@@ -227,6 +283,10 @@ export class ClientServer {
   #report(fault: ClientFault, client: Digest | undefined): void {
     if (!this.#closed) this.#options.report(fault, client);
   }
+}
+
+function refusalOf(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
+  return { type: "refusal", client, timestamp: 0, code, coordinator: 0 };
 }
 
 function decode(frame: Uint8Array): ClientMessage | undefined {

@@ -7,7 +7,9 @@ import type { Request } from "@destiny/core/wire/request";
 export interface ClientLimits {
   /** Connections past their hello, in all. */
   readonly connectionsMax: number;
-  /** The same under one client's name. */
+  /** Clients on all connections together. A client counts once for each of its connections. */
+  readonly clientsMax: number;
+  /** Connections under one client's name. */
   readonly connectionsPerClientMax: number;
   /** Connections before their hello, in all. */
   readonly pendingMax: number;
@@ -17,6 +19,8 @@ export interface ClientLimits {
   readonly handshakeTimeoutMillis: number;
   /** From the first byte of a frame to its last. */
   readonly frameTimeoutMillis: number;
+  /** The same while other frames wait for the memory that this frame holds. */
+  readonly blockingFrameTimeoutMillis: number;
   /** A connection that has replies to write and has written none for so long is closed. */
   readonly stallTimeoutMillis: number;
   /**
@@ -24,8 +28,12 @@ export interface ClientLimits {
    * timed: while this process does not run, nobody can be heard.
    */
   readonly silentSweepsMax: number;
-  /** Bytes of replies that may wait for one connection; above, it is closed. */
+  /** Bytes of replies that may wait for one connection; above, we stop reading its requests. */
   readonly backlogBytesMax: number;
+  /** The same for all connections together; above, the connection with the most is closed. */
+  readonly backlogBytesTotalMax: number;
+  /** Bytes of large frames that may be incomplete at once; further large frames wait. */
+  readonly incompleteBytesMax: number;
   /** Bytes of requests of one connection that may be under way in the owner; above, we stop reading from it. */
   readonly underWayBytesMax: number;
   /** The same for all connections together. */
@@ -35,15 +43,19 @@ export interface ClientLimits {
 const MEBIBYTE = 1_048_576;
 
 export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
-  connectionsMax: 1_024,
+  connectionsMax: 16_384,
+  clientsMax: 262_144,
   connectionsPerClientMax: 4,
   pendingMax: 512,
   pendingPerAddressMax: 256,
   handshakeTimeoutMillis: 5_000,
   frameTimeoutMillis: 30_000,
+  blockingFrameTimeoutMillis: 10_000,
   stallTimeoutMillis: 15_000,
   silentSweepsMax: 30,
   backlogBytesMax: 16 * MEBIBYTE,
+  backlogBytesTotalMax: 256 * MEBIBYTE,
+  incompleteBytesMax: 64 * MEBIBYTE,
   underWayBytesMax: 4 * MEBIBYTE,
   underWayBytesTotalMax: 64 * MEBIBYTE,
 };
@@ -54,7 +66,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
  * `crowded`: a cap on connections. `handshake`: not our TLS. `deadline`: too slow until its hello. `hello`: the first
  * message is none. `cluster`: it means another cluster. `not-admitted`: the genesis does not list it. `frame-length`:
  * zero or above the limit. `malformed`: not a message. `impostor`: a message in another client's name. `slow-frame`: a
- * frame that does not end. `slow-reader`: too many replies wait. `stalled`: it reads nothing.
+ * frame that does not end. `slow-reader`: too many replies wait in all, and it has the most. `stalled`: it reads nothing.
  * `silent`: it sends nothing, not even a heartbeat.
  */
 export type ClientFault =

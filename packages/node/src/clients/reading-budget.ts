@@ -26,7 +26,7 @@ export class ReadingBudget {
     if (connection.underWayBytes <= this.#eachMax && this.#total <= this.#totalMax) return;
     if (this.#paused.has(connection)) return;
     this.#paused.add(connection);
-    connection.pause();
+    connection.pause("checks");
   }
 
   give(connection: ClientConnection, bytes: number): void {
@@ -36,7 +36,7 @@ export class ReadingBudget {
     for (const waiting of [...this.#paused]) {
       if (waiting.underWayBytes > this.#eachMax) continue;
       this.#paused.delete(waiting);
-      waiting.resume();
+      waiting.resume("checks");
     }
   }
 

@@ -19,6 +19,7 @@ import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import type { SignerBirth } from "@destiny/crypto/trusted/signer-directory";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import { ClientServer } from "../clients/client-server.ts";
+import { affordableConnections, openFilesMax } from "../clients/open-files.ts";
 import {
   openFastShares,
   openReplyShares,
@@ -250,7 +251,10 @@ async function openClientServer(
     listen: listen.client,
     certPem: self.certificate.pem,
     keyPem: tlsKeyPem,
-    limits: { connectionsMax: limits.clientConnectionsMax, backlogBytesMax: limits.clientBacklogBytesMax },
+    limits: {
+      connectionsMax: affordableConnections(limits.clientConnectionsMax, openFilesMax()),
+      backlogBytesMax: limits.clientBacklogBytesMax,
+    },
     coordinatorOf: (client) => driver.replica.coordinatorOf(client),
     noticeFor: (client) => {
       const { replica } = driver;

@@ -7,7 +7,7 @@ import { DEFAULT_REPLICA_LIMITS as limits } from "@destiny/node/configuration/re
 import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/ingress";
 import { GROUP_BYTES_MAX } from "@destiny/node/store/group-commit";
 import { expect, test } from "vitest";
-import { memoryBound } from "./memory-bound.ts";
+import { CONNECTION_BYTES, memoryBound } from "./memory-bound.ts";
 
 const parameters = defaultParameters(5);
 const load = { n: 5, parameters, limits, clients: 0, serviceBytes: 0 };
@@ -24,14 +24,14 @@ test("what may be kept more of raises the bound by at least as much", () => {
   expect(more({ intakeBytesMax: intakeBytesMax + 1 })).toBe(1);
   expect(memoryBound({ ...load, serviceBytes: 7 })).toBe(bound + 7);
   expect(memoryBound({ ...load, clients: 1 }) - bound).toBe(
-    limits.clientBacklogBytesMax + CLIENT_BYTES_MAX + LIMITS.requestResultsBytesMax,
+    CONNECTION_BYTES + CLIENT_BYTES_MAX + LIMITS.requestResultsBytesMax,
   );
 });
 
 test("clients come with one bound for all: of their replies, and of the connections that there may be", () => {
   const many = memoryBound({ ...load, clients: 100_000 });
   expect(many).toBe(memoryBound({ ...load, clients: 1_000_000 }));
-  const connections = limits.clientConnectionsMax * limits.clientBacklogBytesMax;
+  const connections = limits.clientConnectionsMax * CONNECTION_BYTES;
   expect(many - bound).toBe(connections + KEPT_BYTES_MAX + LIMITS.requestResultsBytesMax);
 });
 
@@ -49,7 +49,14 @@ test("every term is what a part of the code enforces", () => {
   const peer = UNVERIFIED_BYTES_MAX + 2 * LIMITS.frameBytesMax + limits.meshBacklogBytesMax;
   const store = 2 * (GROUP_BYTES_MAX + LIMITS.frameBytesMax);
   const engine = 512 * 1_048_576;
+  const clientBuffers = (256 + 64 + 64) * 1_048_576;
   expect(bound).toBe(
-    engine + VALUES_PER_SLOT * slots + views + (n - 1) * peer + store + parameters.intakeBytesMax,
+    engine +
+      clientBuffers +
+      VALUES_PER_SLOT * slots +
+      views +
+      (n - 1) * peer +
+      store +
+      parameters.intakeBytesMax,
   );
 });

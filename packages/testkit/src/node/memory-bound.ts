@@ -3,6 +3,7 @@ import { NEW_VIEWS_MAX } from "@destiny/core/agreement/shared/trusted/lineage";
 import type { Parameters } from "@destiny/core/parameters";
 import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";
+import { DEFAULT_CLIENT_LIMITS } from "@destiny/node/clients/options";
 import type { ReplicaLimits } from "@destiny/node/configuration/replica-settings";
 import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/ingress";
 import { GROUP_BYTES_MAX } from "@destiny/node/store/group-commit";
@@ -11,10 +12,7 @@ import { GROUP_BYTES_MAX } from "@destiny/node/store/group-commit";
 export interface MemoryLoad {
   readonly n: number;
   readonly parameters: Pick<Parameters, "disseminationWindow" | "orderWindow" | "intakeBytesMax">;
-  readonly limits: Pick<
-    ReplicaLimits,
-    "meshBacklogBytesMax" | "clientBacklogBytesMax" | "clientConnectionsMax"
-  >;
+  readonly limits: Pick<ReplicaLimits, "meshBacklogBytesMax" | "clientConnectionsMax">;
   /** Clients that have executed anything. */
   readonly clients: number;
   /** What the service holds: its own to bound. */
@@ -29,6 +27,8 @@ const ENGINE_BYTES = 512 * MEBIBYTE;
 const INGRESS_BYTES: number = UNVERIFIED_BYTES_MAX + 2 * LIMITS.frameBytesMax;
 /** The group that is being written to the disk and the one that waits, and what crosses that. */
 const STORE_BYTES: number = 2 * (GROUP_BYTES_MAX + LIMITS.frameBytesMax);
+/** Of one client connection: TLS, buffers of the socket, and a small incomplete frame. */
+export const CONNECTION_BYTES: number = MEBIBYTE / 4;
 /** Replies kept for one client, and the one that crosses that. */
 const CLIENT_BYTES: number = CLIENT_BYTES_MAX + LIMITS.requestResultsBytesMax;
 
@@ -47,7 +47,9 @@ export function memoryBound({ n, parameters, limits, clients, serviceBytes }: Me
   const views = (n + 1) * NEW_VIEWS_MAX * LIMITS.frameBytesMax;
   const peers = (n - 1) * (INGRESS_BYTES + limits.meshBacklogBytesMax);
   const kept = Math.min(clients * CLIENT_BYTES, KEPT_BYTES_MAX + LIMITS.requestResultsBytesMax);
-  const served = Math.min(clients, limits.clientConnectionsMax) * limits.clientBacklogBytesMax;
+  const { backlogBytesTotalMax, incompleteBytesMax, underWayBytesTotalMax } = DEFAULT_CLIENT_LIMITS;
+  const connections = Math.min(clients, limits.clientConnectionsMax) * CONNECTION_BYTES;
+  const served = connections + backlogBytesTotalMax + incompleteBytesMax + underWayBytesTotalMax;
   const queues = peers + STORE_BYTES + intakeBytesMax + served;
   return ENGINE_BYTES + disseminated + ordered + views + queues + kept + serviceBytes;
 }

@@ -1,0 +1,43 @@
+/** Connections that one process opens to one replica at once. A replica accepts 256 handshakes from one address. */
+const HANDSHAKES_MAX = 32;
+
+/**
+ * Lets the connections of one process to one replica be opened a few at a time. Thousands of simultaneous handshakes share the
+ * processor, so all of them would miss their deadline and start again.
+ */
+export class HandshakeQueue {
+  readonly #waiting = new Set<() => void>();
+  #running = 0;
+
+  /** Calls `start` when a place is free. The returned function frees the place or leaves the queue; further calls do nothing. */
+  enter(start: () => void): () => void {
+    let holdsPlace = false;
+    const begin = (): void => {
+      holdsPlace = true;
+      this.#running += 1;
+      start();
+    };
+    if (this.#running < HANDSHAKES_MAX) begin();
+    else this.#waiting.add(begin);
+    return () => {
+      this.#waiting.delete(begin);
+      if (!holdsPlace) return;
+      holdsPlace = false;
+      this.#running -= 1;
+      const [next] = this.#waiting;
+      if (next === undefined) return;
+      this.#waiting.delete(next);
+      next();
+    };
+  }
+}
+
+const queues = new Map<string, HandshakeQueue>();
+
+/** The queue of this process for a replica's address. */
+export function handshakeQueueOf(host: string, port: number): HandshakeQueue {
+  const key = `${host} ${port}`;
+  const queue = queues.get(key) ?? new HandshakeQueue();
+  queues.set(key, queue);
+  return queue;
+}

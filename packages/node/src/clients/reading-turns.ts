@@ -1,0 +1,51 @@
+import type { ClientConnection } from "./client-connection.ts";
+
+/** Bytes that all connections together may deliver in one turn of the event loop. */
+const TURN_BYTES = 1_048_576;
+/** Waiting connections that are resumed in one turn. Each may have 64 KiB in its buffers. */
+const RESUMED_PER_TURN = 16;
+
+type Reader = Pick<ClientConnection, "pause" | "resume">;
+
+/**
+ * Keeps the turns of the event loop short. Node reads up to 2 MiB from every readable socket before it runs anything else, so
+ * hundreds of sending clients would delay peers, timers and HTTP for many seconds. A connection that delivers bytes after the
+ * turn's budget is spent waits in a queue.
+ */
+export class ReadingTurns {
+  readonly #waiting = new Set<Reader>();
+  #spent = 0;
+  #scheduled = false;
+
+  spend(connection: Reader, bytes: number): void {
+    this.#spent += bytes;
+    // Light traffic adds up over many turns and needs no callback in most of them.
+    if (this.#spent > TURN_BYTES / 2) this.#schedule();
+    if (this.#spent <= TURN_BYTES) return;
+    this.#waiting.add(connection);
+    connection.pause("turn");
+  }
+
+  /** The connection is closed. */
+  forget(connection: Reader): void {
+    this.#waiting.delete(connection);
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    setImmediate(() => this.#nextTurn());
+  }
+
+  #nextTurn(): void {
+    this.#scheduled = false;
+    this.#spent = 0;
+    let resumed = 0;
+    for (const connection of this.#waiting) {
+      if (resumed === RESUMED_PER_TURN) return this.#schedule();
+      resumed += 1;
+      this.#waiting.delete(connection);
+      connection.resume("turn");
+    }
+  }
+}

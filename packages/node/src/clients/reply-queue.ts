@@ -1,0 +1,81 @@
+import type { Writable } from "node:stream";
+import { encodeFrames } from "@destiny/core/wire/frame-parser";
+import { runningMillis } from "@destiny/crypto/time/running-time";
+
+/** What a waiting message takes in memory beside its bytes. */
+const MESSAGE_OVERHEAD_BYTES = 256;
+/** Bytes that the socket gets at once. Writes of this size end often enough to show that a slow client still reads. */
+const WRITE_BYTES = 262_144;
+
+/** The messages that wait for one client connection. Messages of one callback leave in one write. */
+export class ReplyQueue {
+  readonly #socket: Writable;
+  readonly #onChange: (bytes: number) => void;
+  #messages: Uint8Array[] = [];
+  #bytes = 0;
+  #progressMillis = 0;
+  #scheduled = false;
+  #closed = false;
+
+  /** `onChange` gets the difference whenever {@link bytes} has changed. */
+  constructor(socket: Writable, onChange: (bytes: number) => void) {
+    this.#socket = socket;
+    this.#onChange = onChange;
+  }
+
+  /** Memory of the messages that the operating system has not taken yet. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** For how long messages have waited without the end of a write. */
+  stalledMillis(nowMillis: number): number {
+    return this.#bytes === 0 ? 0 : nowMillis - this.#progressMillis;
+  }
+
+  push(message: Uint8Array): void {
+    if (this.#bytes === 0) this.#progressMillis = runningMillis();
+    // A message that has to wait must not keep a whole buffer of the pool in memory.
+    const pinsPool = this.#socket.writableLength > 0 && message.length < WRITE_BYTES;
+    this.#messages.push(pinsPool ? message.slice() : message);
+    if (!this.#scheduled) process.nextTick(() => this.flush());
+    this.#scheduled = true;
+    this.#change(message.length + MESSAGE_OVERHEAD_BYTES);
+  }
+
+  /** Writes the waiting messages for which the socket has room. */
+  flush(): void {
+    this.#scheduled = false;
+    while (this.#messages.length > 0 && this.#socket.writableLength < WRITE_BYTES) this.#write();
+  }
+
+  /** Drops all messages. */
+  close(): void {
+    this.#messages = [];
+    this.#change(-this.#bytes);
+    this.#closed = true;
+  }
+
+  #write(): void {
+    let count = 0;
+    let length = 0;
+    for (const message of this.#messages) {
+      if (length >= WRITE_BYTES) break;
+      count += 1;
+      length += message.length;
+    }
+    const frames = encodeFrames(this.#messages.splice(0, count));
+    const pinsPool = this.#socket.writableLength > 0 && length < WRITE_BYTES;
+    this.#socket.write(pinsPool ? frames.slice() : frames, () => {
+      this.#progressMillis = runningMillis();
+      this.#change(-length - count * MESSAGE_OVERHEAD_BYTES);
+      this.flush();
+    });
+  }
+
+  #change(bytes: number): void {
+    if (this.#closed) return;
+    this.#bytes += bytes;
+    this.#onChange(bytes);
+  }
+}
