@@ -8,6 +8,7 @@ import { CrossOrigin } from "./cross-origin.ts";
 import { HostCheck, type HostOptions } from "./host-check.ts";
 import { HttpError, httpErrorOf } from "./http-error.ts";
 import { IdleConnections } from "./idle-connections.ts";
+import { DropPacer, LoadLimit } from "./load-limit.ts";
 import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./refuse-connection.ts";
 import { type Answer, jsonText, touchesData } from "./routes.ts";
 
@@ -55,12 +56,17 @@ export class HttpGateway {
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
   /** Responses that stay open until their clients go. */
   readonly #streams = new Set<ServerResponse>();
-  #underWay = 0;
+  /** Requests for data and all others are limited separately, so that an overloaded replica still reports its status. */
+  readonly #dataLoad: LoadLimit;
+  readonly #otherLoad: LoadLimit;
+  readonly #dropPacer = new DropPacer();
   #port = 0;
   #closing = false;
 
   private constructor(options: GatewayOptions) {
     this.#options = options;
+    this.#dataLoad = new LoadLimit(options.limits.commandsMax);
+    this.#otherLoad = new LoadLimit(options.limits.commandsMax);
     this.#hostCheck = new HostCheck(options);
     this.#crossOrigin = new CrossOrigin(options.origins);
     this.#server = createServer(
@@ -130,7 +136,7 @@ export class HttpGateway {
       ...(this.#closing ? { Connection: "close" } : {}),
       ...(bare ? {} : { "Content-Length": Buffer.byteLength(answer.body) }),
     });
-    if (answer.stream === undefined) end(request, response, answer.body);
+    if (answer.stream === undefined) this.#end(request, response, answer.body);
     else this.#stream(response, answer.stream);
     const { method = "" } = request;
     const seconds = (performance.now() - started) / 1_000;
@@ -163,22 +169,31 @@ export class HttpGateway {
   }
 
   async #answer(request: IncomingMessage): Promise<Answer> {
-    const { answer, limits } = this.#options;
     if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
     if (request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined) {
       return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
     }
     if (touchesData(request)) this.#crossOrigin.check(request);
     refuseConditions(request);
-    if (this.#underWay >= limits.commandsMax) {
-      throw new HttpError(503, "busy", "Too many requests are under way.", { "Retry-After": "1" });
+    const load = touchesData(request) ? this.#dataLoad : this.#otherLoad;
+    return load.run(request, () => this.#options.answer(request));
+  }
+
+  /**
+   * Sends the body at once, and ends the response when all of the request has come. Many clients read only after they have sent
+   * everything, and a connection that is closed with bytes unread is reset: the answer would be lost.
+   */
+  #end(request: IncomingMessage, response: ServerResponse, body: Uint8Array | string): void {
+    if (request.complete) {
+      response.end(body);
+      return;
     }
-    this.#underWay += 1;
-    try {
-      return await answer(request);
-    } finally {
-      this.#underWay -= 1;
-    }
+    response.flushHeaders();
+    response.write(body);
+    const drop = (): void => void finished(request.resume(), () => response.end());
+    const delay = this.#dropPacer.delay(request, performance.now());
+    if (delay === 0) drop();
+    else setTimeout(drop, delay).unref();
   }
 
   #failure(error: unknown): Answer {
@@ -197,18 +212,4 @@ export class HttpGateway {
     if (error.code === "ECONNRESET" || !socket.writable || midway) socket.destroy();
     else refuseBytes(error, socket);
   }
-}
-
-/**
- * Sends the body at once, and ends the response when all of the request has come. Many clients read only after they have sent
- * everything, and a connection that is closed with bytes unread is reset: the answer would be lost.
- */
-function end(request: IncomingMessage, response: ServerResponse, body: Uint8Array | string): void {
-  if (request.complete) {
-    response.end(body);
-    return;
-  }
-  response.flushHeaders();
-  response.write(body);
-  finished(request.resume(), () => response.end());
 }
