@@ -47,6 +47,8 @@ interface ClientParts {
   readonly signer: RequestSigner;
   readonly proofs: ProofVerifier | null;
   readonly pool: Pick<LinkPool, "open">;
+  /** Whether other clients may use the same connections. Closing a link to a shared connection frees nothing at the replica. */
+  readonly sharesLinks: boolean;
   /** Ends what was opened for this client alone. */
   readonly release: () => Promise<void>;
 }
@@ -68,7 +70,13 @@ export async function connect(options: ConnectOptions): Promise<Client> {
       ? await openProofVerifier(cluster, options.log)
       : { proofs: options.proofs, close: async () => undefined };
   const pool = options.links ?? new LinkPool(cluster);
-  const shared = { cluster, pool, proofs: opened.proofs, release: opened.close };
+  const shared = {
+    cluster,
+    pool,
+    sharesLinks: options.links !== undefined,
+    proofs: opened.proofs,
+    release: opened.close,
+  };
   const connectMillis = Math.max(1, full.connectMillis - (now() - begun) / 1000);
   const client = new Client({ ...shared, options: { ...full, connectMillis }, signer });
   try {
@@ -225,6 +233,7 @@ export class Client {
   #port(): SessionPort {
     return {
       dial: (replica) => this.#dial(replica),
+      hangUp: this.#parts.sharesLinks ? undefined : (replica) => this.#hangUp(replica),
       send: (replica, message) => this.#links.get(replica)?.send(message),
       verify: (job) => void this.#verify(job),
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
@@ -237,6 +246,11 @@ export class Client {
     const user = { client: this.id, hello: this.#hello, events: this.#events() };
     const link = this.#parts.pool.open(replica, user);
     if (link !== null) this.#links.set(replica, link);
+  }
+
+  #hangUp(replica: ReplicaId): void {
+    this.#links.get(replica)?.close();
+    this.#links.delete(replica);
   }
 
   #events(): LinkEvents {

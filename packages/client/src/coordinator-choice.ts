@@ -3,17 +3,26 @@ import { Random } from "@destiny/core/kernel/random";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
 
+/** How long links stay open for a trial of another coordinator, which begins with the next timed reply. */
+const SEEK_MICROS: Micros = 10_000_000;
+
 /** Whom a client would rather have than the coordinator that serves it: one that it was told to prefer, or a faster one. */
 export class CoordinatorChoice {
   readonly #coordination: Coordination;
   readonly #links: Links;
   readonly #comparison: Comparison | null;
   #preferred: ReplicaId | null = null;
+  #seeksUntil: Micros = 0;
 
   constructor(coordination: Coordination, links: Links, comparison: Comparison | null) {
     this.#coordination = coordination;
     this.#links = links;
     this.#comparison = comparison;
+  }
+
+  /** Whether links to other replicas than the coordinator are needed for a move. */
+  isChoosing(now: Micros): boolean {
+    return this.#preferred !== null || now < this.#seeksUntil;
   }
 
   prefer(replica: ReplicaId): void {
@@ -31,8 +40,9 @@ export class CoordinatorChoice {
     const { coordinator } = this.#coordination;
     if (coordinator === null || this.#comparison === null) return;
     const advice = this.#comparison.answered(coordinator, sentAt, now);
+    if (advice === "another") this.#seeksUntil = now + SEEK_MICROS;
     if (advice === "another") this.#tryAnother(this.#comparison);
-    else if (advice !== null) this.#preferred = advice;
+    else if (advice !== null) this.prefer(advice);
   }
 
   /** Whom to move to now; null to stay. Said once. */

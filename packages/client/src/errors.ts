@@ -62,7 +62,7 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [RefusalCode.NotCoordinator, "another replica coordinates this client"],
   [RefusalCode.TimestampUsed, "a request with this timestamp has executed"],
   [RefusalCode.Superseded, "a later request of this client has executed"],
-  [RefusalCode.Busy, "too many requests are waiting"],
+  [RefusalCode.Busy, "too many requests are waiting (parameters intakeBytesMax and pipeline of the genesis)"],
   [RefusalCode.Malformed, "the request is above a limit"],
   [RefusalCode.TooManyClients, "the cluster has as many clients as it takes"],
   [RefusalCode.NoHome, "the coordinator of this client serves nobody now"],

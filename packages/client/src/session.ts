@@ -145,6 +145,7 @@ export class Session {
   /** The answer to {@link SessionPort.verify}: a certificate that proves the root, or null. */
   verified(job: ProofJob, aggregate: Uint8Array | null, now: Micros): void {
     if (this.#closed) return;
+    job.submission.proofsUnderWay -= 1;
     if (aggregate === null) return this.#port.report(job.from, Misbehaviour.BadCertificate);
     const { reply, root, submission } = job;
     if (this.#submissions.byTimestamp(reply.timestamp) !== submission) return;
@@ -182,6 +183,7 @@ export class Session {
     if (!submission.admitProof(from)) return;
     const root = rootOfReply(reply, digestOf);
     if (root === null) return this.#port.report(from, Misbehaviour.BadCertificate);
+    submission.proofsUnderWay += 1;
     this.#port.verify({ submission, from, reply, root });
   }
 
@@ -194,14 +196,22 @@ export class Session {
     const { code } = refusal;
     if (code === RefusalCode.NotCoordinator) return void this.#onHint(from, refusal.coordinator, now);
     if (code === RefusalCode.NoHome) return this.#onNoHome(from, refusal.away ?? [], now);
-    if (code === RefusalCode.Busy) return this.#onBusy(from, now);
     const agreeing = submission.refuse(from, code);
+    if (code === RefusalCode.Busy) return this.#onBusy(from, now);
     // One replica's word is nothing. If others say the same, they will when asked.
     if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
     // Anybody can send a forgery with our key and timestamp. Its refusal says nothing about the request that we signed.
     if (code === RefusalCode.BadSignature) return this.#goAround(now);
     if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
+    if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
+  }
+
+  /** A large reply can still be on its way from the coordinator, or being verified, when other replicas have forgotten it. */
+  #mayStillBeAnswered({ proofsUnderWay, refusals }: Submission): boolean {
+    const { coordinator } = this;
+    if (proofsUnderWay > 0) return true;
+    return coordinator !== null && this.#links.isUp(coordinator) && !refusals.has(coordinator);
   }
 
   /**
@@ -334,9 +344,17 @@ export class Session {
     this.#schedule.run(this.#submissions.underWay, now);
     if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#goAround(now);
     const { deadline } = this.#submissions;
-    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#greetedBy);
+    const trimAt = this.#links.trim(this.#onlyLink(now), now);
+    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#greetedBy, trimAt);
     const next = signs > now ? Math.min(at, signs) : at;
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
+  }
+
+  /** The coordinator, if the link to it is the only one that is needed now; else null. */
+  #onlyLink(now: Micros): ReplicaId | null {
+    const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.wish !== null;
+    if (this.#options.plainReplies || this.#choice.isChoosing(now)) return null;
+    return asksAll && this.#submissions.underWay ? null : this.coordinator;
   }
 
   /**

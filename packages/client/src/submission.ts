@@ -15,6 +15,8 @@ export class Submission {
   timestamp = 0;
   /** When it was first sent. */
   sentAt: Micros = 0;
+  /** Proofs of replies that are being verified. */
+  proofsUnderWay = 0;
   readonly #refusals = new Map<ReplicaId, RefusalCode>();
   readonly #plain = new Map<ReplicaId, Digest>();
   readonly #proofsFrom = new Set<ReplicaId>();

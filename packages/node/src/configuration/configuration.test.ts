@@ -210,7 +210,7 @@ test("limits that are not given have defaults", () => {
   edit(join(folder, "replica.json"), (content) => (content["limits"] = { httpCommandsMax: 7 }));
   expect(loadReplicaConfiguration(folder).limits).toMatchObject({
     httpCommandsMax: 7,
-    clientConnectionsMax: 1024,
+    clientConnectionsMax: 16_384,
   });
 });
 

@@ -19,7 +19,7 @@ export interface ReplicaLimits {
   readonly meshBacklogBytesMax: number;
   /** Connections of clients, in all. */
   readonly clientConnectionsMax: number;
-  /** Bytes of replies that may wait for one client before it is dropped. */
+  /** Bytes of replies that may wait for one connection before the replica stops reading its requests. */
   readonly clientBacklogBytesMax: number;
   /** Connections to the HTTP gateway. */
   readonly httpConnectionsMax: number;
@@ -64,7 +64,7 @@ const MEBIBYTE = 1_048_576;
 export const DEFAULT_REPLICA_LIMITS: ReplicaLimits = {
   historyBytesMax: 512 * MEBIBYTE,
   meshBacklogBytesMax: 64 * MEBIBYTE,
-  clientConnectionsMax: 1_024,
+  clientConnectionsMax: 16_384,
   clientBacklogBytesMax: 16 * MEBIBYTE,
   httpConnectionsMax: 1_024,
   httpCommandsMax: 256,

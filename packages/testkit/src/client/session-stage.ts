@@ -20,6 +20,9 @@ export interface Sent {
   readonly message: ClientMessage;
 }
 
+/** `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again. */
+type StageOptions = Partial<SessionOptions> & { readonly hangsUp?: boolean };
+
 const SEED = new Uint8Array(32).fill(7);
 const MILLI: Micros = 1000;
 
@@ -28,6 +31,7 @@ export class SessionStage {
   readonly cluster: ScriptedCluster;
   readonly session: Session;
   readonly dialled: ReplicaId[] = [];
+  readonly hungUp: ReplicaId[] = [];
   /** What was sent since {@link takeSent}. */
   sent: Sent[] = [];
   readonly settled: Map<number, Settlement[]> = new Map();
@@ -38,7 +42,7 @@ export class SessionStage {
   #jobs: ProofJob[] = [];
   #tickets = 0;
 
-  constructor(n: number, options: Partial<SessionOptions> = {}, wallMillis: () => number = () => 1000) {
+  constructor(n: number, options: StageOptions = {}, wallMillis: () => number = () => 1000) {
     this.cluster = new ScriptedCluster(n);
     const key = openEd25519().keyFromSeed(SEED);
     const signer = new RequestSigner(this.cluster.preamble, key, new Timestamps(wallMillis));
@@ -53,7 +57,10 @@ export class SessionStage {
       retryMicros: 1000 * MILLI,
       retryMaxMicros: 8000 * MILLI,
     };
-    this.session = new Session({ ...full, ...options }, signer, this.#port());
+    this.session = new Session({ ...full, ...options }, signer, {
+      ...this.#port(),
+      hangUp: options.hangsUp === true ? (replica) => void this.hungUp.push(replica) : undefined,
+    });
   }
 
   /** Starts, with links to all and the given coordinator. */
