@@ -35,7 +35,8 @@ export type Service<Commands, Queries> = DefinedService<Commands, Queries> &
 /**
  * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON has it. Commands
  * change the state in place; one that throws changes nothing. Queries only read. Every replica executes them and must come to
- * the same result: no clock, no randomness, no input or output. A state that may outgrow memory is defined by `collections`.
+ * the same result, so they are synchronous and do no input or output. In a replica, the clock, randomness, timers and the locale throw
+ * inside them. An async function is a type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
  */
 export function defineService<
   Kinds extends CollectionKinds,

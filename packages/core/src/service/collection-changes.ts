@@ -1,4 +1,5 @@
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import type { OpenValues } from "./open-values.ts";
 import { PagedMap } from "./paged-map.ts";
 
 /**
@@ -9,13 +10,17 @@ export class CollectionChanges {
   readonly saved: PagedMap = new PagedMap();
   /** Null for what is deleted. */
   readonly #changes = new Map<string, Uint8Array | null>();
+  /** Null unless a command is running that may change values in place. */
+  open: OpenValues | null = null;
   #writable = false;
 
   /** Runs what may change the collections. If it throws, they are as they were. */
-  change<Result>(run: () => Result): Result {
+  change<Result>(run: () => Result, open: OpenValues | null): Result {
     this.#writable = true;
+    this.open = open;
     try {
       const result = run();
+      open?.save();
       for (const [name, value] of this.#changes) {
         if (value === null) this.saved.delete(name);
         else this.saved.put(name, value);
@@ -23,6 +28,7 @@ export class CollectionChanges {
       return result;
     } finally {
       this.#writable = false;
+      this.open = null;
       this.#changes.clear();
     }
   }
@@ -34,9 +40,14 @@ export class CollectionChanges {
 
   /** New plain data, whoever set it. */
   get(name: string): Json | undefined {
+    const bytes = this.bytes(name);
+    return bytes === undefined ? undefined : decodeJson(bytes);
+  }
+
+  /** The encoded value, as a view that must not be changed or kept. */
+  bytes(name: string): Uint8Array | undefined {
     const changed = this.#changes.get(name);
-    const bytes = changed === undefined ? this.saved.get(name) : changed;
-    return bytes === undefined || bytes === null ? undefined : decodeJson(bytes);
+    return changed === undefined ? this.saved.get(name) : (changed ?? undefined);
   }
 
   /** The bytes are those of plain data, and are kept. */

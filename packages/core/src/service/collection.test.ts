@@ -164,8 +164,9 @@ test("limits, and what is no key or no value, are told in words and change nothi
   expect(ask(service, "size")).toBe(2);
 });
 
-test("a value is a copy: a change of it would be lost, and throws", () => {
+test("at feature level 2 a value is a copy, and a change of it throws", () => {
   const service = store.create();
+  service.state.setFeatureLevel?.(2);
   ask(service, "put", { key: "a", value: { list: [1] } });
   expect(() => ask(service, "spoil")).toThrow(TypeError);
 });

@@ -1,9 +1,11 @@
+import { sameBytes } from "../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
-import { encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { CollectionChanges } from "./collection-changes.ts";
 import type { HeldState } from "./held-state.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
+import { OpenValues } from "./open-values.ts";
 import type { PagedState } from "./service.ts";
 
 /** Which entries to go through: all, unless this says otherwise. */
@@ -19,20 +21,21 @@ export interface Range {
 }
 
 /**
- * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. Values are copies that cannot be changed: a
- * change is a new value that is set.
+ * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may change a value in
+ * place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a command has read 16 MiB of values, and in clusters
+ * below feature level 3.
  */
 export interface Collection<Value> {
   /** How many keys there are. */
   readonly size: number;
-  get(key: string): Readonly<Value> | undefined;
+  get(key: string): Value | undefined;
   has(key: string): boolean;
   /** Throws if the key has more than 1,024 bytes of UTF-8, or the value more than 262,080 bytes of JSON. */
   set(key: string, value: Readonly<Value>): void;
   /** Whether the key was there. */
   delete(key: string): boolean;
   /** Keys with their values, in the order of the keys. What is changed meanwhile counts, if its turn is still to come. */
-  entries(range?: Range): IterableIterator<[string, Readonly<Value>]>;
+  entries(range?: Range): IterableIterator<[string, Value]>;
   /** The same without the values. */
   keys(range?: Range): IterableIterator<string>;
 }
@@ -59,8 +62,10 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
   readonly #changes: CollectionChanges = new CollectionChanges();
   readonly #collections: State;
+  plainReferences: boolean;
 
-  constructor(names: readonly string[], initial?: (collections: State) => void) {
+  constructor(names: readonly string[], plainReferences: boolean, initial?: (collections: State) => void) {
+    this.plainReferences = plainReferences;
     this.pages = this.#changes.saved;
     const collections = names.map((name) => [name, new StoredCollection(name, this.#changes)]);
     this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
@@ -68,7 +73,7 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   change<Result>(run: (collections: State) => Result): Result {
-    return this.#changes.change(() => run(this.#collections));
+    return this.#changes.change(() => run(this.#collections), this.plainReferences ? new OpenValues() : null);
   }
 
   read<Result>(run: (collections: State) => Result): Result {
@@ -94,7 +99,17 @@ class StoredCollection implements Collection<Json> {
   }
 
   get(key: string): Json | undefined {
-    return freeze(this.#values.get(this.#placeOf(key)));
+    const place = this.#placeOf(key);
+    const { open } = this.#values;
+    const known = open?.get(place);
+    if (known !== undefined) return known;
+    const bytes = this.#values.bytes(place);
+    if (bytes === undefined) return undefined;
+    const value = decodeJson(bytes);
+    if (typeof value !== "object" || open === null || !open.admit(bytes.length)) return freeze(value);
+    const before = new Uint8Array(bytes);
+    open.set(place, value, () => this.#save(place, value, before));
+    return value;
   }
 
   has(key: string): boolean {
@@ -103,15 +118,11 @@ class StoredCollection implements Collection<Json> {
 
   set(key: string, value: Json): void {
     const place = this.#placeOf(key);
-    const bytes = encodeJson(value);
-    if (bytes.length > VALUE_BYTES_MAX) {
-      throw new Error(
-        `a value in ${this.#name} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
-      );
-    }
+    const bytes = this.#encode(value);
     const isNew = !this.#values.has(place);
     if (isNew) this.#checkKey(key);
     this.#values.set(place, bytes);
+    this.#values.open?.set(place, value, () => this.#save(place, value, bytes));
     if (isNew) this.#index.add(key);
   }
 
@@ -120,6 +131,7 @@ class StoredCollection implements Collection<Json> {
     const place = this.#placeOf(key);
     if (!this.#values.has(place)) return false;
     this.#values.delete(place);
+    this.#values.open?.delete(place);
     this.#index.remove(key);
     return true;
   }
@@ -133,6 +145,21 @@ class StoredCollection implements Collection<Json> {
     const after = afterPrefix(prefix);
     const end = to === undefined || (after !== undefined && after < to) ? after : to;
     return reverse ? this.#index.descending(start, end) : this.#index.ascending(start, end);
+  }
+
+  #encode(value: Json): Uint8Array {
+    const bytes = encodeJson(value);
+    if (bytes.length > VALUE_BYTES_MAX) {
+      throw new Error(
+        `a value in ${this.#name} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
+      );
+    }
+    return bytes;
+  }
+
+  #save(place: string, value: Json, before: Uint8Array): void {
+    const bytes = this.#encode(value);
+    if (!sameBytes(bytes, before)) this.#values.set(place, bytes);
   }
 
   /** The name of a key's value among those of all collections. */

@@ -1,217 +1,76 @@
-import { checkKey, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
-import { editOf, type Place } from "./draft-list.ts";
+import { PlainDataError } from "./canonical-json.ts";
 
-type Container = Record<string, Json> | Json[];
-
-/** What all drafts of one tree share. */
-interface Tree {
-  /** How to take back each change since the last `change`, oldest first. */
-  readonly undo: (() => void)[];
-  /** The one draft of every container that was looked at. */
-  readonly drafts: WeakMap<object, object>;
-  writable: boolean;
+/** The transaction to which a draft belongs. */
+export interface DraftOwner {
+  /** Throws if the transaction has ended. */
+  checkReadable(): void;
+  /** Throws unless a command is running. */
+  checkWritable(): void;
+  /** A value that was read from `parent` at `key`, as the service sees it: a proxy for a stored object, else the value itself. */
+  expose(value: unknown, parent: Draft, key: string): unknown;
+  /** The stored object behind a proxy; any other value as it is. */
+  unwrap(value: unknown): unknown;
+  /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
+  record(draft: Draft, values: readonly unknown[], undo: () => void): void;
 }
 
-/** What lies behind every draft. */
-const BEHIND = new WeakMap<object, object>();
-
-/**
- * A tree of plain data that can take changes back. Whoever changes it does so through `draft`, which looks like the tree
- * itself but for four differences, so that equal trees behave alike however they came about: assigning copies, so that
- * nothing is in two places; what is not plain data is refused with a TypeError; objects have no inherited members; keys
- * are listed in sorted order. A change costs what it touches, whatever the size of the tree.
- */
-export class UndoTree {
-  readonly root: Container;
-  readonly draft: object;
-  readonly #tree: Tree = { undo: [], drafts: new WeakMap(), writable: true };
-
-  /** Throws a TypeError unless this is a list or an object of plain data, which is copied. */
-  constructor(root: unknown) {
-    const copy = ownedCopy(root, 0);
-    if (typeof copy !== "object" || copy === null) throw new PlainDataError("a state is an object or a list");
-    this.root = copy as Container;
-    this.draft = draftOf(this.root, this.#tree, 0);
-  }
-
-  /** Runs what may change the tree. If it throws, all that it changed is taken back. */
-  change<Result>(run: () => Result): Result {
-    const { undo } = this.#tree;
-    try {
-      const result = run();
-      undo.length = 0;
-      return result;
-    } catch (error) {
-      for (let step = undo.pop(); step !== undefined; step = undo.pop()) step();
-      throw error;
-    }
-  }
-
-  /** Runs what may only read: a change is refused with a TypeError. */
-  read<Result>(run: () => Result): Result {
-    this.#tree.writable = false;
-    try {
-      return run();
-    } finally {
-      this.#tree.writable = true;
-    }
-  }
+/** Where the transaction first found a stored object. */
+export interface Location {
+  readonly parent: Draft;
+  readonly key: string;
 }
 
-/** A container's place in its tree. */
-class Node implements Place {
-  readonly #tree: Tree;
-  readonly #depth: number;
+/** One stored object or list during one transaction. A draft is the handler of the proxy that the service gets. */
+export abstract class Draft<Target extends object = object> {
+  readonly target: Target;
+  readonly proxy: object;
+  /** The number of levels below the root. */
+  readonly depth: number;
+  protected readonly owner: DraftOwner;
+  /** Null for the root. */
+  readonly #location: Location | null;
 
-  constructor(tree: Tree, depth: number) {
-    this.#tree = tree;
-    this.#depth = depth;
+  constructor(owner: DraftOwner, target: Target, location: Location | null) {
+    this.owner = owner;
+    this.target = target;
+    this.#location = location;
+    this.depth = location === null ? 0 : location.parent.depth + 1;
+    this.proxy = new Proxy(target, this);
   }
 
-  record(undo: () => void): void {
-    this.#tree.undo.push(undo);
+  /** Whether the object is still reached from the root through its original parents. Only for use after the command's last change. */
+  isInPlace(): boolean {
+    if (this.#location === null) return true;
+    const { parent, key } = this.#location;
+    return parent.contains(this.target, key) && parent.isInPlace();
   }
 
-  checkWritable(): void {
-    if (!this.#tree.writable) throw new PlainDataError("a query does not change the state");
+  /** The existing keys that may hold a value that the command assigned. */
+  abstract changedKeys(): Iterable<string | number>;
+
+  /** Whether a child that was found at `key` is still a child. */
+  protected abstract contains(child: object, key: string): boolean;
+
+  has(target: Target, key: string | symbol): boolean {
+    this.owner.checkReadable();
+    return Array.isArray(target) ? key in target : Object.hasOwn(target, key);
   }
 
-  own(value: unknown): Json {
-    return ownedCopy(value, this.#depth + 1, (object) => BEHIND.get(object) ?? object);
+  defineProperty(): never {
+    throw new PlainDataError("the state does not support Object.defineProperty: assign the value");
   }
 
-  show(value: Json | undefined): unknown {
-    if (typeof value !== "object" || value === null) return value;
-    return draftOf(value as Container, this.#tree, this.#depth + 1);
+  preventExtensions(): never {
+    throw new PlainDataError("the state cannot be frozen or sealed");
+  }
+
+  setPrototypeOf(): never {
+    throw new PlainDataError("the state does not support Object.setPrototypeOf");
   }
 }
 
-function draftOf(container: Container, tree: Tree, depth: number): object {
-  const known = tree.drafts.get(container);
-  if (known !== undefined) return known;
-  const node = new Node(tree, depth);
-  const draft = Array.isArray(container)
-    ? new Proxy(container, new ListDraft(node))
-    : new Proxy(container, new ObjectDraft(node));
-  tree.drafts.set(container, draft);
-  BEHIND.set(draft, container);
-  return draft;
-}
-
-class ObjectDraft implements ProxyHandler<Record<string, Json>> {
-  readonly #node: Node;
-  readonly defineProperty: () => never = refuse;
-  readonly preventExtensions: () => never = refuse;
-  readonly setPrototypeOf: () => never = refuse;
-
-  constructor(node: Node) {
-    this.#node = node;
-  }
-
-  get(target: Record<string, Json>, key: string | symbol): unknown {
-    if (typeof key !== "string" || !Object.hasOwn(target, key)) return undefined;
-    return this.#node.show(target[key]);
-  }
-
-  has(target: Record<string, Json>, key: string | symbol): boolean {
-    return Object.hasOwn(target, key);
-  }
-
-  ownKeys(target: Record<string, Json>): string[] {
-    return Object.keys(target).sort();
-  }
-
-  getOwnPropertyDescriptor(
-    target: Record<string, Json>,
-    key: string | symbol,
-  ): PropertyDescriptor | undefined {
-    if (!Object.hasOwn(target, key)) return undefined;
-    return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
-  }
-
-  set(target: Record<string, Json>, key: string | symbol, value: unknown): boolean {
-    this.#node.checkWritable();
-    if (typeof key !== "string") throw new PlainDataError("a symbol as a key is not plain data");
-    const next = this.#node.own(value);
-    const old = Object.hasOwn(target, checkKey(key)) ? target[key] : undefined;
-    target[key] = next;
-    this.#node.record(() => restore(target, key, old));
-    return true;
-  }
-
-  deleteProperty(target: Record<string, Json>, key: string | symbol): boolean {
-    this.#node.checkWritable();
-    if (typeof key !== "string" || !Object.hasOwn(target, key)) return true;
-    const old = target[key];
-    delete target[key];
-    this.#node.record(() => restore(target, key, old));
-    return true;
-  }
-}
-
-function restore(target: Record<string, Json>, key: string, old: Json | undefined): void {
-  if (old === undefined) delete target[key];
-  else target[key] = old;
-}
-
-class ListDraft implements ProxyHandler<Json[]> {
-  readonly #node: Node;
-  readonly defineProperty: () => never = refuse;
-  readonly preventExtensions: () => never = refuse;
-  readonly setPrototypeOf: () => never = refuse;
-
-  constructor(node: Node) {
-    this.#node = node;
-  }
-
-  get(target: Json[], key: string | symbol): unknown {
-    const edit = editOf(key);
-    if (edit === undefined) return this.#node.show(Reflect.get(target, key) as Json | undefined);
-    const node = this.#node;
-    return (...args: unknown[]) => {
-      node.checkWritable();
-      return edit(target, node, args);
-    };
-  }
-
-  getOwnPropertyDescriptor(target: Json[], key: string | symbol): PropertyDescriptor | undefined {
-    const descriptor = Reflect.getOwnPropertyDescriptor(target, key);
-    return descriptor && { ...descriptor, value: this.get(target, key) };
-  }
-
-  set(target: Json[], key: string | symbol, value: unknown): boolean {
-    this.#node.checkWritable();
-    if (key === "length") return this.#shorten(target, value);
-    const index = Number(key);
-    if (String(index) !== key || !Number.isInteger(index) || index < 0 || index > target.length) {
-      throw new PlainDataError("a list has values at 0 to its length, without holes");
-    }
-    const next = this.#node.own(value);
-    const old = target[index];
-    target[index] = next;
-    this.#node.record(() => {
-      if (old === undefined) target.pop();
-      else target[index] = old;
-    });
-    return true;
-  }
-
-  deleteProperty(): never {
-    throw new PlainDataError("a list has no holes: use splice");
-  }
-
-  #shorten(target: Json[], length: unknown): boolean {
-    if (typeof length !== "number" || !(length <= target.length))
-      throw new PlainDataError("a list has no holes");
-    const removed = target.slice(length);
-    target.length = length;
-    this.#node.record(() => {
-      for (const item of removed) target.push(item);
-    });
-    return true;
-  }
-}
-
-function refuse(): never {
-  throw new PlainDataError("plain data has no such operation");
+/** Whether JavaScript treats the key as an array index. */
+export function isIndex(key: string): boolean {
+  const index = Number(key) >>> 0;
+  return String(index) === key && index !== 2 ** 32 - 1;
 }

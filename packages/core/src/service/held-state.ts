@@ -1,13 +1,16 @@
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
-import { UndoTree } from "./draft.ts";
+import { CopyingTree } from "./copying-tree.ts";
 import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
+import { Transaction } from "./transaction.ts";
 
 /** A state that commands change as a whole or not at all. */
 export interface HeldState<State> {
   /** What checkpoints save of it. */
   readonly pages: PagedState;
+  /** Whether the cluster has the feature `plainReferences`. Set before the first command. */
+  plainReferences: boolean;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result): Result;
   /** Runs a query. */
@@ -25,21 +28,25 @@ export interface Snapshots<State> {
 /** Plain data, snapshot as canonical JSON. A command costs what it touches; a query that changes the state throws. */
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
-  #tree: UndoTree;
+  plainReferences = true;
+  #tree: CopyingTree;
 
   constructor(initial: State) {
-    this.#tree = new UndoTree(initial);
+    this.#tree = new CopyingTree(initial);
   }
 
   change<Result>(run: (state: State) => Result): Result {
     const tree = this.#tree;
-    const result = tree.change(() => run(tree.draft as State));
+    const result = this.plainReferences
+      ? new Transaction().change(tree.root, (state) => run(state as State))
+      : tree.change(() => run(tree.draft as State));
     this.pages.invalidate();
     return result;
   }
 
   read<Result>(run: (state: State) => Result): Result {
     const tree = this.#tree;
+    if (this.plainReferences) return new Transaction().read(tree.root, (state) => run(state as State));
     return tree.read(() => run(tree.draft as State));
   }
 
@@ -51,17 +58,19 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
     const state = decodeJson(bytes);
     if (typeof state !== "object" || state === null) throw new DecodeError("a state is an object or a list");
     checkCanonical(bytes, encodeJson(state));
-    this.#tree = new UndoTree(state);
+    this.#tree = new CopyingTree(state);
   }
 }
 
 /**
  * A state of any kind. Every command costs a snapshot of the whole state, so that one whose state has no snapshot fails
- * alone, and a restoration if it throws. That queries change nothing is their author's promise.
+ * alone. With `plainReferences`, every command and query gets a newly restored state, so neither a query nor a reference that was kept
+ * can change the state. Without that feature, the state is restored only after a command throws.
  */
 export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
   readonly #snapshots: Snapshots<State>;
+  plainReferences = true;
   #bytes: Uint8Array;
   #state: State;
 
@@ -73,7 +82,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
 
   change<Result>(run: (state: State) => Result): Result {
     try {
-      const result = run(this.#state);
+      const result = this.read(run);
       this.#bytes = this.#snapshots.snapshot(this.#state);
       this.pages.invalidate();
       return result;
@@ -84,6 +93,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   }
 
   read<Result>(run: (state: State) => Result): Result {
+    if (this.plainReferences) this.#state = this.#snapshots.restore(copyOf(this.#bytes));
     return run(this.#state);
   }
 

@@ -44,6 +44,11 @@ export interface PagedState {
    * are there.
    */
   copyInto?(entries: Entries, count: number): boolean;
+  /**
+   * Tells the service the feature level of its cluster, before the first command. Throws a `ConfigurationError` if the service cannot run at
+   * that level. The method is part of the state so that it also reaches a service that a program has wrapped.
+   */
+  setFeatureLevel?(featureLevel: number): void;
 }
 
 /** The operation or question is not one that the service knows how to read. The client's fault, and the state is as it was. */

@@ -2,7 +2,10 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Service } from "@destiny/core/service/service";
+import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
+import { parametersOf } from "../genesis/genesis.ts";
+import { guardProcess } from "../service/guard-service.ts";
 import { loadService } from "./load-service.ts";
 import { replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
@@ -23,6 +26,9 @@ async function serviceOf(program: string): Promise<Service> {
   const place = args.findIndex((arg) => arg === "--program" || arg.startsWith("--program="));
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
+  const { config } = parseArgs({ args, options: OPTIONS, strict: false }).values;
+  // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
+  if (typeof config === "string") guardProcess(parametersOf(loadReplicaConfiguration(config).genesis));
   return loadService(program);
 }
 

@@ -1,8 +1,12 @@
 import { resolve } from "node:path";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { Countdown } from "@destiny/crypto/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
+import { parametersOf } from "../genesis/genesis.ts";
+import { partLog } from "../observability/logger.ts";
+import { guardService } from "../service/guard-service.ts";
 import { endProcess } from "./end-process.ts";
 import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, runReplica } from "./run-replica.ts";
 import { serve } from "./serve.ts";
@@ -46,14 +50,22 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
     },
     (configuration, log) => {
       settleService(configuration, replicated, program);
-      return serve(configuration, log, replicated);
+      const logger = partLog(log.logger, "service");
+      const guarded = guardService(replicated, parametersOf(configuration.genesis), (level, event, fields) =>
+        logger[level](fields, event),
+      );
+      return serve(configuration, log, guarded);
     },
   );
   return endProcess(code);
 }
 
-/** Tells whoever forked this process which service it has; null if the service does not say. */
+/**
+ * Tells whoever forked this process which service it has; null if the service does not say. The answer is for a new cluster, so a service
+ * that cannot run at the newest feature level throws a `ConfigurationError`.
+ */
 function describe(service: Service = new KeyValue()): Promise<never> {
+  guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL }, () => undefined);
   return new Promise(() => {
     const end = (): never => process.exit(0);
     if (process.send === undefined) end();

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeJson } from "./canonical-json.ts";
-import { UndoTree } from "./draft.ts";
+import { CopyingTree } from "./copying-tree.ts";
 
 fc.configureGlobal({ seed: 1 });
 
@@ -75,7 +75,7 @@ test("a command does to a draft what it does to the data itself", () => {
   fc.assert(
     fc.property(steps, (list) => {
       const twin = fresh();
-      const tree = new UndoTree(fresh());
+      const tree = new CopyingTree(fresh());
       const results = tree.change(() => play(tree.draft, list));
       const expected = play(twin, list);
       expect(encodeJson(tree.root)).toEqual(encodeJson(twin));
@@ -88,8 +88,8 @@ test("a command does to a draft what it does to the data itself", () => {
 test("a command that throws changes nothing, whatever it did before", () => {
   fc.assert(
     fc.property(steps, steps, steps, (before, failing, after) => {
-      const tree = new UndoTree(fresh());
-      const twin = new UndoTree(fresh());
+      const tree = new CopyingTree(fresh());
+      const twin = new CopyingTree(fresh());
       for (const each of [tree, twin]) each.change(() => play(each.draft, before));
       const kept = encodeJson(tree.root);
       const attempt = (): void =>
@@ -109,7 +109,7 @@ test("a command that throws changes nothing, whatever it did before", () => {
 });
 
 const change = (root: Free, run: (state: Free) => unknown): string => {
-  const tree = new UndoTree(root);
+  const tree = new CopyingTree(root);
   tree.change(() => run(tree.draft));
   return JSON.stringify(tree.root);
 };
@@ -139,7 +139,7 @@ test("a place within itself is a copy too, and cannot grow without end", () => {
     }
   };
   expect(() => change({}, grow)).toThrow("levels");
-  const tree = new UndoTree({ a: {} });
+  const tree = new CopyingTree({ a: {} });
   const nest = (): void =>
     tree.change(() => {
       const state = tree.draft as Free;
@@ -147,12 +147,12 @@ test("a place within itself is a copy too, and cannot grow without end", () => {
     });
   for (let level = 2; level < 64; level += 1) nest();
   expect(nest).toThrow("levels");
-  expect(new UndoTree(tree.root).root).toEqual(tree.root);
+  expect(new CopyingTree(tree.root).root).toEqual(tree.root);
 });
 
 test("keys are listed in the same order however they came in", () => {
   const keys = (order: string[]): unknown => {
-    const tree = new UndoTree({});
+    const tree = new CopyingTree({});
     return tree.change(() => {
       const state = tree.draft as Free;
       for (const key of order) state[key] = 1;
@@ -165,7 +165,7 @@ test("keys are listed in the same order however they came in", () => {
 });
 
 test("objects have no inherited members, and none can be smuggled in", () => {
-  const tree = new UndoTree({ accounts: {} });
+  const tree = new CopyingTree({ accounts: {} });
   const { accounts } = tree.draft as Free;
   expect(accounts.constructor).toBeUndefined();
   expect(accounts.toString).toBeUndefined();
@@ -196,7 +196,7 @@ test.each<[string, (state: Free) => unknown]>([
 });
 
 test("whoever only reads cannot change anything", () => {
-  const tree = new UndoTree({ n: 1, list: [1], inner: {} });
+  const tree = new CopyingTree({ n: 1, list: [1], inner: {} });
   const state = tree.draft as Free;
   const attempts = [
     () => Reflect.set(state, "n", 2),

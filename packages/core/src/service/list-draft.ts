@@ -1,0 +1,138 @@
+import { PlainDataError } from "./canonical-json.ts";
+import { Draft, isIndex } from "./draft.ts";
+
+/** The most items that are passed to one call as arguments. */
+const ARGUMENTS_MAX = 4_096;
+
+/**
+ * A stored list during one transaction. The built-in methods of arrays work through the proxy. Only `shift`, `unshift` and `splice`
+ * are replaced, because they would otherwise assign every later item one by one.
+ */
+export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[]> {
+  /** All assigned values and holes are at indexes from `#from` to before `#to`. */
+  #from = 0;
+  #to = 0;
+  #hasMovedItems = false;
+  #items: Set<unknown> | undefined;
+
+  *changedKeys(): Generator<number> {
+    const end = Math.min(this.#to, this.target.length);
+    for (let index = this.#from; index < end; index += 1) yield index;
+  }
+
+  protected contains(child: object, key: string): boolean {
+    if (this.target[Number(key)] === child) return true;
+    if (!this.#hasMovedItems) return false;
+    this.#items ??= new Set(this.target);
+    return this.#items.has(child);
+  }
+
+  get(target: unknown[], key: string | symbol): unknown {
+    this.owner.checkReadable();
+    if (typeof key === "string" && Object.hasOwn(target, key))
+      return this.owner.expose(Reflect.get(target, key), this, key);
+    if (key === "shift") return () => this.#splice(0, 1, [])[0];
+    if (key === "unshift") return (...items: unknown[]) => this.#unshift(items);
+    if (key === "splice") return (...args: unknown[]) => this.#spliceByArguments(args);
+    return key === "__proto__" ? undefined : Reflect.get(target, key);
+  }
+
+  ownKeys(target: unknown[]): (string | symbol)[] {
+    this.owner.checkReadable();
+    return Reflect.ownKeys(target);
+  }
+
+  getOwnPropertyDescriptor(target: unknown[], key: string | symbol): PropertyDescriptor | undefined {
+    const value = this.get(target, key);
+    const descriptor = Reflect.getOwnPropertyDescriptor(target, key);
+    return descriptor && { ...descriptor, value };
+  }
+
+  set(target: unknown[], key: string | symbol, value: unknown): boolean {
+    this.owner.checkWritable();
+    if (key === "length") return this.#resize(Number(value));
+    if (typeof key !== "string" || !isIndex(key))
+      throw new PlainDataError(`a list in the state has only indexes, and ${String(key)} is not an index`);
+    const index = Number(key);
+    const next = this.owner.unwrap(value);
+    if (index in target && Object.is(target[index], next)) return true;
+    this.#recordItem(index, [next]);
+    target[index] = next;
+    return true;
+  }
+
+  deleteProperty(target: unknown[], key: string | symbol): boolean {
+    this.owner.checkWritable();
+    if (key === "length") return false;
+    if (!Object.hasOwn(target, key)) return true;
+    this.#recordItem(Number(key), []);
+    return Reflect.deleteProperty(target, key);
+  }
+
+  #recordItem(index: number, values: readonly unknown[]): void {
+    const { target } = this;
+    const { length } = target;
+    const old = target[index];
+    this.#markChanged(Math.min(index, length), index + 1);
+    this.owner.record(this, values, () => {
+      if (index < length) target[index] = old;
+      else target.length = length;
+    });
+  }
+
+  #resize(length: number): boolean {
+    const { target } = this;
+    const before = target.length;
+    if (length === before) return true;
+    const removed = target.slice(length);
+    target.length = length;
+    if (length > before) this.#markChanged(before, length);
+    this.owner.record(this, [], () => {
+      target.length = Math.min(before, length);
+      for (const item of removed) target.push(item);
+    });
+    return true;
+  }
+
+  #unshift(items: readonly unknown[]): number {
+    this.#splice(0, 0, items);
+    return this.target.length;
+  }
+
+  /** Reads the arguments as `Array.prototype.splice` does. */
+  #spliceByArguments(args: readonly unknown[]): unknown[] {
+    const { length } = this.target;
+    const relative = toInteger(args[0]);
+    const start = relative < 0 ? Math.max(length + relative, 0) : Math.min(relative, length);
+    const count = args.length === 1 ? length : Math.max(toInteger(args[1]), 0);
+    return this.#splice(start, count, args.slice(2));
+  }
+
+  #splice(start: number, count: number, items: readonly unknown[]): unknown[] {
+    const { owner, target } = this;
+    owner.checkWritable();
+    const inserted = items.map((item) => owner.unwrap(item));
+    const removed = target.splice(start, count, ...inserted);
+    this.#hasMovedItems = true;
+    if (this.#to > start) {
+      if (this.#from > start) this.#from = Math.max(start, this.#from - removed.length);
+      this.#to += inserted.length;
+    }
+    if (inserted.length > 0) this.#markChanged(start, start + inserted.length);
+    owner.record(this, inserted, () => {
+      target.splice(start, inserted.length);
+      for (let at = 0; at < removed.length; at += ARGUMENTS_MAX)
+        target.splice(start + at, 0, ...removed.slice(at, at + ARGUMENTS_MAX));
+    });
+    return removed.map((item, index) => owner.expose(item, this, String(start + index)));
+  }
+
+  #markChanged(from: number, to: number): void {
+    this.#from = this.#to === 0 ? from : Math.min(this.#from, from);
+    this.#to = Math.max(this.#to, to);
+  }
+}
+
+function toInteger(value: unknown): number {
+  return Math.trunc(Number(value)) || 0;
+}

@@ -1,0 +1,76 @@
+import { checkKey, PlainDataError } from "./canonical-json.ts";
+import { Draft, isIndex } from "./draft.ts";
+
+type Members = Record<string, unknown>;
+
+/**
+ * A stored object during one transaction. The object has no inherited members, so a key that a client chooses, such as
+ * `constructor`, is a key like any other.
+ */
+export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members> {
+  /** The existing keys that the command assigned, and whether each is new. New keys are in the order of their creation. */
+  #written: Map<string, boolean> | undefined;
+
+  changedKeys(): Iterable<string> {
+    return this.#written?.keys() ?? [];
+  }
+
+  protected contains(child: object, key: string): boolean {
+    return this.target[key] === child;
+  }
+
+  get(target: Members, key: string | symbol): unknown {
+    this.owner.checkReadable();
+    if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
+    return Object.hasOwn(target, key) ? this.owner.expose(target[key], this, key) : undefined;
+  }
+
+  /** The order of a plain object that was parsed from the state's canonical JSON when the command began. */
+  ownKeys(target: Members): string[] {
+    this.owner.checkReadable();
+    const keys = Object.keys(target);
+    const firstName = keys.findIndex((key) => !isIndex(key));
+    if (firstName === -1) return keys;
+    const names = keys.splice(firstName);
+    const isNew = (key: string): boolean => this.#written?.get(key) === true;
+    return keys.concat(names.filter((key) => !isNew(key)).sort(), names.filter(isNew));
+  }
+
+  getOwnPropertyDescriptor(target: Members, key: string | symbol): PropertyDescriptor | undefined {
+    if (!this.has(target, key)) return undefined;
+    return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
+  }
+
+  set(target: Members, key: string | symbol, value: unknown): boolean {
+    this.owner.checkWritable();
+    if (typeof key !== "string") throw new PlainDataError("a symbol as a key is not plain data");
+    const existed = Object.hasOwn(target, checkKey(key));
+    const old = target[key];
+    const next = this.owner.unwrap(value);
+    if (existed && Object.is(old, next)) return true;
+    target[key] = next;
+    this.#written ??= new Map();
+    if (!this.#written.has(key)) this.#written.set(key, !existed);
+    this.owner.record(this, [next], () => {
+      if (existed) target[key] = old;
+      else delete target[key];
+    });
+    return true;
+  }
+
+  deleteProperty(target: Members, key: string | symbol): boolean {
+    this.owner.checkWritable();
+    if (typeof key !== "string" || !Object.hasOwn(target, key)) return true;
+    const old = target[key];
+    delete target[key];
+    this.#written?.delete(key);
+    this.owner.record(this, [], () => {
+      target[key] = old;
+    });
+    return true;
+  }
+}
+
+function toPrimitive(): string {
+  return "[object Object]";
+}

@@ -1,0 +1,44 @@
+import type { Json } from "./canonical-json.ts";
+
+/** How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values are frozen. */
+export const OPEN_BYTES_MAX: number = 16 * 1024 * 1024;
+
+/** An object that the running command got from a collection or set in a collection. */
+interface OpenValue {
+  readonly value: Json;
+  /** Writes the object to its collection if the object has changed. */
+  readonly save: () => void;
+}
+
+/**
+ * The objects that the running command may change in place, by the name of their entry. They stay in memory until the command ends, so
+ * a collection behaves like a `Map`: `get` gives the same object each time, and a change after `get` or `set` counts.
+ */
+export class OpenValues {
+  readonly #values = new Map<string, OpenValue>();
+  #bytesRead = 0;
+
+  get(name: string): Json | undefined {
+    return this.#values.get(name)?.value;
+  }
+
+  /** Counts a value that was read, and says whether the value is within {@link OPEN_BYTES_MAX}. */
+  admit(bytes: number): boolean {
+    this.#bytesRead += bytes;
+    return this.#bytesRead <= OPEN_BYTES_MAX;
+  }
+
+  set(name: string, value: Json, save: () => void): void {
+    if (typeof value === "object" && value !== null) this.#values.set(name, { value, save });
+    else this.#values.delete(name);
+  }
+
+  delete(name: string): void {
+    this.#values.delete(name);
+  }
+
+  /** Writes all changed objects to their collections. Throws if an object is no longer a valid value. */
+  save(): void {
+    for (const { save } of this.#values.values()) save();
+  }
+}

@@ -1,0 +1,109 @@
+import { checkScalar, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
+import type { Draft, DraftOwner, Location } from "./draft.ts";
+import { ListDraft } from "./list-draft.ts";
+import { ObjectDraft } from "./object-draft.ts";
+
+/** The state was used while the command or query that received it was not running. */
+export class StateOutsideCommandError extends Error {
+  override readonly name = "StateOutsideCommandError";
+
+  constructor() {
+    super(
+      "the state was used after its command or query had ended: " +
+        "do not keep parts of the state in outer variables, callbacks or promises",
+    );
+  }
+}
+
+/**
+ * One command or query on a tree of plain data. The function sees the stored objects through proxies that keep an undo log, and sees
+ * the objects that it creates as they are, so references behave as they do on plain objects. When a command returns, the values that it
+ * assigned are checked and copied. The stored state is therefore always a tree that shares nothing with the service's variables.
+ * A transaction is used once. The cost depends on what the function touches, not on the size of the state.
+ */
+export class Transaction implements DraftOwner {
+  /** The draft of each stored object that was read, under the object and under its proxy. */
+  readonly #drafts = new Map<object, Draft>();
+  readonly #changed = new Set<Draft>();
+  /** The objects that the command assigned: new objects, and stored objects that it moved or put in a second place. */
+  readonly #assigned = new Set<unknown>();
+  readonly #undo: (() => void)[] = [];
+  #mode: "write" | "read" | "ended" = "read";
+
+  /** Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes are undone. */
+  change<Result>(root: object, run: (state: object) => Result): Result {
+    try {
+      this.#mode = "write";
+      const result = run(this.#open(root, null));
+      this.#mode = "read";
+      this.#commit();
+      return result;
+    } catch (error) {
+      for (const undo of this.#undo.reverse()) undo();
+      throw error;
+    } finally {
+      this.#mode = "ended";
+    }
+  }
+
+  /** Runs a query. A change throws a {@link PlainDataError}. */
+  read<Result>(root: object, run: (state: object) => Result): Result {
+    try {
+      return run(this.#open(root, null));
+    } finally {
+      this.#mode = "ended";
+    }
+  }
+
+  checkReadable(): void {
+    if (this.#mode === "ended") throw new StateOutsideCommandError();
+  }
+
+  checkWritable(): void {
+    this.checkReadable();
+    if (this.#mode === "read") throw new PlainDataError("a query does not change the state");
+  }
+
+  expose(value: unknown, parent: Draft, key: string): unknown {
+    if (typeof value !== "object" || value === null) return value;
+    const draft = this.#drafts.get(value);
+    if (draft !== undefined) return draft.proxy;
+    return this.#assigned.has(value) ? value : this.#open(value, { parent, key });
+  }
+
+  unwrap(value: unknown): unknown {
+    return typeof value === "object" && value !== null ? (this.#drafts.get(value)?.target ?? value) : value;
+  }
+
+  record(draft: Draft, values: readonly unknown[], undo: () => void): void {
+    for (const value of values) if (typeof value === "object" && value !== null) this.#assigned.add(value);
+    this.#changed.add(draft);
+    this.#undo.push(undo);
+  }
+
+  #open(target: object, location: Location | null): object {
+    const draft = Array.isArray(target)
+      ? new ListDraft(this, target, location)
+      : new ObjectDraft(this, target as Record<string, unknown>, location);
+    this.#drafts.set(target, draft).set(draft.proxy, draft);
+    return draft.proxy;
+  }
+
+  /** Makes all copies before it stores the first, because the undo log does not cover these writes. */
+  #commit(): void {
+    const copies: [target: Record<string, unknown>, key: string | number, copy: Json][] = [];
+    const unwrap = (value: object): object => this.unwrap(value) as object;
+    for (const draft of this.#changed) {
+      // A draft that has left its place is either no part of the state, or is copied at its new place.
+      if (!draft.isInPlace()) continue;
+      const target = draft.target as Record<string, unknown>;
+      for (const key of draft.changedKeys()) {
+        const value = target[key];
+        if (typeof value !== "object") checkScalar(value);
+        else if (this.#assigned.has(value))
+          copies.push([target, key, ownedCopy(value, draft.depth + 1, unwrap)]);
+      }
+    }
+    for (const [target, key, copy] of copies) target[key] = copy;
+  }
+}

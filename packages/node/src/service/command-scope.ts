@@ -1,0 +1,23 @@
+/**
+ * Which code is running: the replica's own, a service's below feature level 3, or a service's that the guard applies to. Service
+ * functions are synchronous, so one variable is enough, and entering a scope costs one assignment.
+ */
+export type Scope = "replica" | "unguarded service" | "guarded service";
+
+let current: Scope = "replica";
+
+/** The scope of the code that is running. */
+export function currentScope(): Scope {
+  return current;
+}
+
+/** Runs a function in a scope. */
+export function inScope<Result>(scope: Scope, run: () => Result): Result {
+  const outer = current;
+  current = scope;
+  try {
+    return run();
+  } finally {
+    current = outer;
+  }
+}

@@ -1,0 +1,154 @@
+import nodeCrypto from "node:crypto";
+import { syncBuiltinESMExports } from "node:module";
+import timers from "node:timers";
+import promisedTimers from "node:timers/promises";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { currentScope } from "./command-scope.ts";
+
+type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
+/** What a guarded service gets in place of a built-in function. */
+type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
+
+// These texts become part of replies, on which replicas must agree. Changing one needs a new feature level.
+const CLOCK = "each replica has its own clock. Pass the time as an argument";
+const RANDOM = "each replica would draw another value. Pass the value as an argument";
+const LATER = "a command must finish its work before it returns";
+const LOCALE =
+  "the result depends on the machine's locale and version of Node. Compare with <, and format in the client";
+
+const TIMERS = ["setTimeout", "setInterval", "setImmediate"];
+const NODE_RANDOM = ["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID"];
+const NODE_KEYS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
+
+let isInstalled = false;
+
+/**
+ * Replaces the built-in functions whose results differ between replicas. A replacement calls the original unless a guarded service is
+ * running. The guard catches mistakes and is no sandbox: it does not cover files, `process.env`, or functions that were stored in
+ * variables before this call.
+ */
+export function installDeterminismGuard(): void {
+  if (isInstalled) return;
+  isInstalled = true;
+  guardClock();
+  guardRandomness();
+  guardTimers();
+  guardLocale();
+  // `structuredClone` refuses proxies, and the state consists of proxies.
+  replace(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
+    original.call(self, withoutProxies(value, new Map()), ...rest),
+  );
+  syncBuiltinESMExports();
+}
+
+/** Sets the time zone of this process to UTC, so that local dates mean the same at every replica. */
+export function useUtc(): void {
+  process.env["TZ"] = "UTC";
+  if ([0, 6].every((month) => new Date(2030, month).getTimezoneOffset() === 0)) return;
+  throw new ConfigurationError("the replica cannot set its time zone: start the process with TZ=UTC");
+}
+
+function guardClock(): void {
+  refuse(Date, "Date.", ["now"], CLOCK);
+  refuse(Object.getPrototypeOf(performance), "performance.", ["now"], CLOCK);
+  refuse(process.hrtime, "process.hrtime.", ["bigint"], CLOCK);
+  refuse(process, "process.", ["hrtime", "uptime"], CLOCK);
+  const { Temporal } = globalThis as { Temporal?: { Now: object } };
+  if (Temporal !== undefined)
+    refuse(Temporal.Now, "Temporal.Now.", Object.getOwnPropertyNames(Temporal.Now), CLOCK);
+
+  const NativeDate = Date;
+  function GuardedDate(...args: unknown[]): unknown {
+    if (currentScope() === "guarded service" && (new.target === undefined || args.length === 0))
+      throw refusal(new.target === undefined ? "Date" : "new Date", CLOCK);
+    if (new.target === undefined) return NativeDate();
+    return Reflect.construct(NativeDate, args, new.target === GuardedDate ? NativeDate : new.target);
+  }
+  Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
+  NativeDate.prototype.constructor = GuardedDate;
+  globalThis.Date = GuardedDate as unknown as DateConstructor;
+}
+
+function guardRandomness(): void {
+  refuse(Math, "Math.", ["random"], RANDOM);
+  refuse(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM);
+  refuse(nodeCrypto, "crypto.", [...NODE_RANDOM, ...NODE_KEYS], RANDOM);
+}
+
+function guardTimers(): void {
+  refuse(globalThis, "", [...TIMERS, "queueMicrotask", "fetch"], LATER);
+  refuse(timers, "", TIMERS, LATER);
+  refuse(promisedTimers, "", TIMERS, LATER);
+}
+
+function guardLocale(): void {
+  refuse(String.prototype, "", ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"], LOCALE);
+  refuse(Date.prototype, "", ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"], LOCALE);
+  for (const type of [Number, BigInt, Array]) refuse(type.prototype, "", ["toLocaleString"], LOCALE);
+  // These texts end with the name of the time zone in the machine's language.
+  for (const name of ["toString", "toTimeString"]) {
+    replace(Date.prototype, name, (original, self) =>
+      String(original.call(self)).replace(/\(.*\)$/, "(Coordinated Universal Time)"),
+    );
+  }
+  // Guarding the methods also covers objects that the service's module created when it was loaded.
+  for (const name of Object.getOwnPropertyNames(Intl)) {
+    const { prototype } = Reflect.get(Intl, name) as { prototype?: object };
+    if (prototype !== undefined) guardIntlMethods(prototype);
+  }
+}
+
+function guardIntlMethods(prototype: object): void {
+  const substitute = (): never => {
+    throw new Error(`Intl cannot be used in a service: ${LOCALE}`);
+  };
+  for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    if (name !== "constructor" && get === undefined) replace(prototype, name, substitute);
+    if (get === undefined || (name !== "compare" && name !== "format")) continue;
+    // These two getters return bound functions, which a module may keep.
+    Object.defineProperty(prototype, name, {
+      get(this: unknown) {
+        return guarded(get.call(this) as AnyFunction, substitute);
+      },
+    });
+  }
+}
+
+function refuse(owner: object, prefix: string, names: readonly string[], reason: string): void {
+  for (const name of names) {
+    replace(owner, name, () => {
+      throw refusal(prefix + name, reason);
+    });
+  }
+}
+
+function refusal(name: string, reason: string): Error {
+  return new Error(`${name}() cannot be used in a service: ${reason}`);
+}
+
+function replace(owner: object, name: string, substitute: Substitute): void {
+  const original: unknown = Reflect.get(owner, name);
+  if (typeof original === "function") Reflect.set(owner, name, guarded(original as AnyFunction, substitute));
+}
+
+function guarded(original: AnyFunction, substitute: Substitute): AnyFunction {
+  function replacement(this: unknown, ...args: unknown[]): unknown {
+    return currentScope() === "guarded service"
+      ? substitute(original, this, args)
+      : original.apply(this, args);
+  }
+  // Keeps the name, and members such as `process.hrtime.bigint` and the one that `util.promisify` reads.
+  return Object.defineProperties(replacement, Object.getOwnPropertyDescriptors(original));
+}
+
+/** A copy of all lists and plain objects in a value that preserves shared references. */
+function withoutProxies(value: unknown, copies: Map<object, object>): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (!Array.isArray(value) && Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const known = copies.get(value);
+  if (known !== undefined) return known;
+  const copy: object = Array.isArray(value) ? new Array(value.length) : Object.create(null);
+  copies.set(value, copy);
+  for (const [key, member] of Object.entries(value)) Reflect.set(copy, key, withoutProxies(member, copies));
+  return copy;
+}

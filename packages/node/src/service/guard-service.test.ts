@@ -1,0 +1,91 @@
+import { randomBytes, randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
+import { collection } from "@destiny/core/service/collection";
+import { defineService } from "@destiny/core/service/define-service";
+import { expect, test } from "vitest";
+import { guardService } from "./guard-service.ts";
+
+const log = (): void => undefined;
+
+function resultOf(command: (state: { list: number[] }) => unknown, featureLevel = 3): unknown {
+  const defined = defineService({ name: "any", initial: () => ({ list: [1] }), commands: { command } });
+  return decodeJson(guardService(defined.create(), { featureLevel }, log).apply(defined.command("command")));
+}
+
+const collator = new Intl.Collator();
+
+test.each<[string, () => unknown]>([
+  ["Date.now()", () => Date.now()],
+  ["new Date()", () => new Date()],
+  ["Date()", () => Date()],
+  ["performance.now()", () => performance.now()],
+  ["process.hrtime()", () => process.hrtime()],
+  ["process.hrtime.bigint()", () => process.hrtime.bigint()],
+  ["Math.random()", () => Math.random()],
+  ["crypto.randomUUID()", () => crypto.randomUUID()],
+  ["crypto.randomUUID()", () => randomUUID()],
+  ["crypto.randomBytes()", () => randomBytes(1)],
+  ["setTimeout()", () => setTimeout(log)],
+  ["setTimeout()", () => sleep(0)],
+  ["setImmediate()", () => setImmediate(log)],
+  ["queueMicrotask()", () => queueMicrotask(log)],
+  ["localeCompare()", () => "a".localeCompare("b")],
+  ["toLocaleString()", () => (1000).toLocaleString()],
+  ["toLocaleDateString()", () => new Date(0).toLocaleDateString()],
+  ["Intl", () => collator.compare("a", "b")],
+  ["Intl", () => new Intl.DateTimeFormat().format()],
+  ["Intl", () => new Intl.DateTimeFormat().resolvedOptions()],
+])("%s throws inside a command, and works outside and at level 2", (name, use) => {
+  expect(() => resultOf(use)).toThrow(`${name} cannot be used in a service`);
+  expect(use).not.toThrow();
+  expect(resultOf(() => void use(), 2)).toBeNull();
+});
+
+test("local dates are in UTC, whatever the machine's time zone", () => {
+  process.env["TZ"] = "Asia/Tokyo";
+  const noon = (): Date => new Date("2030-01-01T12:00");
+  expect(resultOf(() => noon().toISOString(), 2)).toBe("2030-01-01T03:00:00.000Z");
+  const defined = defineService({
+    name: "dates",
+    initial: () => ({ due: noon().toISOString() }),
+    commands: { dates: ({ due }) => [due, noon().toISOString(), `${new Date(0)}`] },
+  });
+  const service = guardService(defined.create(), { featureLevel: 3 }, log);
+  expect(decodeJson(service.apply(defined.command("dates")))).toEqual([
+    "2030-01-01T12:00:00.000Z",
+    "2030-01-01T12:00:00.000Z",
+    "Thu Jan 01 1970 00:00:00 GMT+0000 (Coordinated Universal Time)",
+  ]);
+});
+
+test("the clock in initial refuses the start", () => {
+  const defined = defineService({ name: "born", initial: () => ({ at: Date.now() }), commands: {} });
+  expect(() => guardService(defined.create(), { featureLevel: 3 }, log)).toThrow(/initial .* Date\.now/);
+});
+
+test("structuredClone copies a part of the state", () => {
+  expect(resultOf((state) => [structuredClone(state).list.push(2), state.list])).toEqual([2, [1]]);
+});
+
+test("the replaced functions behave as before outside commands", async () => {
+  resultOf(() => null);
+  class Day extends Date {}
+  expect(new Day(5)).toBeInstanceOf(Day);
+  expect(structuredClone(new Date(5))).toBeInstanceOf(Date);
+  expect([new Date(5).constructor, Date.name, Date.UTC(1970)]).toEqual([Date, "Date", 0]);
+  expect(await promisify(setTimeout)(0, "done")).toBe("done");
+});
+
+test("the replica's store may use the clock while a command reads from it", () => {
+  const defined = defineService({
+    name: "stored",
+    collections: { items: collection<number>() },
+    commands: { read: ({ items }) => items.get("a") },
+  });
+  const service = guardService(defined.create(), { featureLevel: 3 }, log);
+  const get = (): Uint8Array => encodeJson(Math.sign(Date.now()));
+  service.state.moveInto?.({ get, put: () => false, delete: () => false, entries: () => [] });
+  expect(decodeJson(service.apply(defined.command("read")))).toBe(1);
+});

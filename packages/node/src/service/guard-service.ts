@@ -1,0 +1,67 @@
+import { hasFeature } from "@destiny/core/kernel/features";
+import { KeyValue } from "@destiny/core/service/key-value";
+import type { PagedState, Service } from "@destiny/core/service/service";
+import type { Entries } from "@destiny/core/state-tree/state-tree";
+import type { HostLog } from "../host/types.ts";
+import { inScope, type Scope } from "./command-scope.ts";
+import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
+import { surviveLateErrors } from "./late-errors.ts";
+
+interface Level {
+  readonly featureLevel?: number | undefined;
+}
+
+/** Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both. Returns whether it does. */
+export function guardProcess(parameters: Level): boolean {
+  if (!hasFeature(parameters, "guardedCommands")) return false;
+  installDeterminismGuard();
+  useUtc();
+  return true;
+}
+
+/**
+ * Tells a service the feature level of its cluster, and returns the service that the replica runs. From level 3 on, the clock,
+ * randomness, timers and the locale throw inside the service's functions, and the process uses UTC. Throws a `ConfigurationError` if
+ * the service cannot run at this level.
+ */
+export function guardService(service: Service, { featureLevel = 1 }: Level, log: HostLog): Service {
+  if (service instanceof KeyValue) return service;
+  surviveLateErrors(log);
+  const scope: Scope = guardProcess({ featureLevel }) ? "guarded service" : "unguarded service";
+  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel));
+  return {
+    ...(service.id === undefined ? {} : { id: service.id }),
+    state: withUnguardedStore(service.state),
+    apply: (operation) => inScope(scope, () => service.apply(operation)),
+    query: (question) => inScope(scope, () => service.query(question)),
+  };
+}
+
+/** A command may read its entries from the disk, and the replica's store needs the clock and timers for that. */
+function withUnguardedStore(state: PagedState): PagedState {
+  const { moveInto, copyInto } = state;
+  if (moveInto === undefined) return state;
+  return {
+    get pageCount() {
+      return state.pageCount;
+    },
+    takeDirty: () => state.takeDirty(),
+    page: (index) => state.page(index),
+    load: (pages) => state.load(pages),
+    moveInto: (entries) => moveInto.call(state, unguarded(entries)),
+    ...(copyInto && { copyInto: (entries, count) => copyInto.call(state, unguarded(entries), count) }),
+  };
+}
+
+function unguarded(entries: Entries): Entries {
+  return {
+    get: (key) => inScope("replica", () => entries.get(key)),
+    put: (key, value) => inScope("replica", () => entries.put(key, value)),
+    delete: (key) => inScope("replica", () => entries.delete(key)),
+    *entries() {
+      const iterator = inScope("replica", () => entries.entries()[Symbol.iterator]());
+      const next = () => inScope("replica", () => iterator.next());
+      for (let step = next(); step.done !== true; step = next()) yield step.value;
+    },
+  };
+}

@@ -1,0 +1,73 @@
+import { writeSync } from "node:fs";
+import { inspect } from "node:util";
+import { promiseHooks } from "node:v8";
+import { StateOutsideCommandError } from "@destiny/core/service/transaction";
+import type { HostLog } from "../host/types.ts";
+import { currentScope } from "./command-scope.ts";
+
+/** The promises that a service created, in a command or in the continuation of such a promise. */
+const servicePromises = new WeakSet<Promise<unknown>>();
+let isInContinuation = false;
+let followsContinuations = false;
+let log: HostLog | undefined;
+let errors = 0;
+
+/**
+ * Keeps the process running when a promise of the service is rejected, or when a callback uses the state after its command. Such errors
+ * are logged. Every other unhandled error still ends the process, because it may be a defect of the replica.
+ */
+export function surviveLateErrors(hostLog: HostLog): void {
+  const isInstalled = log !== undefined;
+  log = hostLog;
+  if (isInstalled) return;
+  promiseHooks.onInit((promise: Promise<unknown>) => {
+    if (!isInContinuation && currentScope() === "replica") return;
+    servicePromises.add(promise);
+    followContinuations();
+  });
+  process.on("unhandledRejection", (reason, promise) => {
+    if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) report(reason);
+    else if (process.listenerCount("unhandledRejection") === 1) throw reason;
+  });
+  process.on("uncaughtException", (error) => {
+    if (error instanceof StateOutsideCommandError) report(error);
+    else if (process.listenerCount("uncaughtException") === 1) exitWith(error);
+  });
+}
+
+/** These hooks slow every promise of the process, so they are installed only once the service has created a promise. */
+function followContinuations(): void {
+  if (followsContinuations) return;
+  followsContinuations = true;
+  promiseHooks.createHook({
+    before: (promise) => {
+      isInContinuation = servicePromises.has(promise);
+    },
+    after: () => {
+      isInContinuation = false;
+    },
+  });
+}
+
+/** Logs the 1st, 2nd, 4th, 8th error and so on, because clients can cause any number. */
+function report(error: unknown): void {
+  errors += 1;
+  if (!Number.isInteger(Math.log2(errors))) return;
+  log?.(
+    "error",
+    "the service failed after its command had ended: commands must not use promises or callbacks",
+    {
+      error: inspect(error, { customInspect: false }),
+      count: errors,
+    },
+  );
+}
+
+/** Does what Node does with an uncaught exception when no listener exists. */
+function exitWith(error: unknown): never {
+  try {
+    writeSync(2, `${inspect(error)}\n`);
+  } finally {
+    process.exit(1);
+  }
+}
