@@ -24,6 +24,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   experiment: async () => (await import("./commands/experiment.ts")).experimentCommand(),
   claims: async () => (await import("./commands/claims.ts")).claimsCommand(),
   inspect: async () => (await import("./commands/inspect.ts")).inspectCommand(),
+  compact: async () => (await import("./commands/compact.ts")).compactCommand(),
 };
 
 /** Runs the command line, and gives its exit status: 0 done, 1 failed, 2 wrong usage. */

@@ -56,6 +56,16 @@ export interface StoredCheckpoint extends CheckpointHeader {
   version(index: number): SequenceNumber | undefined;
 }
 
+/** The checkpoints that a compaction keeps. */
+export interface NeededCheckpoints {
+  /** The records that describe them. */
+  readonly records: readonly Change[];
+  /** The keys of their pages. */
+  readonly pages: readonly Buffer[];
+  /** The numbers of their nodes, ascending. */
+  readonly nodes: Float64Array;
+}
+
 /** The checkpoints of a store: the newest, and those that are kept beside it for as long as peers fetch them. */
 export class Checkpoints {
   readonly #database: SealedDatabase;
@@ -157,6 +167,28 @@ export class Checkpoints {
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     const header = this.#headers.find((kept) => kept.seq === seq);
     return header === undefined ? undefined : this.#read(header, index);
+  }
+
+  /**
+   * What a compacted copy of the store needs: the newest checkpoint at or below the stable slot, and all later ones. This object must not
+   * be used afterwards.
+   */
+  needed(stable: SequenceNumber): NeededCheckpoints {
+    const first = this.#headers.findLastIndex(({ seq }) => seq <= stable);
+    const headers = this.#headers.slice(Math.max(0, first));
+    const unneeded = [...this.#leftovers, ...this.#versions.prune(headers)];
+    const dropped = new Set(unneeded.map((key) => key.toString("hex")));
+    const pages = [...this.#database.keys(RANGES.pages.start, RANGES.pages.end)];
+    const free = new Set(this.#garbage.take(headers.slice(0, -1).map(rangeOf)));
+    const end = Math.max(1, ...headers.map(({ nodesEnd = 1 }) => nodesEnd));
+    return {
+      records: [
+        { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(headers)), isNew: true },
+        { key: GARBAGE_KEY, value: this.#garbage.encode(), isNode: true },
+      ],
+      pages: pages.filter((key) => !dropped.has(key.toString("hex"))),
+      nodes: this.#nodes.numbers().filter((id) => id < end && !free.has(id)),
+    };
   }
 
   #stored(header: CheckpointHeader): StoredCheckpoint {

@@ -1,4 +1,13 @@
-import { closeSync, existsSync, fstatSync, ftruncate, openSync, readSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  ftruncate,
+  ftruncateSync,
+  openSync,
+  readSync,
+} from "node:fs";
 import { promisify } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { writeZeroes } from "@destiny/crypto/files/writing";
@@ -102,6 +111,18 @@ export class DataFile {
       closeSync(fd);
     }
     return true;
+  }
+
+  /** Gives a file that LMDB wrote without reservations, and has closed, the length that its header says. */
+  static fit(path: string): void {
+    const fd = openSync(path, "r+");
+    try {
+      const { lastPage, pageBytes } = newestHeader(fd, path);
+      ftruncateSync(fd, (lastPage + 1) * pageBytes);
+      fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
   }
 
   /** Size of the file, in bytes; the disk space in use can be less. */

@@ -5,10 +5,11 @@ import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
 import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Checkpoints } from "./checkpoint.ts";
+import { finishCompaction } from "./compaction-files.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import { parseLogKey, RANGES } from "./layout.ts";
 import type { NodeFile } from "./node-file.ts";
-import { NodeTable } from "./node-table.ts";
+import { readOnlyNodes } from "./node-table.ts";
 import * as opening from "./opening.ts";
 import { Retention } from "./retention.ts";
 import type { SealedDatabase } from "./sealed-database.ts";
@@ -45,7 +46,7 @@ export interface Inspection {
 }
 
 /**
- * Reads the whole store of a stopped replica and verifies every checksum. Changes nothing.
+ * Reads the whole store of a stopped replica and verifies every checksum. Changes nothing, except that it finishes an interrupted compaction.
  * @throws ConfigurationError when there is no store, its replica runs, or its file cannot be opened at all
  */
 export async function inspectStore(dir: string): Promise<Inspection> {
@@ -53,6 +54,7 @@ export async function inspectStore(dir: string): Promise<Inspection> {
   const lock = DirectoryLock.take(dir);
   let database: SealedDatabase | null = null;
   try {
+    finishCompaction(dir);
     if (!opening.checkDataFile(dir)) throw noStore(dir);
     const opened = opening.openDatabase(dir, true);
     database = opened;
@@ -111,7 +113,7 @@ function inspectCheckpoint(
     attempt(damage, () => database.read(key));
     pages += 1;
   }
-  const table = attempt(damage, () => nodesIn(database, file));
+  const table = attempt(damage, () => readOnlyNodes(database, file));
   if (table === undefined) return null;
   const checkpoint = attempt(damage, () => new Checkpoints(database, table).newest());
   if (checkpoint === undefined) return null;
@@ -124,12 +126,6 @@ function inspectCheckpoint(
       damage.push(`Node ${id} of the state's tree after slot ${each.seq} is damaged or missing.`);
   }
   return { seq, cut, pageCount, pages, metaBytes: meta.byteLength, nodes: seen.size };
-}
-
-/** To be read only. */
-function nodesIn(database: SealedDatabase, file: NodeFile): NodeTable {
-  const nothing = (): void => undefined;
-  return new NodeTable({ database, file, commit: async () => undefined, stored: nothing, failed: nothing });
 }
 
 /** Notes damage and goes on. */

@@ -335,6 +335,12 @@ export class NodeTable implements NodeStore {
   }
 }
 
+/** The nodes of a store that no replica has open, to be read only. */
+export function readOnlyNodes(database: SealedDatabase, file: NodeFile): NodeTable {
+  const nothing = (): void => undefined;
+  return new NodeTable({ database, file, commit: async () => undefined, stored: nothing, failed: nothing });
+}
+
 /** Lets the event loop turn. Gives the time at which it has to turn again. */
 async function nextSlice(): Promise<number> {
   const before = performance.now();

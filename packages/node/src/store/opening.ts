@@ -54,7 +54,8 @@ export function checkNodes(dir: string, file: NodeFile): void {
   if (!file.isWhole) throw damaged(nodesPath(dir), "it is missing or was cut short");
 }
 
-function nodesPath(dir: string): string {
+/** Path of the file of nodes in a store's directory. */
+export function nodesPath(dir: string): string {
   return join(dir, "nodes.dat");
 }
 

@@ -11,6 +11,7 @@ import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { releaseFilePages } from "@destiny/crypto/memory/file-pages";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./checkpoint.ts";
+import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./data-file.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import { GroupCommit, type KeptRun } from "./group-commit.ts";
@@ -152,6 +153,7 @@ export class Store {
     let database: SealedDatabase | null = null;
     let nodeFile: NodeFile | null = null;
     try {
+      finishCompaction(dir);
       const expected = opening.identityOf(options.cluster, options.replica);
       const exists = opening.checkDataFile(dir);
       const tail = options.keeper === undefined ? null : await KeptTail.recall(await options.keeper());

@@ -1,0 +1,39 @@
+import { existsSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { syncDirectory } from "@destiny/crypto/files/writing";
+import { dataPath, nodesPath } from "./opening.ts";
+import { withAdvice } from "./opening-errors.ts";
+
+/** The folder in which a compaction writes its copy of a store. Nothing depends on it. */
+export function draftDirectory(dir: string): string {
+  return join(dir, "compacting");
+}
+
+/** The name of that folder once the copy is complete and durable. From then on the copy is the store. */
+function completeDirectory(dir: string): string {
+  return join(dir, "compacted");
+}
+
+/** Replaces a store's files by those of the draft. One rename decides; {@link finishCompaction} does the rest, also after a crash. */
+export function commitCompaction(dir: string): void {
+  syncDirectory(draftDirectory(dir));
+  renameSync(draftDirectory(dir), completeDirectory(dir));
+  finishCompaction(dir);
+}
+
+/** Moves a complete copy into place, and deletes an incomplete one. To be called under the directory's lock, before its files are read. */
+export function finishCompaction(dir: string): void {
+  withAdvice(dataPath(dir), () => {
+    rmSync(draftDirectory(dir), { recursive: true, force: true });
+    const complete = completeDirectory(dir);
+    if (!existsSync(complete)) return;
+    // The deciding rename must be durable before any file is replaced.
+    syncDirectory(dir);
+    for (const pathIn of [nodesPath, dataPath]) {
+      if (existsSync(pathIn(complete))) renameSync(pathIn(complete), pathIn(dir));
+    }
+    syncDirectory(dir);
+    rmSync(complete, { recursive: true });
+    syncDirectory(dir);
+  });
+}

@@ -1,0 +1,148 @@
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
+import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type Compaction, type CompactionOptions, compactStore } from "./compaction.ts";
+import { logKey, retirementKey } from "./layout.ts";
+import { Store } from "./store.ts";
+import { encodeUnit, unitOf } from "./unit.ts";
+
+const hooks = vi.hoisted(() => ({ beforeRename: (): void => undefined, afterRename: (): void => undefined }));
+vi.mock("node:fs", async (original) => {
+  const fs = await original<typeof import("node:fs")>();
+  const renameSync = (from: string, to: string): void => {
+    hooks.beforeRename();
+    fs.renameSync(from, to);
+    hooks.afterRename();
+  };
+  return { ...fs, renameSync };
+});
+
+const IDENTITY = { cluster: "c".repeat(32), replica: 0, keptKinds: [9] };
+const NODES = 600;
+const IDS = Array.from({ length: NODES }, (_, at) => at + 1);
+/** The nodes that the second checkpoint still has. */
+const SURVIVORS = IDS.filter((id) => id % 100 === 0);
+let parent: string;
+let dir: string;
+
+beforeEach(() => {
+  parent = mkdtempSync(join(tmpdir(), "compaction-"));
+  dir = join(parent, "store");
+});
+
+afterEach(() => {
+  hooks.beforeRename = hooks.afterRename = () => undefined;
+  rmSync(parent, { recursive: true });
+});
+
+function open(place: string, keeper?: RecordKeeper): Promise<Store> {
+  const options = { ...IDENTITY, dir: place, historyBytesMax: 1e9, failed: () => undefined };
+  return Store.open({ ...options, keeper: keeper && (async () => keeper) });
+}
+
+function compact(options: Partial<CompactionOptions> = {}): Promise<Compaction> {
+  return compactStore({ ...IDENTITY, dir, stableSeqIn: () => 20, ...options });
+}
+
+function bytesOf(number: number): Uint8Array {
+  return new Uint8Array(Buffer.alloc(3_000, `${number},`));
+}
+
+/** Checkpoint 10 has many nodes and checkpoint 20 few. The log up to 20 is history, and slot 21 is live. */
+async function fill(keeper?: RecordKeeper): Promise<void> {
+  const store = await open(dir, keeper);
+  for (const id of IDS) store.nodes.write(id, bytesOf(id));
+  for (let seq = 1; seq <= 21; seq += 1) store.append({ instance: 0, kind: 1, seq }, bytesOf(seq));
+  store.append({ instance: 0, kind: 9, seq: 0 }, bytesOf(0));
+  for (const seq of [10, 20]) {
+    const nodes = { end: NODES + 1, dropped: seq === 10 ? [] : IDS.filter((id) => !SURVIVORS.includes(id)) };
+    const pages = [{ index: 0, bytes: bytesOf(seq) }];
+    store.saveCheckpoint({ seq, cut: [], meta: bytesOf(seq), pages, pageCount: 1, nodes, kept: [10] });
+  }
+  store.retire([{ instance: 0, seq: 20 }]);
+  await store.close();
+}
+
+async function expectLiveData(place: string): Promise<void> {
+  const store = await open(place);
+  try {
+    expect([...store.records()].map(({ value }) => new Uint8Array(value))).toEqual([bytesOf(21), bytesOf(0)]);
+    expect(store.loadCheckpoint()?.seq).toBe(20);
+    expect(new Uint8Array(store.page(20, 0) ?? [])).toEqual(bytesOf(20));
+    for (const id of SURVIVORS) expect(store.nodes.read(id)).toEqual(bytesOf(id));
+    expect(store.nodes.end).toBe(NODES + 1);
+  } finally {
+    await store.close();
+  }
+  expect(readdirSync(place).filter((name) => name.startsWith("compact"))).toEqual([]);
+}
+
+test("compaction gives back the space of deleted data and of history, and keeps all live data", async () => {
+  await fill();
+  const { bytesBefore, bytesAfter } = await compact();
+  expect(bytesBefore).toBeGreaterThan(16_000_000);
+  expect(bytesAfter).toBeLessThan(200_000);
+  await expectLiveData(dir);
+});
+
+test("the stable checkpoint stays whole beside a newer one that is not stable", async () => {
+  await fill();
+  await compact({ stableSeqIn: () => 10 });
+  const store = await open(dir);
+  expect(new Uint8Array(store.page(10, 0) ?? [])).toEqual(bytesOf(10));
+  expect(IDS.filter((id) => store.nodes.read(id) === undefined)).toEqual([]);
+  await store.close();
+});
+
+test("a crash at any step of a compaction, and another one during its recovery, loses nothing", async () => {
+  await fill();
+  await compact({ stableSeqIn: () => 10 }); // Smaller files are copied faster.
+  const crashed: string[] = [];
+  const copyAtRenames = (place: string | null): void => {
+    hooks.beforeRename = hooks.afterRename = () => {
+      if (place === null) return;
+      crashed.push(join(parent, `crashed-${crashed.length}`));
+      cpSync(place, crashed.at(-1) as string, { recursive: true });
+    };
+  };
+  copyAtRenames(dir);
+  await compact();
+  const first = crashed.length;
+  for (const [at, place] of crashed.entries()) {
+    copyAtRenames(at < first ? place : null);
+    await expectLiveData(place);
+  }
+  expect(first).toBe(6);
+  expect(crashed.length).toBeGreaterThan(first);
+});
+
+test("what only the keeper has after a crash is applied before history is dropped", async () => {
+  const records: KeptRecord[] = [];
+  const keeper: RecordKeeper = { keep: async () => undefined, recall: async () => records };
+  await fill(keeper);
+  await (await open(dir, keeper)).close();
+  const unit = unitOf([
+    { key: retirementKey(0), value: null },
+    { key: logKey({ instance: 0, kind: 1, seq: 22 }), value: bytesOf(22), isNew: true },
+  ]);
+  records.push({ run: 2, position: 1, bytes: encodeUnit(unit).slice() });
+  await compact({ keeper: async () => keeper });
+  const store = await open(dir, keeper);
+  expect([...store.records()].map(({ key }) => key.seq)).toEqual([21, 22, 0]);
+  await store.close();
+});
+
+test("a store that is in use or damaged is refused and left as it is", async () => {
+  await fill();
+  const store = await open(dir);
+  await expect(compact()).rejects.toThrow(/in use by another process/);
+  await store.close();
+  const damaged = readFileSync(join(dir, "nodes.dat")).fill(1);
+  writeFileSync(join(dir, "nodes.dat"), damaged);
+  await expect(compact()).rejects.toThrow(/is damaged/);
+  expect(readFileSync(join(dir, "nodes.dat")).equals(damaged)).toBe(true);
+  expect(readdirSync(dir)).not.toContain("compacting");
+});
