@@ -98,3 +98,11 @@ export function originOption(): Option {
 export function jsonOption(): Option {
   return new Option("--json", "print exactly one JSON value");
 }
+
+/** `--accept-changed-results`: lets the replay of the log differ from what clients were told. */
+export function acceptChangedResultsOption(): Option {
+  return new Option(
+    "--accept-changed-results",
+    "start although an edited service gives other results for commands in the log; acknowledged commands may be undone",
+  );
+}

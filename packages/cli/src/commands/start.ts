@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { entryPath } from "@destiny/node/cluster/replica-process";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { programOption } from "./options.ts";
+import { acceptChangedResultsOption, programOption } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -19,6 +19,7 @@ export function startCommand(): Command {
     .addOption(
       programOption().default(undefined, "the one that the folder remembers, else a key-value store"),
     )
+    .addOption(acceptChangedResultsOption())
     .addHelpText("after", EXAMPLES)
     .action(start);
 }
@@ -26,16 +27,18 @@ export function startCommand(): Command {
 interface StartOptions {
   readonly config: string;
   readonly program?: string;
+  readonly acceptChangedResults?: true;
 }
 
 /** This process becomes the replica: a process of its own could outlive the one that people know, and would get each signal twice. */
-async function start({ config, program }: StartOptions): Promise<void> {
+async function start({ config, program, acceptChangedResults }: StartOptions): Promise<void> {
   const directory = resolve(config);
   if (!existsSync(directory)) {
     throw new UsageError(`${config} does not exist: name a folder replica-N that destiny init made`);
   }
   const entry = entryPath();
   const more = program === undefined ? [] : ["--program", resolve(program)];
+  if (acceptChangedResults) more.push("--accept-changed-results");
   process.argv.splice(1, process.argv.length, entry, "--config", directory, ...more);
   await import(pathToFileURL(entry).href);
 }

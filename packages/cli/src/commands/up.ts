@@ -23,9 +23,11 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
+import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import {
+  acceptChangedResultsOption,
   jsonOption,
   originOption,
   portOption,
@@ -60,6 +62,7 @@ interface UpOptions {
   readonly origin?: readonly string[];
   readonly http?: number;
   readonly keep?: true;
+  readonly acceptChangedResults?: true;
   readonly json?: true;
 }
 
@@ -79,6 +82,7 @@ export function upCommand(): Command {
     )
     .addOption(originOption())
     .option("--keep", "keep the temporary folder")
+    .addOption(acceptChangedResultsOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(up);
@@ -154,6 +158,7 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
   let page: PageServer | undefined;
   const cluster: LocalCluster = new LocalCluster(directory, {
     service: options.program,
+    acceptsChangedResults: options.acceptChangedResults,
     onSlow: progress.slow,
     onLost: (lost, exit) => {
       switches.onLost(lost.id);
@@ -177,9 +182,11 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
     page = await PageServer.open(cluster, switches);
     if (options.json) printJson({ ...describe(cluster), page: page.url });
     else printLine(tableOf(cluster, page.url));
+    signal.removeEventListener("abort", stop);
     await aborted(AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
     progress.line("stopping");
+    if (isKept(options)) await checkpointBeforeStop(cluster, (line) => progress.line(line));
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {

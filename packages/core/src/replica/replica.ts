@@ -37,7 +37,7 @@ import type { Hash, Value } from "../wire/value.ts";
 import { ClientDesk } from "./client-desk.ts";
 import { ClientTable } from "./client-table.ts";
 import { ExecutionProofs } from "./execution-proofs.ts";
-import { type Admission, Executor, type ReplyStyle } from "./executor.ts";
+import { type Admission, Executor, type ExecutorOptions, type ReplyStyle } from "./executor.ts";
 import { LogRequests } from "./log-requests.ts";
 import { type Identities, Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
@@ -55,7 +55,7 @@ const BATCH_TIMER: TimerId = 3;
 const TRANSFER_TIMER: TimerId = 4;
 const TAKING_TIMER: TimerId = 5;
 
-export interface ReplicaOptions {
+export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures" | "onResults"> {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly ordering: OrderingProtocol;
@@ -63,8 +63,6 @@ export interface ReplicaOptions {
   readonly parameters: Parameters;
   readonly admission: Admission;
   readonly service: Service;
-  /** See `ExecutorOptions`. */
-  readonly explainsFailures?: boolean | undefined;
   readonly hash: Hash;
   readonly outbox: Outbox;
   /** Who the replicas are, where their trusted subsystems can be admitted again; absent if they cannot. */

@@ -20,6 +20,8 @@ export interface LocalClusterOptions {
   readonly program?: string | undefined;
   /** The module of the service; if absent, each replica runs what its folder remembers, else the key-value store. */
   readonly service?: string | undefined;
+  /** Whether a replay of the log may differ from the recorded results. */
+  readonly acceptsChangedResults?: boolean | undefined;
   /** A replica ended that nobody had asked to. */
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
   /** A replica has not started after so many seconds, and is waited for. */

@@ -56,6 +56,8 @@ export interface ReplicaProcessOptions {
   readonly program?: string | undefined;
   /** A module whose service to run, or a program that runs a replica itself (see `process/load-service.ts`). */
   readonly service?: string | undefined;
+  /** Whether a replay of the log may differ from the recorded results. */
+  readonly acceptsChangedResults?: boolean | undefined;
   /** Told every half minute while it has not started: a busy machine may take long, and is waited for. */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
 }
@@ -192,6 +194,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
   try {
     const args = [...RUNTIME_OPTIONS, ...runtimeOptions, program, "--config", directory, "--exit-with-stdin"];
     if (service !== undefined) args.push("--program", resolve(service));
+    if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
     const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
     child.stdin?.on("error", () => undefined); // It ended; `exited` tells.
     return child;

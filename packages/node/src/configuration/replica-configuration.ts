@@ -50,6 +50,8 @@ export interface ReplicaConfiguration {
   readonly secrets: ReplicaSecrets;
   /** The private key of the certificate in `self`. */
   readonly tlsKeyPem: string;
+  /** Whether a replay of the log may differ from the recorded results. Set for one start, and in no file. */
+  readonly acceptsChangedResults?: boolean;
 }
 
 /** Reads a replica's folder. Throws {@link ConfigurationError} that says what is wrong in which file, and what to do. */

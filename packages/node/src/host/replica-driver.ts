@@ -92,6 +92,7 @@ export class ReplicaDriver<R extends Driven> {
   #stepping = false;
   #started = false;
   #stopped = false;
+  #failure: Error | null = null;
 
   constructor(options: ReplicaDriverOptions<R>) {
     this.#options = options;
@@ -145,10 +146,11 @@ export class ReplicaDriver<R extends Driven> {
     }
   }
 
-  /** Takes part from here on. */
+  /** Replays the log, and takes part from here on. Throws what made the replay fail. */
   start(): void {
     this.#started = true;
     this.#step(() => this.replica.start());
+    if (this.#failure !== null) throw this.#failure;
   }
 
   /** A link came up: whoever is there should know how far we are. */
@@ -298,6 +300,7 @@ export class ReplicaDriver<R extends Driven> {
 
   #fail(error: Error): void {
     if (this.#stopped) return;
+    this.#failure = error;
     this.stop();
     this.#options.failed(error);
   }

@@ -8,6 +8,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { dataPath } from "../store/opening.ts";
+import { discardResults } from "../store/result-log.ts";
 import { Store } from "../store/store.ts";
 import { pastOfSigner } from "./old-folder.ts";
 
@@ -44,7 +45,14 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
       },
       failed: () => undefined, // `whenDurable` rejects with the same failure.
     });
-    return await discardUnstable(store, directory).finally(() => store.close());
+    try {
+      const rolledBack = await discardUnstable(store, directory);
+      // The commands after the agreed state may now have other results.
+      discardResults(dataDirectory);
+      return rolledBack;
+    } finally {
+      await store.close();
+    }
   } finally {
     await signer?.close();
   }

@@ -34,6 +34,7 @@ export class RunningNode implements RunningReplica {
   readonly #misbehaviour = new Map<string, number>();
   readonly #loggedAt = new Map<string, number>();
   #toldOfStates = false;
+  #hasFailed = false;
   #fail: (error: Error) => void = () => {};
   #parts: NodeParts | null = null;
   #stopping: Promise<void> | null = null;
@@ -51,6 +52,10 @@ export class RunningNode implements RunningReplica {
     return { mesh: mesh.port, client: clients.port };
   }
 
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
   /** How to undo what was just started. The last one goes first. */
   onStop(stop: () => Promise<void>): void {
     this.#stops.push(stop);
@@ -63,6 +68,7 @@ export class RunningNode implements RunningReplica {
 
   /** This replica cannot go on. */
   fail(error: Error): void {
+    this.#hasFailed = true;
     this.#fail(error);
   }
 

@@ -33,6 +33,7 @@ import { Store } from "../store/store.ts";
 import { Crowding } from "./crowding.ts";
 import { KeyTables } from "./key-tables.ts";
 import { originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
+import { openReplayCheck } from "./open-replay-check.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { RunningNode } from "./running-node.ts";
 import { admissionVerifier, introduce, membersOf } from "./subsystems.ts";
@@ -99,11 +100,12 @@ async function assemble(
     ? { genesis: membersOf(genesis), own: await introduce(subsystem) }
     : undefined;
 
+  const checked = openReplayCheck(node, configuration, { store, service, log });
   const links: { mesh: Mesh | null } = { mesh: null };
   const replies: { server: ClientServer | null } = { server: null };
   const driver = new ReplicaDriver({
     self: id,
-    create: (outbox) => createReplica(configuration, { service, outbox, identities, observer, memory }),
+    create: (outbox) => createReplica(configuration, { ...checked, outbox, identities, observer, memory }),
     store,
     verifier,
     links: {
@@ -151,7 +153,7 @@ function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined 
 
 function createReplica(
   configuration: ReplicaConfiguration,
-  around: Pick<ReplicaOptions, "service" | "outbox" | "identities" | "observer" | "memory">,
+  around: Pick<ReplicaOptions, "service" | "onResults" | "outbox" | "identities" | "observer" | "memory">,
 ): Replica {
   const { genesis, id } = configuration;
   const protocol = protocolOf(genesis.protocol);

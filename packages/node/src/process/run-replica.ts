@@ -40,13 +40,16 @@ export interface Surroundings {
 export const EXIT_WITH_STDIN = "exit-with-stdin";
 /** The program only says which service it has, to whoever forked it. */
 export const DESCRIBE_SERVICE = "describe-service";
+/** A replay of the log may differ from the recorded results. */
+const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 const OPTIONS = {
   config: { type: "string" },
   program: { type: "string" },
   [EXIT_WITH_STDIN]: { type: "boolean" },
+  [ACCEPT_CHANGED_RESULTS]: { type: "boolean" },
 } as const;
 const USAGE =
-  "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin], e.g. --config cluster/replica-0";
+  "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
 
 /** Runs one replica from start to stop, and tells what the process has to end with. Never rejects. */
 export async function runReplica(surroundings: Surroundings, start: Start): Promise<ExitCode> {
@@ -55,7 +58,8 @@ export async function runReplica(surroundings: Surroundings, start: Start): Prom
     checkPlatform();
     const configuration = loadReplicaConfiguration(configFolder(surroundings.args));
     log = openLog({ level: configuration.logLevel, replica: configuration.id });
-    const replica = await start(configuration, log);
+    const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
+    const replica = await start({ ...configuration, acceptsChangedResults }, log);
     surroundings.stdout(readyLine(replica, configuration));
     log.logger.info({ ...replica.addresses, pid: process.pid }, "serving");
     return await untilTheEnd(replica, surroundings, log);

@@ -1,0 +1,56 @@
+import { setTimeout } from "node:timers/promises";
+import { type Client, connect } from "@destiny/client/client";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import type { StatusReport } from "@destiny/node/observability/status-report";
+
+/** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */
+const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
+/** Sent one after the other, so that each takes a slot, before the replicas are asked again. */
+const FILLERS = 8;
+const DEADLINE_MILLIS = 20_000;
+const POLL_MILLIS = 20;
+
+/**
+ * Before a cluster with a user's service stops: has a stable checkpoint cover all commands so far. The next start then executes none of
+ * them again, so the service may be edited in between. Warns where that is not achieved.
+ */
+export async function checkpointBeforeStop(
+  cluster: LocalCluster,
+  warn: (line: string) => void,
+): Promise<void> {
+  const { service, replicas } = cluster.genesis;
+  if (service?.name === KEY_VALUE.name) return;
+  const down = replicas.map(({ id }) => id).filter((id) => !cluster.processes.has(id));
+  const advice = "start and stop the cluster once more before you edit the service";
+  if (!(await reachCheckpoint(cluster))) warn(`destiny: no checkpoint covers the last commands: ${advice}`);
+  else if (down.length > 0) warn(`destiny: replica ${down.join(", ")} missed the last checkpoint: ${advice}`);
+}
+
+/** Fills slots until every running replica has that checkpoint. Returns whether this succeeded in time. */
+async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
+  if (cluster.processes.size < cluster.description.faults.quorum) return false;
+  const signal = AbortSignal.timeout(DEADLINE_MILLIS);
+  let client: Client | undefined;
+  try {
+    const target = Math.max(...(await statusesOf(cluster)).map(({ executed }) => executed));
+    client = await connect({ cluster: cluster.description, awaitReplicas: false });
+    for (;;) {
+      const statuses = await statusesOf(cluster);
+      if (statuses.every(({ stable }) => stable >= target)) return true;
+      const isTaken = statuses.some(({ checkpoint }) => checkpoint.seq >= target);
+      if (isTaken) await setTimeout(POLL_MILLIS, undefined, { signal });
+      else for (let sent = 0; sent < FILLERS; sent += 1) await client.submit(FILLER, { signal });
+    }
+  } catch {
+    // The cluster stops anyway, and its next start checks what it replays.
+    return false;
+  } finally {
+    await client?.close();
+  }
+}
+
+function statusesOf(cluster: LocalCluster): Promise<StatusReport[]> {
+  return Promise.all([...cluster.processes.keys()].map((id) => cluster.status(id)));
+}

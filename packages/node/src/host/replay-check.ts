@@ -1,0 +1,126 @@
+import { crc32 } from "node:zlib";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Delivery } from "@destiny/core/ordering/orderer";
+import type { ExecutedRequest } from "@destiny/core/replica/executor";
+import { OperationKind } from "@destiny/core/service/operation";
+import { decodeOutcome } from "@destiny/core/wire/reply";
+import type { EntryResults, ResultLog } from "../store/result-log.ts";
+import type { StateChecksums } from "./state-checksums.ts";
+
+export interface ReplayCheckOptions {
+  readonly log: ResultLog;
+  readonly checksums: StateChecksums;
+  /** Given if the operator accepts differences: it is told of each. Otherwise the first difference throws. */
+  readonly accept?: ((difference: string) => void) | undefined;
+}
+
+/** Characters of an operation or of an error's text that a message shows. */
+const SHOWN_MAX = 120;
+/** Operations of a batch that a message names. */
+const NAMED_MAX = 3;
+const WAY_OUT =
+  "The service or the runtime was changed, or the service is not deterministic. The stored data is unchanged. " +
+  "To keep what clients were told, start the replica with the previous code; destiny up then saves a checkpoint " +
+  "when it is stopped with Ctrl-C, after which the code can be edited. To replace what clients were told by the new results, " +
+  "start every replica once with --accept-changed-results.";
+
+/** Records what each entry came to, and compares with the record when a restart executes the entry again. */
+export class ReplayCheck {
+  readonly #options: ReplayCheckOptions;
+  /** The entry that was executed last; null if the state is not known to be the one after it. */
+  #last: EntryResults | null = null;
+
+  constructor(options: ReplayCheckOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * To be called for each entry, before anything that follows from it leaves the replica.
+   * @throws ConfigurationError when it differs from its record, unless differences are accepted
+   */
+  onResults(delivery: Delivery, executed: readonly ExecutedRequest[]): void {
+    const { log, checksums, accept } = this.#options;
+    const { seq, entry, value } = delivery;
+    const found = log.take(delivery);
+    const batch = crc32(value.digest);
+    const recorded = found?.batch === batch ? found : undefined;
+    const state = recorded === undefined || recorded.state === null ? null : checksums.ofWholeState();
+    const now = { seq, entry, batch, results: checksumsOf(executed), writes: checksums.takeWrites(), state };
+    const difference = recorded === undefined ? null : describeDifference(recorded, now, executed);
+    if (difference !== null) {
+      this.#last = null;
+      const text = `Replaying the log differs from what was recorded in slot ${seq}: ${difference}.`;
+      if (accept === undefined) throw new ConfigurationError(`${text} ${WAY_OUT}`);
+      accept(text);
+    }
+    if (recorded === undefined || difference !== null) log.append(now);
+    this.#last = now;
+  }
+
+  /** At a clean stop: adds the checksum of the whole state to the record of the last entry. */
+  recordState(): void {
+    if (this.#last === null || this.#last.state !== null) return;
+    const state = this.#options.checksums.ofWholeState();
+    if (state !== null) this.#options.log.append({ ...this.#last, state });
+  }
+}
+
+function checksumsOf(executed: readonly ExecutedRequest[]): number[] {
+  const checksums: number[] = [];
+  let previous: Uint8Array | undefined;
+  let checksum = 0;
+  for (const { results } of executed) {
+    for (const result of results) {
+      // Equal results that follow each other are one object.
+      if (result !== previous) checksum = crc32(result);
+      previous = result;
+      checksums.push(checksum);
+    }
+  }
+  return checksums;
+}
+
+function describeDifference(
+  recorded: EntryResults,
+  now: EntryResults,
+  executed: readonly ExecutedRequest[],
+): string | null {
+  const operations = executed.flatMap(({ request }) => request.operations);
+  const index = now.results.findIndex((checksum, at) => checksum !== recorded.results[at]);
+  const [operation, result] = [operations[index], executed.flatMap(({ results }) => results)[index]];
+  if (operation !== undefined && result !== undefined)
+    return `${describeOperation(operation)} ${describeResult(result)}`;
+  if (now.results.length !== recorded.results.length)
+    return `${now.results.length} operations are executed instead of ${recorded.results.length}`;
+  if (differ(recorded.writes, now.writes)) return `other data is written by ${describeAll(operations)}`;
+  if (!differ(recorded.state, now.state)) return null;
+  return `the state after ${describeAll(operations)} is not the one that the replica stopped with; an earlier command may be the cause`;
+}
+
+function differ(recorded: number | null, now: number | null): boolean {
+  return recorded !== null && now !== null && recorded !== now;
+}
+
+function describeAll(operations: readonly Uint8Array[]): string {
+  if (operations.length === 0) return "this slot";
+  const named = operations.slice(0, NAMED_MAX).map(describeOperation).join(", ");
+  return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
+}
+
+/** Calls of a defined service are JSON, and are shown as text. */
+function describeOperation(operation: Uint8Array): string {
+  const kind = operation[0] === OperationKind.Query ? "query" : "command";
+  return `the ${kind} ${shown(Buffer.from(operation.subarray(1, 4 * SHOWN_MAX)).toString("utf8"))}`;
+}
+
+function describeResult(result: Uint8Array): string {
+  const outcome = decodeOutcome(result);
+  if (outcome.ok) return "now has another result";
+  return outcome.text === undefined ? "now fails" : `now fails with "${shown(outcome.text)}"`;
+}
+
+/** Clients choose this text, so control characters are replaced. */
+function shown(text: string): string {
+  const printable = text.slice(0, SHOWN_MAX).replaceAll(/\p{C}/gu, "?");
+  return text.length > SHOWN_MAX ? `${printable}…` : printable;
+}

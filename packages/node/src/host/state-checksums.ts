@@ -1,0 +1,87 @@
+import { crc32 } from "node:zlib";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import type { PagedState, Service } from "@destiny/core/service/service";
+import type { Entries } from "@destiny/core/state-tree/state-tree";
+
+/** Checksums of a service's state. They show that a command changes the state in another way although its result is the same. */
+export class StateChecksums {
+  /** The service for the replica to run. Its writes are observed if its state is a map. */
+  readonly service: Service;
+  /** The sum of the checksums of the writes since it was last taken; null while writes are not observed. */
+  #writes: number | null = null;
+
+  constructor(service: Service) {
+    // The built-in store has no code that a user can edit, so it does not pay for checksums of its writes.
+    const isObserved = service.state.moveInto !== undefined && service.id?.name !== KEY_VALUE.name;
+    this.service = isObserved ? this.#observeService(service) : service;
+  }
+
+  /** A checksum of the writes to a map since the last call, in any order; null for other states. */
+  takeWrites(): number | null {
+    const writes = this.#writes;
+    if (writes !== null) this.#writes = 0;
+    return writes;
+  }
+
+  /** A checksum of all pages, which costs as much as the state is large; null for a map, which may be larger than memory. */
+  ofWholeState(): number | null {
+    const { state } = this.service;
+    if (state.moveInto !== undefined) return null;
+    let checksum = 0;
+    for (let index = 0; index < state.pageCount; index += 1) checksum = extend(checksum, state.page(index));
+    return checksum;
+  }
+
+  #observeService(service: Service): Service {
+    return {
+      ...(service.id !== undefined && { id: service.id }),
+      apply: (operation) => service.apply(operation),
+      query: (question) => service.query(question),
+      state: this.#observeState(service.state),
+    };
+  }
+
+  #observeState(state: PagedState): PagedState {
+    let observed: Entries | undefined;
+    const observe = (entries: Entries): Entries => {
+      observed ??= this.#observeEntries(entries);
+      return observed;
+    };
+    return {
+      get pageCount() {
+        return state.pageCount;
+      },
+      takeDirty: () => state.takeDirty(),
+      page: (index) => state.page(index),
+      load: (pages) => state.load(pages),
+      copyInto: (entries, count) => state.copyInto?.(observe(entries), count) ?? false,
+      moveInto: (entries) => {
+        state.moveInto?.(observe(entries));
+        this.#writes = 0;
+      },
+    };
+  }
+
+  #observeEntries(entries: Entries): Entries {
+    const add = (checksum: number): void => {
+      if (this.#writes !== null) this.#writes = (this.#writes + checksum) >>> 0;
+    };
+    return {
+      get: (key) => entries.get(key),
+      entries: () => entries.entries(),
+      put: (key, value) => {
+        add(extend(extend(0, key), value));
+        return entries.put(key, value);
+      },
+      delete: (key) => {
+        add(extend(1, key));
+        return entries.delete(key);
+      },
+    };
+  }
+}
+
+/** zlib starts afresh when it is given no bytes. */
+function extend(checksum: number, bytes: Uint8Array): number {
+  return bytes.length === 0 ? checksum : crc32(bytes, checksum);
+}

@@ -1,0 +1,166 @@
+import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { DecodeError, Reader } from "@destiny/core/wire/reader";
+import { Writer } from "@destiny/core/wire/writer";
+import { syncDirectory, writeAll } from "@destiny/crypto/files/writing";
+import { withAdvice } from "./opening-errors.ts";
+
+/** Checksums of what executing one entry of the order came to. */
+export interface EntryResults {
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+  /** Of the batch that was executed. */
+  readonly batch: number;
+  /** Of the result of each operation, in the order of execution. */
+  readonly results: readonly number[];
+  /** Of what the entry wrote, for a service whose state is a map. */
+  readonly writes: number | null;
+  /** Of the whole state after the entry, for other services. Recorded at a clean stop only. */
+  readonly state: number | null;
+}
+
+interface Segment {
+  readonly path: string;
+  lastSeq: SequenceNumber;
+}
+
+const SEGMENT_NAME = /^results-(\d+)\.log$/;
+/** A segment of this size is closed, and is deleted once a checkpoint covers it. */
+const SEGMENT_BYTES = 262_144;
+const ENTRIES_PER_SLOT = 65_536;
+
+/**
+ * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record is written before the
+ * replies leave, so it survives the process. It is not synced, so a power failure can lose the newest records.
+ */
+export class ResultLog {
+  readonly #dir: string;
+  readonly #savedSeq: () => SequenceNumber;
+  readonly #recorded = new Map<number, EntryResults>();
+  #segments: Segment[] = [];
+  #nextNumber = 0;
+  #open: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
+
+  /** Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable checkpoint. */
+  constructor(dir: string, savedSeq: () => SequenceNumber) {
+    this.#dir = dir;
+    this.#savedSeq = savedSeq;
+    const saved = savedSeq();
+    for (const { path, number } of segmentsIn(dir)) {
+      const segment = { path, lastSeq: 0 };
+      for (const record of decodeRecords(withAdvice(path, () => readFileSync(path)))) {
+        segment.lastSeq = Math.max(segment.lastSeq, record.seq);
+        if (record.seq > saved) this.#recorded.set(keyOf(record), record);
+      }
+      this.#segments.push(segment);
+      this.#nextNumber = number + 1;
+    }
+    this.#deleteCovered();
+  }
+
+  /** The newest record that an earlier process wrote for this entry. Each is given once. */
+  take(place: Pick<EntryResults, "seq" | "entry">): EntryResults | undefined {
+    const record = this.#recorded.get(keyOf(place));
+    this.#recorded.delete(keyOf(place));
+    return record;
+  }
+
+  /** Writes a record, which replaces earlier ones of its entry. Throws `ConfigurationError` if the disk refuses it. */
+  append(record: EntryResults): void {
+    withAdvice(this.#open?.segment.path ?? this.#dir, () => {
+      this.#open ??= this.#startSegment();
+      const open = this.#open;
+      const bytes = encodeRecord(record);
+      writeAll(open.fd, bytes, open.bytes);
+      open.bytes += bytes.length;
+      open.segment.lastSeq = Math.max(open.segment.lastSeq, record.seq);
+      if (open.bytes < SEGMENT_BYTES) return;
+      this.#open = null;
+      closeSync(open.fd);
+      this.#deleteCovered();
+    });
+  }
+
+  close(): void {
+    if (this.#open === null) return;
+    const { fd } = this.#open;
+    this.#open = null;
+    try {
+      fdatasyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
+
+  /** Each process starts a segment of its own: the last one may end in a torn record. */
+  #startSegment(): { readonly segment: Segment; readonly fd: number; bytes: number } {
+    const segment = { path: join(this.#dir, `results-${this.#nextNumber}.log`), lastSeq: 0 };
+    const fd = openSync(segment.path, "w", 0o600);
+    this.#nextNumber += 1;
+    this.#segments.push(segment);
+    return { segment, fd, bytes: 0 };
+  }
+
+  #deleteCovered(): void {
+    const saved = this.#savedSeq();
+    for (const { path, lastSeq } of this.#segments) if (lastSeq <= saved) rmSync(path, { force: true });
+    this.#segments = this.#segments.filter(({ lastSeq }) => lastSeq > saved);
+  }
+}
+
+/** Deletes all records of a stopped replica, so that its next replay is not checked. */
+export function discardResults(dir: string): void {
+  for (const { path } of segmentsIn(dir)) rmSync(path);
+  syncDirectory(dir);
+}
+
+function keyOf({ seq, entry }: Pick<EntryResults, "seq" | "entry">): number {
+  return seq * ENTRIES_PER_SLOT + entry;
+}
+
+/** The oldest first. */
+function segmentsIn(dir: string): { readonly path: string; readonly number: number }[] {
+  return readdirSync(dir)
+    .filter((name) => SEGMENT_NAME.test(name))
+    .map((name) => ({ path: join(dir, name), number: Number(SEGMENT_NAME.exec(name)?.[1]) }))
+    .sort((a, b) => a.number - b.number);
+}
+
+function encodeRecord({ seq, entry, batch, results, writes, state }: EntryResults): Uint8Array {
+  const out = Writer.pooled(22 + 4 * results.length);
+  out.u48(seq).u16(entry).u32(batch);
+  for (const checksum of [writes, state]) out.u8(checksum === null ? 0 : 1).u32(checksum ?? 0);
+  for (const result of results) out.u32(result);
+  const body = out.finish();
+  return Writer.pooled(body.length + 8)
+    .bytes(body)
+    .u32(crc32(body))
+    .finish();
+}
+
+/** All records up to the first one that is torn or damaged. */
+function* decodeRecords(bytes: Uint8Array): Generator<EntryResults> {
+  const input = new Reader(bytes);
+  try {
+    while (input.remaining > 0) {
+      const body = input.bytes(bytes.length);
+      if (input.u32() !== crc32(body)) return;
+      yield decodeBody(new Reader(body));
+    }
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+  }
+}
+
+function decodeBody(input: Reader): EntryResults {
+  const optional = (): number | null => {
+    const [isPresent, checksum] = [input.flag(), input.u32()];
+    return isPresent ? checksum : null;
+  };
+  const [seq, entry, batch, writes, state] = [input.u48(), input.u16(), input.u32(), optional(), optional()];
+  const results: number[] = [];
+  while (input.remaining > 0) results.push(input.u32());
+  return { seq, entry, batch, results, writes, state };
+}
