@@ -1,0 +1,116 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { type Connection, connect, verifyProof } from "destiny";
+import { afterAll, expect, type TestContext, test } from "vitest";
+import { run } from "./support/shell.ts";
+
+// Clusters that released versions wrote are opened by this version. The archives are too large for the repository. The clusters
+// listen on the ports in their genesis files, from 21400 to 21811.
+
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const SAMPLES = process.env["DESTINY_RELEASED_DATA"] ?? join(ROOT, "../shared/released");
+const LOAD_KEYS = Array.from({ length: 2_000 }, (_, i) => `load-${i}`);
+
+const folder = mkdtempSync(join(tmpdir(), "destiny-released-"));
+mkdirSync(join(folder, "node_modules"));
+symlinkSync(join(ROOT, "packages/destiny"), join(folder, "node_modules/destiny"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+/** The folder with the samples of a commit. Skips the test if their archive is absent. */
+async function samplesOf(commit: string, { skip }: TestContext): Promise<string> {
+  const archive = join(SAMPLES, commit, "data.tar.xz");
+  if (!existsSync(archive))
+    skip(`${archive} is absent: set DESTINY_RELEASED_DATA to the folder of the samples`);
+  const samples = join(folder, commit);
+  if (!existsSync(samples)) {
+    mkdirSync(samples);
+    await run(samples, "tar", "-xf", archive);
+  }
+  return samples;
+}
+
+/** Starts all replicas of a sample, and stops them after `use`. No replica may end by itself. */
+async function withCluster(
+  directory: string,
+  service: string | undefined,
+  use: () => Promise<void>,
+): Promise<void> {
+  const lost: number[] = [];
+  const cluster = new LocalCluster(directory, { service, onLost: ({ id }) => lost.push(id) });
+  try {
+    await cluster.start();
+    await use();
+  } finally {
+    await cluster.stop();
+  }
+  expect(lost).toEqual([]);
+}
+
+/** Checks the named keys, and that the store takes a write. Returns the values of the keys of the load. */
+async function readStore(
+  directory: string,
+  expected: Record<string, string | undefined>,
+): Promise<(Uint8Array | undefined)[]> {
+  let values: (Uint8Array | undefined)[] = [];
+  await withCluster(directory, undefined, async () => {
+    const db: Connection = await connect(directory);
+    try {
+      for (const [key, value] of Object.entries(expected)) expect(await db.get(key), key).toBe(value);
+      values = await Promise.all(LOAD_KEYS.map((key) => db.getBytes(key)));
+      expect(await db.put("alpha", "third")).toBe(true);
+    } finally {
+      await db.close();
+    }
+  });
+  return values;
+}
+
+const IN_BOTH = { alpha: "second", empty: "", "schlüssel mit ä": "value of schlüssel mit ä" };
+
+test.for(["destiny-3", "dqpbft-4"])("the store %s of version 0.1.0 opens whole", async (name, context) => {
+  const directory = join(await samplesOf("8165f3d", context), name);
+  const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
+  expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
+});
+
+test("the store of version 0.2.0 opens whole, and its proof holds", async (context) => {
+  const samples = await samplesOf("ae591cd", context);
+  const directory = join(samples, "kv-destiny-3");
+  const values = await readStore(directory, { ...IN_BOTH, counter: "209", gone: undefined });
+  const texts = values.map((value) => new TextDecoder().decode(value));
+  expect(texts.map((text) => [text.length, text.replaceAll(".", "")])).toEqual(
+    LOAD_KEYS.map((_, i) => [64, `${i}`]),
+  );
+  expect(await verifyProof(JSON.parse(readFileSync(join(samples, "proof.json"), "utf8")), directory)).toBe(
+    true,
+  );
+});
+
+test.for([
+  {
+    name: "tally-destiny-3",
+    program: "plain.mjs",
+    query: "all",
+    expected: { counts: { even: 11_130, odd: 11_025 }, notes: ["größer"] },
+  },
+  {
+    name: "shelves-dqpbft-4",
+    program: "shelves.mjs",
+    query: "summary",
+    expected: { pages: 477_556, size: 791 },
+  },
+])("the service $name of version 0.2.0 opens whole", async ({ name, program, query, expected }, context) => {
+  const samples = await samplesOf("ae591cd", context);
+  const client = `
+    const [{ connect }, { default: service }] = await Promise.all([import("destiny"), import("./${program}")]);
+    const db = await connect("${name}");
+    console.log(JSON.stringify(await service(db).${query}()));
+    await db.close();`;
+  await withCluster(join(samples, name), join(samples, program), async () => {
+    const printed = await run(samples, process.execPath, "--eval", `(async () => {${client}})()`);
+    expect(JSON.parse(printed)).toEqual(expected);
+  });
+});
