@@ -7,6 +7,10 @@ import type { RunningNode } from "./running-node.ts";
 import { StateChecksums } from "./state-checksums.ts";
 import type { HostLog } from "./types.ts";
 
+const DELAY_MILLIS_MIN = 100;
+/** Checksums of the whole state take at most one hundredth of the time. */
+const DELAY_PER_COST = 100;
+
 interface Parts {
   readonly store: Store;
   readonly service: Service;
@@ -27,16 +31,44 @@ export function openReplayCheck(
     checksums,
     accept: acceptsChangedResults ? accept : undefined,
   });
+  const recorder = new StateRecorder(check, node);
   node.onStop(async () => {
-    try {
-      // A failure may have interrupted an entry.
-      if (!node.hasFailed) check.recordState();
-    } finally {
-      results.close();
-    }
+    recorder.record();
+    results.close();
   });
-  return {
-    service: checksums.service,
-    onResults: (delivery, executed) => check.onResults(delivery, executed),
+  const onResults: ReplayCheck["onResults"] = (delivery, executed) => {
+    check.onResults(delivery, executed);
+    recorder.schedule();
   };
+  return { service: checksums.service, onResults };
+}
+
+/** Has the checksum of the whole state recorded soon after commands, in a limited share of the time. */
+class StateRecorder {
+  readonly #check: ReplayCheck;
+  readonly #node: RunningNode;
+  #timer: NodeJS.Timeout | undefined;
+  #delayMillis = DELAY_MILLIS_MIN;
+
+  constructor(check: ReplayCheck, node: RunningNode) {
+    this.#check = check;
+    this.#node = node;
+  }
+
+  schedule(): void {
+    this.#timer ??= setTimeout(() => this.record(), this.#delayMillis).unref();
+  }
+
+  record(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    if (this.#node.hasFailed) return; // The failure may have interrupted an entry.
+    const start = performance.now();
+    try {
+      this.#check.recordState();
+    } catch (error) {
+      this.#node.fail(error instanceof Error ? error : new Error(String(error)));
+    }
+    this.#delayMillis = Math.max(DELAY_MILLIS_MIN, DELAY_PER_COST * (performance.now() - start));
+  }
 }

@@ -58,8 +58,15 @@ function resultOf(service: Service, body: Uint8Array): Uint8Array {
   }
 }
 
+interface Life {
+  readonly isClean?: boolean;
+  readonly accept?: (text: string) => void;
+  /** Whose state replaces the replica's own at the end. */
+  readonly transferred?: Service;
+}
+
 /** One life of a replica, which executes the same three slots each time. */
-function run(given: Service, how: { isClean?: boolean; accept?: (text: string) => void } = {}): void {
+function run(given: Service, how: Life = {}): void {
   const checksums = new StateChecksums(given);
   const { service } = checksums;
   service.state.moveInto?.(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
@@ -74,6 +81,7 @@ function run(given: Service, how: { isClean?: boolean; accept?: (text: string) =
       const delivery = { seq: at + 1, entry: 0, coordinator: 0, value: Value.of(body, digestOf) };
       check.onResults(delivery, [{ request, results: [resultOf(service, body)] }]);
     }
+    if (how.transferred !== undefined) service.state.load([how.transferred.state.page(0)]);
     if (how.isClean === true) check.recordState();
   } finally {
     log.close();
@@ -108,6 +116,19 @@ test("another plain state than at the clean stop is refused although the results
   run(plain("none"), { isClean: true });
   run(plain("none"), { isClean: true });
   expect(() => run(plain("skips"))).toThrow(/slot 3: the state after/);
+});
+
+test("a state that was transferred after the last entry is not recorded as the state after that entry", () => {
+  run(plain("none"), { isClean: true, transferred: plain("none") });
+  run(plain("none"));
+});
+
+test("an observed service learns the feature level of its cluster", () => {
+  const levels: number[] = [];
+  const service = withCollections("none");
+  service.state.setFeatureLevel = (level) => void levels.push(level);
+  new StateChecksums(service).service.state.setFeatureLevel?.(3);
+  expect(levels).toEqual([3]);
 });
 
 test("records that are torn or missing leave their slots unchecked, and refuse nothing", () => {

@@ -29,6 +29,7 @@ export class ReplayCheck {
   readonly #options: ReplayCheckOptions;
   /** The entry that was executed last; null if the state is not known to be the one after it. */
   #last: EntryResults | null = null;
+  #loadsAtLast = 0;
 
   constructor(options: ReplayCheckOptions) {
     this.#options = options;
@@ -55,13 +56,17 @@ export class ReplayCheck {
     }
     if (recorded === undefined || difference !== null) log.append(now);
     this.#last = now;
+    this.#loadsAtLast = checksums.loads;
   }
 
-  /** At a clean stop: adds the checksum of the whole state to the record of the last entry. */
+  /** Between two entries: adds the checksum of the whole state to the record of the last one, unless the state was replaced since. */
   recordState(): void {
-    if (this.#last === null || this.#last.state !== null) return;
-    const state = this.#options.checksums.ofWholeState();
-    if (state !== null) this.#options.log.append({ ...this.#last, state });
+    const { log, checksums } = this.#options;
+    if (this.#last === null || this.#last.state !== null || this.#loadsAtLast !== checksums.loads) return;
+    const state = checksums.ofWholeState();
+    if (state === null) return;
+    this.#last = { ...this.#last, state };
+    log.append(this.#last);
   }
 }
 
@@ -94,7 +99,7 @@ function describeDifference(
     return `${now.results.length} operations are executed instead of ${recorded.results.length}`;
   if (differ(recorded.writes, now.writes)) return `other data is written by ${describeAll(operations)}`;
   if (!differ(recorded.state, now.state)) return null;
-  return `the state after ${describeAll(operations)} is not the one that the replica stopped with; an earlier command may be the cause`;
+  return `the state after ${describeAll(operations)} is not the recorded one; an earlier command may be the cause`;
 }
 
 function differ(recorded: number | null, now: number | null): boolean {

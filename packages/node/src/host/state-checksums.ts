@@ -3,17 +3,24 @@ import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 
+type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;
+
 /** Checksums of a service's state. They show that a command changes the state in another way although its result is the same. */
 export class StateChecksums {
   /** The service for the replica to run. Its writes are observed if its state is a map. */
   readonly service: Service;
   /** The sum of the checksums of the writes since it was last taken; null while writes are not observed. */
   #writes: number | null = null;
+  #loads = 0;
 
   constructor(service: Service) {
     // The built-in store has no code that a user can edit, so it does not pay for checksums of its writes.
-    const isObserved = service.state.moveInto !== undefined && service.id?.name !== KEY_VALUE.name;
-    this.service = isObserved ? this.#observeService(service) : service;
+    this.service = service.id?.name === KEY_VALUE.name ? service : this.#observeService(service);
+  }
+
+  /** How often the pages of the state were replaced as a whole, as by a state transfer. */
+  get loads(): number {
+    return this.#loads;
   }
 
   /** A checksum of the writes to a map since the last call, in any order; null for other states. */
@@ -41,19 +48,30 @@ export class StateChecksums {
     };
   }
 
-  #observeState(state: PagedState): PagedState {
+  /** The type makes the compiler ask for every optional member that a state gets. */
+  #observeState(state: PagedState): PagedState & Required<Omit<PagedState, keyof MapMembers>> {
+    return {
+      get pageCount() {
+        return state.pageCount;
+      },
+      setFeatureLevel: (featureLevel) => state.setFeatureLevel?.(featureLevel),
+      takeDirty: () => state.takeDirty(),
+      page: (index) => state.page(index),
+      load: (pages) => {
+        this.#loads += 1;
+        state.load(pages);
+      },
+      ...(state.moveInto !== undefined && this.#observeMap(state)),
+    };
+  }
+
+  #observeMap(state: PagedState): MapMembers {
     let observed: Entries | undefined;
     const observe = (entries: Entries): Entries => {
       observed ??= this.#observeEntries(entries);
       return observed;
     };
     return {
-      get pageCount() {
-        return state.pageCount;
-      },
-      takeDirty: () => state.takeDirty(),
-      page: (index) => state.page(index),
-      load: (pages) => state.load(pages),
       copyInto: (entries, count) => state.copyInto?.(observe(entries), count) ?? false,
       moveInto: (entries) => {
         state.moveInto?.(observe(entries));

@@ -17,7 +17,7 @@ export interface EntryResults {
   readonly results: readonly number[];
   /** Of what the entry wrote, for a service whose state is a map. */
   readonly writes: number | null;
-  /** Of the whole state after the entry, for other services. Recorded at a clean stop only. */
+  /** Of the whole state after the entry, for other services. Recorded for some entries only. */
   readonly state: number | null;
 }
 
