@@ -112,7 +112,9 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { owner, target } = this;
     owner.checkWritable();
     const inserted = items.map((item) => owner.unwrap(item));
-    const removed = target.splice(start, count, ...inserted);
+    // The engine can shift without moving the other items, which matters for long queues.
+    const isShift = start === 0 && count === 1 && inserted.length === 0 && 0 in target;
+    const removed = isShift ? [target.shift()] : target.splice(start, count, ...inserted);
     this.#hasMovedItems = true;
     if (this.#to > start) {
       if (this.#from > start) this.#from = Math.max(start, this.#from - removed.length);
