@@ -1,9 +1,15 @@
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const MODULE = new URL("../packages/destiny/dist/browser.js", import.meta.url);
+let description: object;
 
+beforeAll(async () => {
+  const cluster = await TestCluster.make({ replicas: 3 });
+  description = clusterDescriptionToJson(cluster.local.description);
+  await cluster.close();
+});
 afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
@@ -11,9 +17,6 @@ afterEach(() => {
 
 test("a timeout ends in a hidden tab, whose timers wake once a minute", async () => {
   const { connect } = await import(MODULE.href);
-  const cluster = await TestCluster.make({ replicas: 3 });
-  const description = clusterDescriptionToJson(cluster.local.description);
-  await cluster.close();
   let now = 0;
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] });
   vi.spyOn(performance, "now").mockImplementation(() => now);
@@ -27,4 +30,13 @@ test("a timeout ends in a hidden tab, whose timers wake once a minute", async ()
     await vi.runOnlyPendingTimersAsync();
   }
   expect(failed).toHaveBeenCalledWith(expect.objectContaining({ code: "UNREACHABLE" }));
+});
+
+test("the module for browsers cancels its timers under Node too", async () => {
+  const { connect } = await import(MODULE.href);
+  vi.spyOn(globalThis, "fetch").mockReturnValue(new Promise(() => undefined));
+  const cleared = vi.spyOn(globalThis, "clearTimeout");
+  const options = { gateways: "https://gateway.invalid", connectTimeoutMillis: 50 };
+  await expect(connect(description, options)).rejects.toMatchObject({ code: "UNREACHABLE" });
+  expect(cleared).toHaveBeenCalledWith(expect.any(Number));
 });

@@ -20,6 +20,11 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close().closeAllConnections();
 });
 
+/** The first request of a process can take seconds on a busy machine. */
+function eventually(check: () => void): Promise<void> {
+  return vi.waitFor(check, 10_000);
+}
+
 /** A gateway that says what a test has it say. */
 async function openGateway() {
   const streams: ServerResponse[] = [];
@@ -53,7 +58,7 @@ function openLinks(gateways: readonly string[]) {
 test("what a gateway could make up on its own never reaches the client", async () => {
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
-  await vi.waitFor(() => expect(gateway.streams).toHaveLength(1));
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
   gateway.send(0, encodeNotice({ client, latest: 2 ** 48 - 1, assigns: true, crowded: false }));
   gateway.say(0, { type: "welcome", replica: 0, coordinator: 2 });
   gateway.say(0, cluster.plain(asked));
@@ -62,7 +67,7 @@ test("what a gateway could make up on its own never reaches the client", async (
   gateway.say(0, cluster.refusal(asked, RefusalCode.NotCoordinator, 1));
   gateway.say(0, cluster.proven(asked));
   gateway.say(0, "cut");
-  await vi.waitFor(() => expect(events.down).toHaveBeenCalledWith(0, new Error("cut")));
+  await eventually(() => expect(events.down).toHaveBeenCalledWith(0, new Error("cut")));
   expect(events.up.mock.calls).toEqual([[0, 2, expect.any(Number)]]);
   // The key would have no timestamps left.
   const [, { latest }] = events.notice.mock.calls[0] ?? [];
@@ -77,14 +82,14 @@ test("what a gateway could make up on its own never reaches the client", async (
 test("a gateway that ends, or sends what is no message, is left for the next one", async () => {
   const [first, second] = [await openGateway(), await openGateway()];
   const { events, link } = openLinks([first.url, second.url]);
-  await vi.waitFor(() => expect(first.streams).toHaveLength(1));
+  await eventually(() => expect(first.streams).toHaveLength(1));
   first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
-  await vi.waitFor(() => expect(link.up).toBe(true));
+  await eventually(() => expect(link.up).toBe(true));
   first.streams[0]?.end();
-  await vi.waitFor(() => expect(second.streams).toHaveLength(1));
+  await eventually(() => expect(second.streams).toHaveLength(1));
   expect(link.up).toBe(false);
   second.streams[0]?.write("no frame at all");
-  await vi.waitFor(() => expect(first.streams).toHaveLength(2));
+  await eventually(() => expect(first.streams).toHaveLength(2));
   expect(events.down).toHaveBeenCalledTimes(2);
   link.close();
 });
@@ -107,13 +112,13 @@ test.each([
   first.state.frozen = !welcomes;
   const { events, link } = openLinks([first.url, second.url]);
   if (welcomes) {
-    await vi.waitFor(() => expect(first.streams).toHaveLength(1));
+    await eventually(() => expect(first.streams).toHaveLength(1));
     first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
-    await vi.waitFor(() => expect(link.up).toBe(true));
+    await eventually(() => expect(link.up).toBe(true));
     first.state.frozen = true;
   }
   await passSeconds(6);
-  await vi.waitFor(() => expect(second.streams).toHaveLength(1));
+  await eventually(() => expect(second.streams).toHaveLength(1));
   expect(events.down.mock.calls[0]?.[1].message).toContain("silent");
   link.close();
 });
@@ -122,10 +127,10 @@ test("an idle gateway is kept while it sends heartbeats, and left when they end 
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
-  await vi.waitFor(() => expect(gateway.streams).toHaveLength(1));
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
   await passSeconds(16, () => gateway.streams[0]?.write(encodeHeartbeat()));
   // The hello, the link, and two acknowledgements.
-  await vi.waitFor(() => expect(gateway.state.posts).toBe(4));
+  await eventually(() => expect(gateway.state.posts).toBe(4));
   expect(events.down).not.toHaveBeenCalled();
   await passSeconds(6);
   expect(events.down).toHaveBeenCalledOnce();
@@ -136,7 +141,7 @@ test("an idle gateway of a version without heartbeats is kept while it answers r
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
-  await vi.waitFor(() => expect(gateway.streams).toHaveLength(1));
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
   await passSeconds(12);
   expect(events.down).not.toHaveBeenCalled();
   link.close();
@@ -145,15 +150,15 @@ test("an idle gateway of a version without heartbeats is kept while it answers r
 test("a link goes through whichever gateway reaches the replica", async () => {
   const [first, second] = [await openGateway(), await openGateway()];
   const { events, link } = openLinks([first.url, second.url]);
-  await vi.waitFor(() => expect(first.streams).toHaveLength(1));
+  await eventually(() => expect(first.streams).toHaveLength(1));
   first.say(0, "cut");
-  await vi.waitFor(() => expect(second.streams).toHaveLength(1));
+  await eventually(() => expect(second.streams).toHaveLength(1));
   second.say(0, { type: "welcome", replica: 0, coordinator: 0 });
-  await vi.waitFor(() => expect(link.up).toBe(true));
+  await eventually(() => expect(link.up).toBe(true));
   first.say(0, { type: "welcome", replica: 0, coordinator: 1 });
   await sleep(40);
   second.say(0, "cut");
-  await vi.waitFor(() => expect(events.up).toHaveBeenLastCalledWith(0, 1, expect.any(Number)));
+  await eventually(() => expect(events.up).toHaveBeenLastCalledWith(0, 1, expect.any(Number)));
   expect(link.up).toBe(true);
   link.close();
 });

@@ -3,7 +3,7 @@ import { Buffer } from "buffer/";
 
 export { Buffer };
 
-/** What Node returns for a timer. Browsers return a number, and their `clearTimeout` takes this for that number. */
+/** What Node returns for a timer. Browsers return a number, to which this converts. */
 class Timer {
   readonly #id: number;
 
@@ -34,6 +34,15 @@ export function setImmediate(callback: () => void): Timer {
   return setTimeout(callback, 0);
 }
 
+/** Passes the number itself: Node, which may also load this module, would ignore the object and let the timer fire. */
+export function clearTimeout(timer: Timer | undefined): void {
+  if (timer !== undefined) globalThis.clearTimeout(Number(timer));
+}
+
+export function clearInterval(timer: Timer | undefined): void {
+  if (timer !== undefined) globalThis.clearInterval(Number(timer));
+}
+
 export function clearImmediate(timer: Timer | undefined): void {
-  globalThis.clearTimeout(timer as unknown as number);
+  clearTimeout(timer);
 }
