@@ -1,47 +1,80 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { KeyValueClient } from "@destiny/client/key-value-client";
 import { resourceUse } from "@destiny/node/cluster/resource-use";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { Load } from "../support/load.ts";
+import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/test-cluster.ts";
-import { pause } from "../support/until.ts";
+import { until } from "../support/until.ts";
 
 const MEBIBYTE = 1_048_576;
-/** Until the engine has compiled what is hot, the windows have filled a few times, and the heap has found its size. */
-const WARM_UP_MILLIS = 16_000;
-const LOAD_MILLIS = 10_000;
-const WINDOWS = 3;
-/** Loose: a leak of one megabyte a second is far above what a heap that is not full yet may grow by. */
-const GROWTH_MAX_BYTES = 128 * MEBIBYTE;
+const REPLICAS = [0, 1, 2];
+const PIPELINE = 8;
+const VALUE = "x".repeat(4_096);
+/** A window lasts at least this long and has at least this many puts, however fast the machine is. */
+const WINDOW_MILLIS = 4_000;
+const WINDOW_PUTS = 1_000;
+/** In the first windows the engine compiles code and caches fill. */
+const WINDOWS_MAX = 8;
+/** Half of what a window adds if a replica leaks one megabyte a second, or keeps every request. */
+const GROWTH_MAX_BYTES = 2_000_000;
+/** Catches only gross leaks of native memory, which the garbage collector does not count. */
 const RESIDENT_MAX_BYTES = 768 * MEBIBYTE;
 
-let cluster: TestCluster;
+/** The bytes that a replica retains after a full garbage collection. */
+async function retainedBytes(pid: number, folder: string): Promise<number> {
+  const file = join(folder, String(pid));
+  rmSync(file, { force: true });
+  process.kill(pid, "SIGUSR2");
+  await until("the replica has measured its memory", () => readFileSync(file).length > 0);
+  return Number(readFileSync(file, "utf8"));
+}
 
-beforeEach(async () => {
-  cluster = await TestCluster.start();
-});
-afterEach(() => cluster.close());
-
-function residentBytes(): number[] {
-  return [...cluster.local.processes.values()].map(({ pid }) => resourceUse(pid)?.residentBytes ?? 0);
+/** Overwrites the same few keys, so that the state does not grow. */
+async function putForOneWindow(stores: readonly KeyValueClient[]): Promise<void> {
+  const end = performance.now() + WINDOW_MILLIS;
+  let puts = 0;
+  const lanes = stores.flatMap((store) => Array.from({ length: PIPELINE }, () => store));
+  await Promise.all(
+    lanes.map(async (store, lane) => {
+      for (; puts < WINDOW_PUTS || performance.now() < end; puts += 1) await store.put(`key-${lane}`, VALUE);
+    }),
+  );
 }
 
 test.runIf(process.platform === "linux")(
-  "under a steady load no replica's memory grows without bound",
+  "under a steady load no replica's memory grows, and a planted leak of one megabyte a second is found",
   async () => {
-    const load = await Load.start(cluster, { pipeline: 8, valueBytes: 4_096 });
-    await pause(WARM_UP_MILLIS);
-    const growths: number[] = [];
-    // A heap that finds its size later than usual has a calm window after that; a leak has none.
-    while (growths.length < WINDOWS && !(Math.min(...growths) < GROWTH_MAX_BYTES)) {
-      const before = residentBytes();
-      await pause(LOAD_MILLIS);
-      const after = residentBytes();
-      expect(Math.max(...after)).toBeLessThan(RESIDENT_MAX_BYTES);
-      growths.push(Math.max(...after.map((bytes, index) => bytes - (before[index] ?? 0))));
-    }
-    await load.stop();
-    expect(load.failures).toEqual([]);
-    expect(load.acknowledged.size).toBeGreaterThan(1_000);
-    expect(Math.min(...growths)).toBeLessThan(GROWTH_MAX_BYTES);
-    await cluster.converged();
+    const folder = mkdtempSync(join(tmpdir(), "destiny-memory-"));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const probe = new URL(`../support/memory-probe.mjs?${new URLSearchParams({ folder })}`, import.meta.url);
+    const runtimeOptions = ["--expose-gc", "--import", probe.href];
+    const cluster = await TestCluster.start({ replicas: REPLICAS.length, runtimeOptions });
+    onTestFinished(() => cluster.close());
+    const clients = await Promise.all(REPLICAS.map((home) => cluster.client({ seed: cluster.seedAt(home) })));
+    const stores = clients.map((client) => new KeyValueClient(client));
+    const measure = (): Promise<number[]> =>
+      Promise.all(REPLICAS.map((id) => retainedBytes(cluster.pid(id), folder)));
+
+    /** The replicas that have grown in every one of these windows: a leak has no calm window. */
+    const leaking = async (windows: number): Promise<number[]> => {
+      let suspects = REPLICAS;
+      let before = await measure();
+      for (let window = 0; window < windows && suspects.length > 0; window += 1) {
+        await putForOneWindow(stores);
+        await cluster.converged();
+        const after = await measure();
+        suspects = suspects.filter((id) => (after[id] ?? 0) - (before[id] ?? 0) > GROWTH_MAX_BYTES);
+        before = after;
+      }
+      return suspects;
+    };
+
+    expect(await leaking(WINDOWS_MAX)).toEqual([]);
+    for (const id of REPLICAS)
+      expect(resourceUse(cluster.pid(id))?.residentBytes).toBeLessThan(RESIDENT_MAX_BYTES);
+    process.kill(cluster.pid(1), "SIGWINCH");
+    expect(await leaking(2)).toContain(1);
   },
+  600_000,
 );
