@@ -187,3 +187,16 @@ test("a lost reply that no later request explains still says that the key is in 
   client.calls[0]?.fail(new SupersededError("not kept"));
   await expect(reply).rejects.toThrow(SupersededError);
 });
+
+test("under overload an operation that waits too long for its turn is refused before its deadline", async () => {
+  const client = fakeClient();
+  const bundler = new Bundler(client, { waitMillisMax: 5 });
+  const settled = Promise.allSettled(Array.from({ length: 12 }, () => bundler.execute(QUERY, PATIENT)));
+  await new Promise((resolve) => setTimeout(resolve, 30));
+  client.calls[0]?.answer();
+  expect((await settled).slice(10)).toMatchObject([
+    { status: "fulfilled" },
+    { reason: { name: "OverloadedError" } },
+  ]);
+  expect(client.calls).toHaveLength(1);
+});

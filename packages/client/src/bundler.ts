@@ -27,7 +27,17 @@ export interface ExecuteOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Of a bundler. */
+export interface BundlerOptions {
+  /**
+   * An operation that has waited so long for its turn while others are answered is refused with {@link OverloadedError}. If absent,
+   * it waits until its deadline.
+   */
+  readonly waitMillisMax?: number;
+}
+
 interface Waiting extends Sized {
+  readonly since: number;
   settled: boolean;
   readonly deadline: number;
   readonly resolve: (executed: Executed) => void;
@@ -41,6 +51,7 @@ interface Waiting extends Sized {
  */
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
+  readonly #waitMillisMax: number;
   #waiting = new Set<Waiting>();
   readonly #underWay = new Set<readonly Waiting[]>();
   readonly #window = new ResultWindow();
@@ -48,8 +59,12 @@ export class Bundler {
   #sent = { commands: 0, resultBytes: 0 };
   #scheduled = false;
 
-  constructor(client: Pick<Client, "submit">) {
+  constructor(
+    client: Pick<Client, "submit">,
+    { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {},
+  ) {
     this.#client = client;
+    this.#waitMillisMax = waitMillisMax;
   }
 
   /** How many operations wait; the caller bounds it. */
@@ -62,8 +77,9 @@ export class Bundler {
     const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const deadline = runningMillis() + deadlineMillis;
-      const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, deadline };
+      const since = runningMillis();
+      const deadline = since + deadlineMillis;
+      const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, since, deadline };
       const expire = (): void => settle(() => reject(this.#expired(waiting)));
       const abort = (): void => settle(() => reject(signal?.reason));
       const late = new Countdown(deadlineMillis + GRACE_MILLIS, expire);
@@ -150,6 +166,7 @@ export class Bundler {
         present(reply.outcomes[position], "one outcome per operation");
         resolve({ reply, position });
       }
+      this.#refuseOverdue();
     } catch (error) {
       const displaced = this.#sent !== after && exceedsKeptBytes(this.#sent.resultBytes - before.resultBytes);
       if (error instanceof SupersededError && displaced) {
@@ -158,6 +175,18 @@ export class Bundler {
     } finally {
       this.#underWay.delete(bundle);
       this.#next();
+    }
+  }
+
+  /** Called after a reply: the cluster works, so the long wait comes from too much load. */
+  #refuseOverdue(): void {
+    const limit = this.#waitMillisMax;
+    const now = runningMillis();
+    for (const each of this.#waiting) {
+      if (now - each.since <= limit) return;
+      each.reject(
+        new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
+      );
     }
   }
 

@@ -9,7 +9,7 @@ import {
 } from "@destiny/core/wire/client-protocol";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
-import type { Refusal, Reply } from "@destiny/core/wire/reply";
+import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/crypto/time/running-time";
 import type { ReplicaAddress } from "./cluster-description.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
@@ -236,6 +236,7 @@ export class ReplicaLink {
     if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
     const message = decodeReplicaMessage(frame);
     if (message.type === "welcome") return this.#onWelcome(message);
+    if (message.type === "refusal" && message.code === RefusalCode.Busy) this.#writer?.allowRepeats();
     const attachment = this.#users.get(message.client);
     if (attachment?.welcomed === true) return attachment.user.events.message(address.id, message);
     if (message.type === "refusal") return this.#onRefusal(message, fail);

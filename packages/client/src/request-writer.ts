@@ -1,14 +1,20 @@
 import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
+import { runningMillis } from "@destiny/crypto/time/running-time";
 
 /** What may wait for a replica that does not read. Above, messages are dropped: the session sends again. */
 const BACKLOG_BYTES_MAX = 16_777_216;
+/** A message above this length costs a replica much time to read, so it is repeated rarely: a slow replica would get slower. */
+const LARGE_BYTES = 65_536;
+/** Least time between two copies of a large message on one connection, unless the replica has refused a request as busy. */
+const REPEAT_MILLIS = 5_000;
 
 /** Writes the messages of one connection. All messages of one turn go out in one write. */
 export class RequestWriter {
   readonly #socket: Writable;
   /** Messages that the operating system has not taken yet. */
   readonly #unsent = new Set<Uint8Array>();
+  #largeSentAt = new WeakMap<Uint8Array, number>();
   #leaving: Uint8Array[] = [];
   #leavingBytes = 0;
 
@@ -16,12 +22,22 @@ export class RequestWriter {
     this.#socket = socket;
   }
 
-  /** Writes a message that its sender repeats until it is answered, unless a copy still waits or too many bytes wait. */
+  /** Writes a message that its sender repeats until it is answered, unless a copy is under way or too many bytes wait. */
   offer(message: Uint8Array): void {
     if (this.#unsent.has(message)) return;
     if (this.#socket.writableLength + this.#leavingBytes > BACKLOG_BYTES_MAX) return;
+    if (message.length > LARGE_BYTES) {
+      const now = runningMillis();
+      if (now - (this.#largeSentAt.get(message) ?? Number.NEGATIVE_INFINITY) < REPEAT_MILLIS) return;
+      this.#largeSentAt.set(message, now);
+    }
     this.#unsent.add(message);
     this.write(message);
+  }
+
+  /** The replica has dropped a request, so any message may be repeated at once. */
+  allowRepeats(): void {
+    this.#largeSentAt = new WeakMap();
   }
 
   /** Writes a message in any case. */

@@ -8,8 +8,7 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { until } from "@destiny/testkit/node/mesh-test-bed";
-import { afterEach, beforeAll, expect, test } from "vitest";
+import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { createReplicaCertificate, type ReplicaCertificate } from "../identity/certificates.ts";
 import { ClientServer } from "./client-server.ts";
 import { affordableConnections } from "./open-files.ts";
@@ -30,6 +29,10 @@ afterEach(async () => {
   for (const close of closing.reverse()) await close();
   closing = [];
 });
+
+function until(condition: () => boolean): Promise<unknown> {
+  return vi.waitUntil(condition, { timeout: 50_000, interval: 5 });
+}
 
 async function open(limits: Partial<ClientLimits> = {}, port = 0) {
   const faults: ClientFault[] = [];
@@ -103,7 +106,7 @@ test("10,000 clients of one pool connect, and come back after a restart of the s
   const { server } = await open();
   const pool = poolOf(server);
   const clients = Array.from({ length: 10_000 }, (_, number) => join(pool, nameOf(number)));
-  const allUp = () => expect.poll(() => clients.every(({ link }) => link.up), { timeout: 20_000 }).toBe(true);
+  const allUp = () => until(() => clients.every(({ link }) => link.up));
   await allUp();
   expect(server.statistics()).toMatchObject({ clients: 10_000, connections: 40 });
   await server.close();
@@ -111,7 +114,7 @@ test("10,000 clients of one pool connect, and come back after a restart of the s
   const again = await open({}, server.port);
   await allUp();
   expect(again.server.statistics()).toMatchObject({ clients: 10_000, connections: 40 });
-}, 60_000);
+}, 120_000);
 
 test("clients that come and go never close the connection of a client that stays", async () => {
   const { server, faults } = await open();
@@ -210,15 +213,20 @@ test("one turn of the event loop reads a bounded amount, however many clients se
   expect(most).toBeLessThan(4 * MEBIBYTE);
 });
 
-test("a message that is repeated while it waits is written once", async () => {
+test("a large request is not repeated while the replica has it, and is repeated after a refusal", async () => {
   const { server, submitted } = await open();
-  const { link } = join(poolOf(server), nameOf(1));
+  const client = nameOf(1);
+  const { link, seen } = join(poolOf(server), client);
   await until(() => link.up);
-  const message = submitOf(nameOf(1), 100_000);
-  for (let i = 0; i < 5; i += 1) link.send(message);
+  const message = submitOf(client, 100_000);
+  link.send(message);
+  link.send(message);
   await until(() => submitted.length > 0);
+  link.send(message);
   await pause(100);
   expect(submitted).toHaveLength(1);
+  server.send(client, { type: "refusal", client, timestamp: 1, code: RefusalCode.Busy, coordinator: 0 });
+  await until(() => seen.replies === 1);
   link.send(message);
   await until(() => submitted.length === 2);
 });

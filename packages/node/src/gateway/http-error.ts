@@ -39,7 +39,12 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
     );
   }
   if (error instanceof OverloadedError)
-    return new HttpError(503, "busy", "Too many commands wait; none was sent.", RETRY);
+    return new HttpError(
+      503,
+      "busy",
+      `Too many commands wait, and this one had no effect: ${error.message}.`,
+      RETRY,
+    );
   if (error instanceof ClosedError)
     return new HttpError(
       503,

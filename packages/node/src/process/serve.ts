@@ -145,7 +145,7 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
     awaitReplicas: false,
     log: (line) => logger.warn(line),
   });
-  const bundler = new Bundler(client);
+  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   const backend: GatewayBackend = {
     execute: async (operation, deadlineMillis) => {
