@@ -73,6 +73,8 @@ export type BatchStage = "proposed" | "disseminated" | "ordered";
 export interface BatchObserver {
   /** The batch in this slot of its instance has reached a stage; a stage may be heard of late, or again. */
   onStage(stage: BatchStage, instance: InstanceId, slot: SequenceNumber): void;
+  /** Its commands execute next. */
+  onExecuting?(delivery: Delivery): void;
   /** It has executed, at its place in the global order. */
   onExecuted(instance: InstanceId, slot: SequenceNumber, delivery: Delivery): void;
   /** This replica has collected the proof of its results. */

@@ -1,7 +1,7 @@
 import { hasFeature } from "../kernel/features.ts";
 import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import type { Delivery } from "../ordering/orderer.ts";
+import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
 import { OperationKind } from "../service/operation.ts";
 import { MalformedOperation, type Service } from "../service/service.ts";
 import { DamagedStateError } from "../state-tree/hot-nodes.ts";
@@ -45,6 +45,7 @@ export interface ExecutorOptions {
   readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
+  readonly observer?: Pick<BatchObserver, "onExecuting"> | undefined;
   /** The cluster's feature level; level 1 if absent. */
   readonly parameters?: { readonly featureLevel?: number | undefined };
   /** Called after clients were evicted, with the evicted clients whose coordinator has changed. */
@@ -102,6 +103,7 @@ export class Executor {
   /** Null if nothing in the entry had an effect: then there is nothing to prove. */
   execute(delivery: Delivery): Execution | null {
     const { self, hash, clients, replies } = this.#options;
+    this.#options.observer?.onExecuting?.(delivery);
     const answers = replies === "plain" || delivery.coordinator === self;
     const executed: ExecutedRequest[] = [];
     const requests = requestsOf(delivery.value, hash);

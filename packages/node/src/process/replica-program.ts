@@ -38,6 +38,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const { argv } = process;
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? new KeyValue();
+  const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Whoever started us need not listen, and a log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   const code = await runReplica(
@@ -54,7 +55,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       const guarded = guardService(replicated, parametersOf(configuration.genesis), (level, event, fields) =>
         logger[level](fields, event),
       );
-      return serve(configuration, log, guarded);
+      return serve(configuration, log, guarded, parent);
     },
   );
   return endProcess(code);

@@ -2,6 +2,7 @@ import { Bundler } from "@destiny/client/bundler";
 import { connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
+import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
@@ -22,6 +23,7 @@ import { type Log, partLog } from "../observability/logger.ts";
 import { createMetrics, type Metrics } from "../observability/metrics.ts";
 import { OwnStatus } from "../observability/own-status.ts";
 import type { NodeAddresses, StatusReport } from "../observability/status-report.ts";
+import { WatchedService } from "./watched-service.ts";
 
 /** From the first byte of an HTTP request to its last. */
 const REQUEST_TIMEOUT_MILLIS = 30_000;
@@ -37,13 +39,38 @@ export interface Serving {
 
 /**
  * Starts a replica with its gateway and metrics; nothing is left running if it rejects. It replicates the key-value store
- * if no other service is given.
+ * if no other service is given. `parent` is the process that this one must not outlive, even inside a function that does not return.
  */
 export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   service: Service = new KeyValue(),
+  parent: number | null = null,
 ): Promise<Serving> {
+  if (service instanceof KeyValue) return serveWith(configuration, log, { service });
+  const watched = new WatchedService(service, {
+    replica: configuration.id,
+    logger: log.logger,
+    parent,
+  });
+  try {
+    const serving = await serveWith(configuration, log, watched);
+    return { ...serving, stop: () => serving.stop().finally(() => watched.close()) };
+  } catch (error) {
+    await watched.close();
+    throw error;
+  }
+}
+
+/** A service, and the function that is told before the service executes an entry. */
+type Executing = { readonly service: Service } & Pick<BatchObserver, "onExecuting">;
+
+async function serveWith(
+  configuration: ReplicaConfiguration,
+  log: Log,
+  executing: Executing,
+): Promise<Serving> {
+  const { service } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const { id: self, genesis, listen } = configuration;
   const trace = new BatchTrace({ self, proven: protocolOf(genesis.protocol).replies === "proven" });
@@ -53,7 +80,7 @@ export async function serve(
   // First, so that whoever looks after the process sees that it starts.
   const statusListener = await openStatusListener(configuration, own, log);
   try {
-    const observer = listen.http === null ? undefined : trace;
+    const observer = observerOf(listen.http === null ? undefined : trace, executing);
     const replica = await startReplica(configuration, {
       ...{ log: hostLog(log), recorder: metrics, service, observer },
     });
@@ -78,6 +105,16 @@ export async function serve(
     await statusListener?.close();
     throw error;
   }
+}
+
+function observerOf(trace: BatchTrace | undefined, executing: Executing): BatchObserver | undefined {
+  if (executing.onExecuting === undefined) return trace;
+  return {
+    onStage: (stage, instance, slot) => trace?.onStage(stage, instance, slot),
+    onExecuting: (delivery) => executing.onExecuting?.(delivery),
+    onExecuted: (instance, slot, delivery) => trace?.onExecuted(instance, slot, delivery),
+    onProven: (seq, entry) => trace?.onProven(seq, entry),
+  };
 }
 
 /** Only reads: whoever may look at a replica need not be allowed to write. */

@@ -17,3 +17,12 @@ export function onStopRequest(stop: (signal: string) => void, insist: () => void
   };
   for (const name of STOP_SIGNALS) process.on(name, onSignal);
 }
+
+/** Removes the handlers of these signals, so that a signal ends the process while its event loop is blocked. Returns how to undo that. */
+export function releaseStopSignals(): () => void {
+  const handlers = STOP_SIGNALS.map((name) => ({ name, listeners: process.listeners(name) }));
+  for (const name of STOP_SIGNALS) process.removeAllListeners(name);
+  return () => {
+    for (const { name, listeners } of handlers) for (const listener of listeners) process.on(name, listener);
+  };
+}

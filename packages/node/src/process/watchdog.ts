@@ -1,0 +1,60 @@
+// The thread that reports a function of the service that does not return. See `watched-service.ts`.
+import { writeSync } from "node:fs";
+import { workerData } from "node:worker_threads";
+import type { StuckCall, WatchdogData } from "./watched-service.ts";
+
+/** Time is counted in ticks, so that a process that was paused during a call is not reported. */
+const TICKS_PER_SECOND = 2;
+const STUCK_SECONDS = 3;
+const REPEAT_SECONDS = 60;
+/** The main thread answers at once, unless it is blocked in a system call. */
+const ANSWER_MILLIS = 1_000;
+const STANDARD_ERROR = 2;
+
+const { replica, call, slot, hook, logs, parent } = workerData as WatchdogData;
+let watched = 0;
+let ticks = 0;
+
+setInterval(tick, 1_000 / TICKS_PER_SECOND);
+
+function tick(): void {
+  const running = Atomics.load(call, 0);
+  ticks = running !== 0 && running === watched ? ticks + 1 : 0;
+  watched = running;
+  const seconds = ticks / TICKS_PER_SECOND;
+  if (seconds < STUCK_SECONDS) return;
+  // The main thread cannot notice that its standard input has ended.
+  if (parent !== null && process.ppid !== parent) process.kill(process.pid, "SIGKILL");
+  if ((seconds - STUCK_SECONDS) % REPEAT_SECONDS === 0) void report(seconds);
+}
+
+async function report(seconds: number): Promise<void> {
+  const stuck = await askMainThread().catch(() => undefined);
+  if (stuck === null || !logs) return;
+  const stop = stuck === undefined ? "SIGKILL" : "SIGTERM";
+  const msg =
+    `a function of the service has not returned after ${seconds} s, and the replica does nothing else meanwhile. If the function ` +
+    `never returns, stop the replicas with ${stop}, make the function return or throw for this command, and start the replicas again`;
+  const time = new Date().toISOString();
+  const line = { level: "error", time, replica, part: "service", ...stuck, slot: slot[0], seconds, msg };
+  try {
+    writeSync(STANDARD_ERROR, `${JSON.stringify(line)}\n`);
+  } catch {
+    // The log is full or closed. The report is repeated later.
+  }
+}
+
+/** The inspector interrupts running JavaScript, and opens no port for a session within the process. Undefined without an answer. */
+async function askMainThread(): Promise<StuckCall | null | undefined> {
+  const { Session } = await import("node:inspector");
+  const session = new Session();
+  session.connectToMainThread();
+  const expression = `globalThis[Symbol.for(${JSON.stringify(hook)})]()`;
+  return new Promise<StuckCall | null | undefined>((resolve) => {
+    setTimeout(resolve, ANSWER_MILLIS, undefined);
+    session.post("Runtime.evaluate", { expression, returnByValue: true }, (error, answer) => {
+      const failed = error !== null || answer.exceptionDetails !== undefined;
+      resolve(failed ? undefined : (answer.result.value as StuckCall | null));
+    });
+  }).finally(() => session.disconnect());
+}

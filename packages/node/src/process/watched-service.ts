@@ -1,0 +1,133 @@
+import { Worker } from "node:worker_threads";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Delivery } from "@destiny/core/ordering/orderer";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import type { Service } from "@destiny/core/service/service";
+import { requestsOf } from "@destiny/core/wire/batch";
+import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Logger } from "pino";
+import { releaseStopSignals } from "./stop-requests.ts";
+
+/** What the watchdog's thread is started with. */
+export interface WatchdogData {
+  readonly replica: ReplicaId;
+  /** One element: the number of the call that runs, or 0 between calls. */
+  readonly call: Int32Array;
+  /** One element: the slot that executes. */
+  readonly slot: Float64Array;
+  /** The key, for `Symbol.for`, of the global function that gives the {@link StuckCall}. */
+  readonly hook: string;
+  /** Whether errors are logged. */
+  readonly logs: boolean;
+  /** The process whose end also ends this process; null if there is none. */
+  readonly parent: number | null;
+}
+
+/** A call of the service that has not returned. */
+export interface StuckCall {
+  /** The name of the function; `apply` or `query` for a service that `defineService` did not make. */
+  readonly function: string;
+  /** The client's public key, in hexadecimal. */
+  readonly caller: string | null;
+}
+
+/** What a service is watched with. */
+export interface WatchOptions extends Pick<WatchdogData, "replica" | "parent"> {
+  readonly logger: Logger;
+}
+
+const HOOK = "destiny.stuck-call";
+const CALLS_MAX = 0x7fff_ffff;
+const NAME_LENGTH_MAX = 200;
+
+/**
+ * Notices a function of the service that does not return. Such a function blocks the event loop, and with it the log and all signal
+ * handlers, so a thread watches the calls. A call costs two writes to shared memory: the details are looked up only for a stuck call.
+ */
+export class WatchedService {
+  /** To be executed in place of the given service. */
+  readonly service: Service;
+  readonly #call: Int32Array = new Int32Array(new SharedArrayBuffer(4));
+  readonly #slot: Float64Array = new Float64Array(new SharedArrayBuffer(8));
+  readonly #worker: Worker;
+  #calls = 0;
+  #delivery: Delivery | null = null;
+  #method: "apply" | "query" = "apply";
+  #body: Uint8Array = new Uint8Array(0);
+  #restoreSignals: (() => void) | null = null;
+
+  constructor(service: Service, { replica, parent, logger }: WatchOptions) {
+    this.service = {
+      ...(service.id !== undefined && { id: service.id }),
+      apply: (operation) => this.#run(service, "apply", operation),
+      query: (question) => this.#run(service, "query", question),
+      state: service.state,
+    };
+    Reflect.set(globalThis, Symbol.for(HOOK), () => this.#onStuck());
+    const logs = logger.isLevelEnabled("error");
+    const workerData: WatchdogData = {
+      replica,
+      parent,
+      logs,
+      hook: HOOK,
+      call: this.#call,
+      slot: this.#slot,
+    };
+    this.#worker = new Worker(watchdogFile(), { workerData, execArgv: [] });
+    this.#worker.on("error", (err) => logger.warn({ err }, "the service is no longer watched")).unref();
+  }
+
+  /** The commands of this entry execute next. */
+  onExecuting(delivery: Delivery): void {
+    this.#delivery = delivery;
+    this.#slot[0] = delivery.seq;
+  }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+
+  #run(service: Service, method: "apply" | "query", body: Uint8Array): Uint8Array {
+    this.#method = method;
+    this.#body = body;
+    this.#calls = (this.#calls % CALLS_MAX) + 1;
+    Atomics.store(this.#call, 0, this.#calls);
+    try {
+      return service[method](body);
+    } finally {
+      Atomics.store(this.#call, 0, 0);
+      this.#restoreSignals?.();
+      this.#restoreSignals = null;
+    }
+  }
+
+  /** The watchdog has this run on the main thread, in the middle of the stuck call. Null if the call has returned meanwhile. */
+  #onStuck(): StuckCall | null {
+    if (this.#call[0] === 0) return null;
+    this.#restoreSignals ??= releaseStopSignals();
+    return { function: functionNameOf(this.#body) ?? this.#method, caller: this.#caller() };
+  }
+
+  /** The body is a view of its operation, and ends where the operation ends. */
+  #caller(): string | null {
+    const body = this.#body;
+    const contains = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
+      buffer === body.buffer && byteOffset + length === body.byteOffset + body.length;
+    const requests = this.#delivery === null ? [] : requestsOf(this.#delivery.value, digestOf);
+    const request = requests.find(({ operations }) => operations.some(contains));
+    return request === undefined ? null : Buffer.from(fromDigest(request.client)).toString("hex");
+  }
+}
+
+/** A call of a defined service is a list that begins with the function's name. */
+function functionNameOf(body: Uint8Array): string | null {
+  const call = unlessMalformed(() => decodeJson(body));
+  return Array.isArray(call) && typeof call[0] === "string" ? call[0].slice(0, NAME_LENGTH_MAX) : null;
+}
+
+/** A thread needs the compiled file, also when tests run this module from its source. */
+function watchdogFile(): URL {
+  const path = import.meta.url.endsWith(".ts") ? "../../dist/process/watchdog.js" : "./watchdog.js";
+  return new URL(path, import.meta.url);
+}

@@ -1,0 +1,44 @@
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { expect, test } from "vitest";
+import { destiny } from "./support/command.ts";
+import { EditableService } from "./support/editable-service.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
+
+test("a function that never returns is logged, SIGTERM ends the replicas, and a corrected service goes on", async () => {
+  using service = new EditableService("for (;;);");
+  const cluster = await TestCluster.start({ replicas: 3, ...service.plan });
+  const { directory, processes } = cluster.local;
+  const again = new LocalCluster(directory, { service: service.plan.module });
+  try {
+    const seed = cluster.seedAt(0);
+    const client = await cluster.client({ seed });
+    await service.call(client, "count");
+    service.call(client, "edited").catch(() => undefined);
+    const reportOf = (id: number): string | undefined =>
+      cluster
+        .log(id)
+        .split("\n")
+        .find((line) => line.includes("has not returned"));
+    // The last replica may never learn that the command was decided.
+    const stuck = (): number[] => [0, 1, 2].filter((id) => reportOf(id) !== undefined);
+    await until("two replicas report the function", () => stuck().length >= 2);
+    const [id = 0] = stuck();
+    const caller = Buffer.from(openEd25519().publicKeyFromSeed(seed)).toString("hex");
+    const report = JSON.parse(reportOf(id) ?? "") as { readonly slot: number };
+    expect(report).toMatchObject({ level: "error", replica: id, function: "edited", caller });
+    expect(report.slot).toBeGreaterThan(1);
+    expect((await destiny("status", "--dir", directory)).code).toBe(1);
+
+    const exited = processes.get(id)?.exited;
+    await cluster.local.stop();
+    expect(await exited).toMatchObject({ signal: "SIGTERM" });
+    service.edit('throw new Error("refused");');
+    await again.start();
+    expect(await service.call(await cluster.client(), "count")).toBe(2);
+  } finally {
+    await again.stop();
+    await cluster.close();
+  }
+});
