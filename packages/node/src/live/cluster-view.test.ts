@@ -149,6 +149,13 @@ test.each([
   expect(replicas[0]?.condition).toBe("blocked");
 });
 
+test("a gateway does not show peers as working whose states differ from its own", () => {
+  const own = status(0, { progress: { ...PROGRESS, unconfirmedSeconds: 3, differingPeers: [1, 2] } });
+  expect(view({ statuses: [own] }).replicas.map(({ state }) => state)).toEqual(
+    Array(3).fill("state differs"),
+  );
+});
+
 test("one peer with another digest, or a short wait, leaves a replica ready", () => {
   const own = status(0, { progress: { stalledSeconds: 9, unconfirmedSeconds: 60, differingPeers: [2] } });
   expect(unreadinessOf(own)).toEqual([]);

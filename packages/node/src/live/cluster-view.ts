@@ -96,7 +96,10 @@ function replicaView(
   const own = instances.length > 1 ? instances[id] : order;
   return {
     id,
-    ...(stateOfProcess(process, known.at) ?? stateByItself(status) ?? stateByPeers(said, process !== null)),
+    ...(stateOfProcess(process, known.at) ??
+      stateByItself(status) ??
+      stateByDigest(id, known.statuses) ??
+      stateByPeers(said, process !== null)),
     executed: status?.executed ?? most(said.map(({ executed }) => executed)),
     stable: status?.stable ?? most(said.map(({ stable }) => stable)),
     status,
@@ -129,6 +132,14 @@ const BLOCKING: ReadonlySet<Obstacle["kind"]> = new Set(["disagreement", "no-quo
 
 function has(status: StatusReport, kind: Obstacle["kind"]): boolean {
   return obstaclesOf(status).some((obstacle) => obstacle.kind === kind);
+}
+
+/** A replica that was not asked counts as differing if a disagreement stops another replica and their digests differ. */
+function stateByDigest(id: ReplicaId, statuses: readonly StatusReport[]): State | null {
+  const differs = statuses.some(
+    (status) => has(status, "disagreement") && status.progress?.differingPeers.includes(id),
+  );
+  return differs ? { condition: "blocked", state: "state differs" } : null;
 }
 
 /** If its process runs here, it was asked and did not answer. */
