@@ -3,6 +3,7 @@ import { type Client, connect } from "@destiny/client/client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 
 /** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */
@@ -22,6 +23,9 @@ export async function checkpointBeforeStop(
 ): Promise<void> {
   const { service, replicas } = cluster.genesis;
   if (service?.name === KEY_VALUE.name) return;
+  // Replicas that disagree reach no stable checkpoint, and another start would not help.
+  const [difference] = divergences(await statusesOf(cluster).catch(() => []));
+  if (difference !== undefined) return warn(`destiny: ${difference}: see destiny roll-back --help`);
   const down = replicas.map(({ id }) => id).filter((id) => !cluster.processes.has(id));
   const advice = "start and stop the cluster once more before you edit the service";
   if (!(await reachCheckpoint(cluster))) warn(`destiny: no checkpoint covers the last commands: ${advice}`);
