@@ -3,29 +3,29 @@ import type { ReplicaId } from "../../kernel/ids.ts";
 import { ReplicaSet } from "../../kernel/replica-set.ts";
 import { BOTH, ONE, type RoundVote, type Values, ZERO } from "./messages.ts";
 
-/** Rounds ahead of ours of which votes are kept. */
+/** Votes are kept for at most this many rounds beyond the current round. */
 const ROUNDS_AHEAD = 16;
-/** Rounds in which a replica goes on to vote after it has decided: then all have. */
+/** Rounds in which a replica keeps voting after it decides. By then all correct replicas have decided. */
 const ROUNDS_AFTER = 2;
 
 export interface BinaryConsensusOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  /** Coordinates the first round; the next one that after it, and so on. */
+  /** The coordinator of round 1. Each later round is coordinated by the next replica id, modulo n. */
   readonly coordinator: ReplicaId;
-  /** Tells the others. */
+  /** Broadcasts one of this replica's votes. */
   readonly vote: (vote: Omit<RoundVote, "proposer">) => void;
-  /** Told once: {@link ZERO} or {@link ONE}. */
+  /** Called once with the decision: {@link ZERO} or {@link ONE}. */
   readonly decided: (value: Values) => void;
 }
 
-/** The replicas that have said which values they support, and these values in the order in which they came. */
+/** The support votes of one round: the set of senders, and the supported values in order of arrival. */
 class Supports extends ReplicaSet {
-  /** Where the values change: to which, and after how many supports. Without faults there is one entry. */
+  /** Run-length encoding of the votes: each run's values and first index. Without faults there is one run. */
   #runs: readonly { readonly values: Values; readonly from: number }[] = [];
   #last: Values | 0 = 0;
 
-  /** The first of each replica counts. */
+  /** Records a support vote. Only the first vote of each replica counts. */
   set(replica: ReplicaId, values: Values): void {
     if (!this.add(replica) || values === this.#last) return;
     this.#last = values;
@@ -33,8 +33,9 @@ class Supports extends ReplicaSet {
   }
 
   /**
-   * All that the first so many replicas support whose values are valid; 0 if there are too few. What others support that is not valid
-   * here does not count until it is: one faulty vote must not stop the round.
+   * The union of the values in the first `enough` votes that support only valid values; 0 if there are too
+   * few such votes. A vote for a value that is not yet valid here is skipped, so one faulty vote cannot block
+   * the round.
    */
   ofFirst(enough: number, valid: Values | 0): Values | 0 {
     if (this.size < enough) return 0;
@@ -51,27 +52,28 @@ class Supports extends ReplicaSet {
 }
 
 class Round {
-  /** Who estimates 0, and who 1. */
+  /** The replicas that sent the estimate 0, and the replicas that sent the estimate 1. */
   readonly estimates: readonly [ReplicaSet, ReplicaSet] = [new ReplicaSet(), new ReplicaSet()];
-  /** Values that a correct replica has proposed. */
+  /** The values known to have been proposed by a correct replica. */
   valid: Values | 0 = 0;
   suggestion: Values | 0 = 0;
   readonly supports = new Supports();
-  /** Ticks for which we have waited for the coordinator. */
+  /** Ticks for which this replica has waited for the coordinator's suggestion. */
   waited = 0;
-  /** The estimate at its end; 0 until then. */
+  /** This replica's estimate at the end of the round; 0 until the round ends. */
   outcome: Values | 0 = 0;
 }
 
 /**
- * Whether one batch is part of an epoch: DBFT's binary consensus with a coordinator that only suggests (dispel.md 5). A delivered
- * batch counts as a valid estimate of 1, so without faults one exchange of votes decides.
+ * Decides whether an epoch includes one batch, by DBFT's binary consensus with a weak coordinator, which only
+ * suggests a value (dispel.md 5). Delivery of the batch makes 1 valid without an exchange of estimates, so
+ * without faults one exchange of votes decides.
  */
 export class BinaryConsensus {
   readonly #options: BinaryConsensusOptions;
   readonly #available: number;
   readonly #first = new Round();
-  /** By number, the rounds after the first. Without faults there are none. */
+  /** The rounds after the first, indexed by round number. Without faults there are none. */
   readonly #rounds: Round[] = [];
   #round = 1;
   #hasStarted = false;
@@ -83,12 +85,14 @@ export class BinaryConsensus {
     this.#available = options.faults.available;
   }
 
-  /** {@link ZERO} or {@link ONE}; 0 while it is open. */
+  /** The decided value, {@link ZERO} or {@link ONE}; 0 while undecided. */
   get decision(): Values | 0 {
     return this.#decision;
   }
 
-  /** The batch is delivered: 1 is valid, and our estimate if we had none. */
+  /**
+   * Called when the batch is delivered: 1 becomes valid, and this replica supports it unless it has started.
+   */
   onDelivered(): void {
     const isNew = (this.#at(1).valid & ONE) === 0;
     this.#at(1).valid |= ONE;
@@ -99,7 +103,7 @@ export class BinaryConsensus {
     if (isNew) this.#advance();
   }
 
-  /** The others have enough batches without this one. */
+  /** Starts with the estimate 0, unless already started: the epoch has enough batches without this one. */
   giveUp(): void {
     if (this.#hasStarted) return;
     this.#hasStarted = true;
@@ -107,7 +111,7 @@ export class BinaryConsensus {
     this.#advance();
   }
 
-  /** Any vote, our own too: then it may come from the log. */
+  /** Handles a peer's vote, or one of this replica's own votes replayed from the log. */
   onVote(from: ReplicaId, { type, round, values }: Omit<RoundVote, "proposer">): void {
     if (round > this.#round + ROUNDS_AHEAD) return;
     const at = this.#at(round);
@@ -120,7 +124,7 @@ export class BinaryConsensus {
     this.#advance();
   }
 
-  /** After a restart, when our own votes have been read again. */
+  /** Resumes after a restart, once this replica's own votes have been replayed. */
   resume(): void {
     const first = this.#at(1);
     const { self } = this.#options;
@@ -130,7 +134,7 @@ export class BinaryConsensus {
     this.#advance();
   }
 
-  /** Time has passed. Each round waits for its coordinator longer than the one before. */
+  /** Counts one tick of waiting for the coordinator. The timeout grows with the round number. */
   tick(): void {
     const at = this.#at(this.#round);
     if (at.valid === 0 || at.supports.has(this.#options.self)) return;
@@ -154,7 +158,7 @@ export class BinaryConsensus {
     this.#onEstimate(self, round, values);
   }
 
-  /** Does what has become possible in this round, and in those after it. */
+  /** Completes as many rounds as the votes received allow. */
   #advance(): void {
     while (this.#hasStarted && this.#finish(this.#at(this.#round))) {
       const { outcome } = this.#at(this.#round);
@@ -163,7 +167,7 @@ export class BinaryConsensus {
     }
   }
 
-  /** Whether the next round must begin. */
+  /** Takes the steps that are possible in the current round. Returns whether the next round must begin. */
   #finish(at: Round): boolean {
     const { self, faults } = this.#options;
     this.#suggest(at);
@@ -179,11 +183,14 @@ export class BinaryConsensus {
     }
     if (this.#decision === 0) return true;
     if (this.#round >= this.#decidedIn + ROUNDS_AFTER) return false;
-    // Where only one value is valid, everybody decides in this round.
+    // If only one value is valid, all replicas decide in this round, and no further round is needed.
     return this.#round > this.#decidedIn || at.valid === BOTH;
   }
 
-  /** Safe whatever the timing: if somebody decides here, all others leave the round with the same estimate (dispel.md 5.1). */
+  /**
+   * Sets the next estimate, and decides if only the round's parity value is supported. Safe under any timing:
+   * if one replica decides, all correct replicas leave the round with that estimate (dispel.md 5.1).
+   */
   #conclude(at: Round, supported: Values): void {
     const parity = this.#round % 2 === 1 ? ONE : ZERO;
     at.outcome = supported === BOTH ? parity : supported;
@@ -208,7 +215,10 @@ export class BinaryConsensus {
     vote({ type: "support", round: this.#round, values });
   }
 
-  /** In the first round only if somebody estimates: else everybody has the batch and waits for nobody. */
+  /**
+   * Suggests a valid value if this replica coordinates the round. In round 1 it does so only after an
+   * estimate was sent; until then replicas support 1 on delivery, and none waits for a suggestion.
+   */
   #suggest(at: Round): void {
     const { valid, suggestion, estimates } = at;
     if (valid === 0 || suggestion !== 0 || this.#coordinatorOf(this.#round) !== this.#options.self) return;

@@ -33,15 +33,18 @@ import { EpochRules } from "./rulebook.ts";
 const INSTANCE: InstanceId = 0;
 const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly TimerId[] = [1, 2, 3] as const;
 /**
- * Up to this size votes leave at once. Beyond, a replica collects them for some time, or it would do little else than handle messages:
- * 10 ms with 97 replicas.
+ * Largest cluster that sends votes at once. Larger clusters buffer votes (for 10 ms with 97 replicas), or
+ * handling messages would take most of a replica's time.
  */
 const SMALL = 16;
 const MICROS_PER_MESSAGE = 100;
 
 /**
- * Dispel: no leader. Every replica proposes a batch for each epoch, and a consensus on each batch says whether it is part of it.
- * Epochs overlap: who has commands opens the next one without waiting for those before (dispel.md).
+ * The leaderless Dispel orderer (dispel.md). Every replica proposes one batch per epoch. In an `Epoch`, each
+ * batch is reliably broadcast (`ReliableBroadcast`), and a `BinaryConsensus` decides whether the epoch
+ * includes it. Epochs execute in order, and their batches in the order of the proposers. Epochs are
+ * pipelined: a replica with commands opens the next epoch without waiting for earlier ones. `Repair` recovers
+ * from lost messages.
  */
 class Dispel implements Orderer {
   readonly routing: Moves;
@@ -51,11 +54,11 @@ class Dispel implements Orderer {
   readonly #period: number;
   readonly #epochs: Epochs;
   readonly #repair: Repair;
-  /** What this replica proposed and has not seen decided. */
+  /** This replica's non-empty batches whose epochs have not executed yet, by epoch. */
   readonly #submitted = new Map<SequenceNumber, DispelBatch>();
   /** By replica: the epoch up to which it knows all outcomes. */
   readonly #decidedBy: SequenceNumber[];
-  /** Replicas that know the outcome of the epoch after the settled ones. */
+  /** Number of replicas that know the outcome of epoch `#settled + 1`. */
   #knowing = 0;
   /** The next epoch for which this replica proposes. */
   #next: SequenceNumber = 1;
@@ -75,9 +78,9 @@ class Dispel implements Orderer {
     this.#repair = new Repair({ peers: peersOf(self, faults.n), port: this.#port, epochs: this.#epochs });
     this.routing = new Moves(superior);
     this.#decidedBy = Array.from({ length: faults.n }, () => 0);
-    // An epoch holds a batch of each replica, as one slot of every D-instance does.
+    // An epoch holds one batch per replica, so the window is counted in batches per coordinator.
     this.#window = parameters.disseminationWindow;
-    // So often that half of the window is free until a checkpoint is stable.
+    // Checkpoints are frequent enough to leave half of the window free while one becomes stable.
     this.#period = Math.min(parameters.checkpointPeriod, Math.floor(this.#window / 4));
   }
 
@@ -108,8 +111,9 @@ class Dispel implements Orderer {
   }
 
   /**
-   * An epoch needs a batch of almost everybody. Who has nothing to propose says so at once; who may have something soon, because
-   * commands of its clients are under way, waits a little.
+   * Proposes empty batches in epochs that peers have begun, because an epoch needs n − f batches. An idle
+   * replica does so at once. A replica with commands queued or in flight first waits for `batchDelay`, since
+   * it may soon have a real batch.
    */
   #join(waiting: boolean): void {
     if (this.routing.any && this.#isIdle && this.#mayPropose) this.#proposeBatch(noop(this.#context.hash));
@@ -154,7 +158,7 @@ class Dispel implements Orderer {
     this.#settle();
   }
 
-  /** Nothing is signed here. */
+  /** Dispel's replicas sign nothing, so this orderer starts no jobs. */
   complete(_job: Job, _result: JobResult): boolean {
     return false;
   }
@@ -166,7 +170,7 @@ class Dispel implements Orderer {
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
     const seq = decodePart(own ?? anchor.part);
     if (own === null) this.#jump(seq);
-    // What lies below the checkpoint before is of use to nobody who does not need the state.
+    // Keep the epochs since the previous stable checkpoint. Peers further behind need a state transfer.
     else this.#epochs.forget(this.#low);
     this.#low = seq;
     return Array.from({ length: this.#context.faults.n + 1 }, (_, instance) => ({ instance, seq }));
@@ -232,7 +236,7 @@ class Dispel implements Orderer {
     if (again && epoch !== undefined) this.#repair.answer(from, epoch);
   }
 
-  /** A vote is in the log before it leaves: after a restart a replica must not say anything else. */
+  /** Logs the new votes, then broadcasts them: a replica must not contradict its votes after a restart. */
   #sendVotes(): void {
     for (const epoch of this.#epochs) {
       const fresh = epoch.takeVotes();
@@ -263,7 +267,7 @@ class Dispel implements Orderer {
     if (epoch.own !== null) this.#next = Math.max(this.#next, seq + 1);
   }
 
-  /** What every event may have made possible. */
+  /** Runs after every event: sends votes, records outcomes, executes epochs and arms the tick timer. */
   #settle(): void {
     if (this.#context.faults.n <= SMALL) this.#sendVotes();
     else if (!this.#isCollecting && this.#epochs.haveUnsentVotes) {
@@ -283,7 +287,7 @@ class Dispel implements Orderer {
     for (let seq = this.#epochs.decided + 1; ; seq += 1) {
       const epoch = this.#epochs.find(seq);
       const outcome = epoch?.outcome ?? null;
-      // It may rest on a vote of ours that is not in the log yet.
+      // The outcome may depend on one of this replica's votes that is not logged yet.
       if (outcome === null || epoch?.hasUnsentVotes === true) break;
       this.#epochs.decided = seq;
       this.#port.note(seq, outcome);
@@ -308,7 +312,7 @@ class Dispel implements Orderer {
   #executeNext(): boolean {
     const { superior, observer } = this.#context;
     const seq = this.#epochs.executed + 1;
-    // The others may go on without us. Epochs are kept until a checkpoint is stable here.
+    // Epochs are kept until a checkpoint is stable here, so execution stops one window above the last one.
     if (seq > this.#low + this.#window) return false;
     const batches = seq <= this.#epochs.decided ? (this.#epochs.find(seq)?.batches() ?? null) : null;
     if (batches === null) return false;
@@ -337,7 +341,7 @@ class Dispel implements Orderer {
   }
 }
 
-/** Dispel: no leader, epochs that overlap (dispel.md). */
+/** Dispel: leaderless ordering with pipelined epochs (dispel.md). */
 export const dispel: OrderingProtocol = {
   name: "dispel",
   messages: DISPEL_MESSAGES,
@@ -345,7 +349,9 @@ export const dispel: OrderingProtocol = {
   create: (context) => new Dispel(context),
 };
 
-/** What must hold for a message of Dispel to be authentic beyond its channel; null if it is none. Only clients sign. */
+/**
+ * The signature checks that a message must pass; null if it is no valid Dispel message. Only clients sign.
+ */
 function checks(message: Message, n: number, hash: Hash): readonly Check[] | null {
   if (message instanceof DispelBatch) return message.proposer < n ? checksWithMoves(message, hash) : null;
   const isOurs =

@@ -14,7 +14,7 @@ import {
   type Values,
 } from "./messages.ts";
 
-/** Ticks that a replica has for its batch once the others could go on without it, unless it is silent. */
+/** Ticks to wait for the remaining batches once n − f are included. Silent proposers get no wait. */
 const PATIENCE = 2;
 
 export interface EpochOptions {
@@ -22,33 +22,36 @@ export interface EpochOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly hash: Hash;
-  /** Replicas that nobody waits for. */
+  /** Replicas not heard from lately. The epoch does not wait for their batches. */
   readonly silent: ReadonlySet<ReplicaId>;
-  /** Makes a batch durable before what follows leaves. */
+  /** Makes a batch durable before any later message is sent. */
   readonly persist: (batch: DispelBatch) => void;
 }
 
-/** One epoch: a broadcast of each replica's batch, and a consensus on each whether it is part of the epoch (dispel.md 4). */
+/**
+ * One epoch: for each replica's batch, a reliable broadcast and a binary consensus on whether the epoch
+ * includes that batch (dispel.md 4).
+ */
 export class Epoch {
   readonly seq: SequenceNumber;
   readonly #options: EpochOptions;
   readonly #broadcasts: readonly ReliableBroadcast<DispelBatch>[];
-  /** Null once nobody can need our votes any more. */
+  /** One consensus per proposer; null once a quorum knows the outcome and the state is released. */
   #consensuses: readonly BinaryConsensus[] | null;
-  /** Our own votes, in their order. */
+  /** This replica's votes, in the order in which they were cast. */
   readonly #votes: DispelVote[] = [];
   #sentVotes = 0;
-  /** By replica: what it says that the epoch consists of. */
+  /** By replica: the outcome that it reported for this epoch. */
   readonly #claims = new Map<ReplicaId, string>();
   #outcome: DispelDecided | null = null;
-  /** Batches that are decided to be in, and those of which that is open. */
+  /** Number of batches decided to be included, and (`#undecided`) number of batches not decided yet. */
   #included = 0;
   #undecided: number;
   /** By proposer: whether its consensus knows that the batch is delivered. */
   readonly #delivered: boolean[];
-  /** Proposers whose batches may still have to be given up; all, while this is null. */
+  /** Proposers whose batches may still time out; null stands for all proposers. */
   #awaited: readonly ReplicaId[] | null = null;
-  /** Ticks since enough batches were in. */
+  /** Ticks since n − f batches were decided to be included. */
   #patience = 0;
   #ticks = 0;
   #hasBegun = false;
@@ -79,22 +82,22 @@ export class Epoch {
     });
   }
 
-  /** Which batches it consists of; null while that is open. */
+  /** The batches that the epoch includes; null while undecided. */
   get outcome(): DispelDecided | null {
     return this.#outcome;
   }
 
-  /** How long it has been open, in ticks. */
+  /** Number of ticks for which the epoch has been undecided. */
   get ticks(): number {
     return this.#ticks;
   }
 
-  /** Whether anybody has proposed in it. */
+  /** Whether this replica holds any batch of this epoch. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
 
-  /** All votes that this replica has given in it. */
+  /** All votes that this replica has cast in this epoch. */
   get votes(): readonly DispelVote[] {
     return this.#votes;
   }
@@ -103,14 +106,14 @@ export class Epoch {
     return this.#sentVotes < this.#votes.length;
   }
 
-  /** Those that it has given since this was last asked. */
+  /** Returns the votes cast since the last call, and marks them as sent. */
   takeVotes(): readonly DispelVote[] {
     const fresh = this.#votes.slice(this.#sentVotes);
     this.#sentVotes = this.#votes.length;
     return fresh;
   }
 
-  /** A batch that its proposer has sent, or one that we have asked for. Returns what is wrong with it. */
+  /** Handles a batch sent by its proposer or in answer to a pull. Returns the misbehaviour, if any. */
   onBatch(from: ReplicaId, batch: DispelBatch): Misbehaviour | null {
     const broadcast = this.#broadcasts[batch.proposer] as ReliableBroadcast<DispelBatch>;
     if (broadcast.has(batch.digest) !== undefined) return null;
@@ -142,7 +145,7 @@ export class Epoch {
     this.#conclude();
   }
 
-  /** One replica says what the epoch consists of. One of so many is correct. */
+  /** Records a peer's report of the outcome. f + 1 equal reports include a correct one, and are adopted. */
   onDecided(from: ReplicaId, decided: DispelDecided): void {
     if (this.#outcome !== null || decided.batches.length !== this.#options.faults.n) return;
     const claim = decided.batches.map((digest) => digest ?? "-").join("");
@@ -151,7 +154,7 @@ export class Epoch {
     if (same >= this.#options.faults.oneCorrect) this.adopt(decided);
   }
 
-  /** Takes an outcome that is certain. */
+  /** Adopts an outcome that f + 1 replicas reported or that was recovered from the log. */
   adopt(outcome: DispelDecided): void {
     this.#outcome = outcome;
     for (const [proposer, digest] of outcome.batches.entries()) {
@@ -159,7 +162,7 @@ export class Epoch {
     }
   }
 
-  /** The batches that it consists of, in their order; null while one is missing or the outcome is open. */
+  /** The included batches in proposer order; null while the epoch is undecided or a batch is missing. */
   batches(): readonly DispelBatch[] | null {
     if (this.#outcome === null) return null;
     const batches: DispelBatch[] = [];
@@ -172,7 +175,7 @@ export class Epoch {
     return batches;
   }
 
-  /** Batches that correct replicas have delivered and that are not here. */
+  /** Digests of the certified batches that this replica does not hold. */
   missing(): readonly Digest[] {
     return this.#broadcasts.flatMap(({ certified, delivered }) =>
       certified !== null && delivered === null ? [certified] : [],
@@ -187,7 +190,7 @@ export class Epoch {
     return undefined;
   }
 
-  /** Replicas that have not said that they have our batch. */
+  /** The peers that have not echoed this replica's batch. */
   lacking(): readonly ReplicaId[] {
     const { self, faults } = this.#options;
     const own = this.#broadcasts[self] as ReliableBroadcast<DispelBatch>;
@@ -196,7 +199,7 @@ export class Epoch {
     );
   }
 
-  /** Our own batch, or null if we have none in it. */
+  /** This replica's batch, or null if it has not proposed in this epoch. */
   get own(): DispelBatch | null {
     const { self } = this.#options;
     return this.#broadcasts[self]?.first ?? null;
@@ -210,12 +213,14 @@ export class Epoch {
     this.#conclude();
   }
 
-  /** Enough replicas know the outcome: nobody needs our votes, and they need no memory. */
+  /**
+   * Frees the consensus state. Called once a quorum knows the outcome, so that no further votes are needed.
+   */
   settle(): void {
     if (this.#outcome !== null) this.#consensuses = null;
   }
 
-  /** After a restart, once all that the log has of this epoch is read. */
+  /** Restores the epoch after a restart from all of its batches and own votes in the log. */
   recover(batches: readonly DispelBatch[], votes: readonly DispelVote[]): void {
     const { self } = this.#options;
     this.#votes.push(...votes);
@@ -233,7 +238,7 @@ export class Epoch {
     }
   }
 
-  /** So many batches are in that correct replicas need not wait for the others. */
+  /** Whether n − f batches are included, so that the remaining batches may time out. */
   get #hasEnough(): boolean {
     return this.#included >= this.#options.faults.available;
   }
@@ -265,8 +270,8 @@ export class Epoch {
   }
 
   /**
-   * A replica's batch, or null if it is left out; undefined while that is open. A batch that is in has been delivered by somebody
-   * correct, so the votes that name it are on their way.
+   * The digest of a proposer's batch if it is included, null if it is excluded, undefined if not known yet. A
+   * correct replica has delivered every included batch, so the ready votes with its digest will arrive.
    */
   #resultOf({ decision }: BinaryConsensus, proposer: ReplicaId): Digest | null | undefined {
     if (decision === 0) return undefined;

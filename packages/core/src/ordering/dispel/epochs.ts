@@ -4,26 +4,32 @@ import type { OrdererContext } from "../orderer.ts";
 import { Epoch } from "./epoch.ts";
 import type { DispelBatch } from "./messages.ts";
 
-/** Epochs that may be open at once. */
+/** Maximum number of epochs that are open at once. */
 const OPEN_MAX = 32;
-/** Batches in all open epochs together. Every replica votes three times on each, on the empty ones too. */
+/** Limit on the batches in all open epochs. Every replica votes three times on each, even an empty one. */
 const OPEN_BATCHES_MAX = 1_024;
 
-/** In how many epochs beyond the executed ones a replica proposes (dispel.md 7). */
+/**
+ * Pipeline depth: the number of epochs beyond the last executed one in which a replica may propose
+ * (dispel.md 7).
+ */
 export function pipelineOf(n: number): number {
   return Math.min(OPEN_MAX, Math.max(2, Math.floor(OPEN_BATCHES_MAX / n)));
 }
 
-/** The epochs that are kept: open ones, and those that peers may still need. */
+/** The epochs in memory: the open ones, and finished ones that peers may still need. */
 export class Epochs implements Iterable<Epoch> {
   readonly #context: OrdererContext;
   readonly #epochs = new Map<SequenceNumber, Epoch>();
-  /** Executed up to this one. */
+  /** The last executed epoch. */
   executed: SequenceNumber = 0;
-  /** What every epoch up to this one consists of is known. */
+  /** The outcomes of all epochs up to this one are known. */
   decided: SequenceNumber = 0;
 
-  /** By proposer: its batches travel, and are logged, in an instance of its own, for the log holds one record of a kind for each epoch. */
+  /**
+   * One port per proposer. Each proposer's batches are sent and logged in a separate instance, because the
+   * log holds only one record per instance, kind and epoch.
+   */
   readonly batchPorts: readonly Port[];
 
   constructor(context: OrdererContext) {
@@ -45,7 +51,7 @@ export class Epochs implements Iterable<Epoch> {
     return this.#epochs.get(seq);
   }
 
-  /** The epoch, begun if need be; undefined if it lies outside of the window. */
+  /** Returns the epoch, creating it if needed; undefined if it does not exist and is outside the window. */
   at(seq: SequenceNumber): Epoch | undefined {
     const isOpen = seq > this.executed && seq <= this.executed + 2 * OPEN_MAX;
     return this.#epochs.get(seq) ?? (isOpen ? this.begin(seq) : undefined);
@@ -59,7 +65,7 @@ export class Epochs implements Iterable<Epoch> {
     return epoch;
   }
 
-  /** Forgets epochs up to this one. */
+  /** Deletes all epochs up to and including `last`. */
   forget(last: SequenceNumber): void {
     for (const seq of this.#epochs.keys()) if (seq <= last) this.#epochs.delete(seq);
   }

@@ -8,7 +8,7 @@ import { DecodeError } from "../../wire/reader.ts";
 import type { Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** What Dispel's messages are on the wire and in the log: 176 to 191. */
+/** Kinds of Dispel's messages on the wire and in the log. The range 176 to 191 is reserved for them. */
 export const DispelKind = {
   Batch: 176,
   Votes: 177,
@@ -17,7 +17,9 @@ export const DispelKind = {
 } as const;
 
 const BATCH_TAG = 0x4450; // "DP"
-/** Votes of one replica in one epoch: two for each broadcast, and three for each round of its consensus. */
+/**
+ * Maximum votes in one message. Per batch, a replica casts two for the broadcast and about three per round.
+ */
 const VOTES_MAX = 64 * REPLICAS_MAX;
 const VOTE_BYTES_MIN = 6;
 
@@ -27,14 +29,14 @@ export const ZERO: Values = 1;
 export const ONE: Values = 2;
 export const BOTH: Values = 3;
 
-/** In the reliable broadcast of a batch: that it is here, and that enough others have it. */
+/** A vote in a batch's reliable broadcast: echo (the sender has the batch) or ready (a quorum echoed it). */
 export interface BroadcastVote {
   readonly type: "echo" | "ready";
   readonly proposer: ReplicaId;
   readonly digest: Digest;
 }
 
-/** In the binary consensus on whether a batch is part of the epoch (dispel.md 5). */
+/** A vote in the binary consensus on whether the epoch includes a batch (dispel.md 5). */
 export interface RoundVote {
   readonly type: "estimate" | "suggestion" | "support";
   readonly proposer: ReplicaId;
@@ -46,7 +48,7 @@ export type DispelVote = BroadcastVote | RoundVote;
 
 const TYPES = ["echo", "ready", "estimate", "suggestion", "support"] as const;
 
-/** What one replica proposes for an epoch. */
+/** The batch that one replica proposes for an epoch. */
 export class DispelBatch implements Message {
   readonly kind: MessageKind = DispelKind.Batch;
   readonly epoch: SequenceNumber;
@@ -54,7 +56,7 @@ export class DispelBatch implements Message {
   readonly value: Value;
   /** Clients that move to other coordinators once the commands have executed. */
   readonly assignments: readonly AssignRequest[];
-  /** Names the batch and its place. */
+  /** Digest of the epoch, proposer, value and assignments. */
   readonly digest: Digest;
 
   private constructor(fields: Omit<DispelBatch, "kind" | "isEmpty">) {
@@ -78,13 +80,18 @@ export class DispelBatch implements Message {
   }
 }
 
-/** Votes that a replica gives at one time in one epoch. Its log has one record for each epoch, with all of them. */
+/**
+ * Votes of one replica in one epoch, sent together. In the log, one record holds all its votes of an epoch.
+ */
 export class DispelVotes implements Message {
   readonly kind: MessageKind = DispelKind.Votes;
   readonly epoch: SequenceNumber;
-  /** The sender knows what every epoch up to this one consists of. */
+  /** The sender knows the outcomes of all epochs up to this one. */
   readonly decided: SequenceNumber;
-  /** These are all votes of the sender in this epoch. It waits, and asks those who know the outcome for it. */
+  /**
+   * Marks a retransmission of all the sender's votes in this epoch. A receiver that knows the outcome
+   * replies.
+   */
   readonly again: boolean;
   readonly votes: readonly DispelVote[];
 
@@ -96,11 +103,11 @@ export class DispelVotes implements Message {
   }
 }
 
-/** What an epoch consists of, by the word of one replica; also in the log. */
+/** One replica's statement of an epoch's outcome: the batches that it includes. Also a log record. */
 export class DispelDecided implements Message {
   readonly kind: MessageKind = DispelKind.Decided;
   readonly epoch: SequenceNumber;
-  /** By proposer: its batch, or null if that is left out. */
+  /** By proposer: the digest of its batch, or null if the batch is excluded. */
   readonly batches: readonly (Digest | null)[];
 
   constructor(epoch: SequenceNumber, batches: readonly (Digest | null)[]) {

@@ -4,11 +4,11 @@ import type { Epoch } from "./epoch.ts";
 import type { Epochs } from "./epochs.ts";
 import { type DispelDecided, DispelPull, DispelVotes } from "./messages.ts";
 
-/** Epochs for which a replica repeats its votes at a time. */
+/** Maximum number of epochs whose votes are retransmitted in one tick. */
 const REPEATED_MAX = 4;
-/** Epochs of which a replica that is behind is told the outcome at a time. */
+/** Maximum number of epoch outcomes sent to a lagging replica at once. */
 const SHOWN_MAX = 32;
-/** Bytes of batches in answer to one question, but for the batch that crosses it. */
+/** Byte budget for the batches that answer one pull request. The last batch may exceed it. */
 const ANSWER_BYTES_MAX = 1_048_576;
 
 export interface RepairOptions {
@@ -17,7 +17,7 @@ export interface RepairOptions {
   readonly epochs: Epochs;
 }
 
-/** Messages get lost, and replicas come back: says again what matters, and asks for what is missing (dispel.md 6). */
+/** Recovers from lost messages and restarts: retransmits votes, and pulls missing batches (dispel.md 6). */
 export class Repair {
   readonly #options: RepairOptions;
   #turn = 0;
@@ -34,12 +34,14 @@ export class Repair {
     for (const epoch of epochs) if (epoch.seq > epochs.executed) this.#ask(peer, epoch);
   }
 
-  /** After a restart: what was said last may have reached nobody. */
+  /** Retransmits votes and batches after a restart, since the last ones sent may have been lost. */
   resume(): void {
     for (const epoch of this.#oldest()) this.#repeat(epoch);
   }
 
-  /** A peer waits for the end of an epoch that we know. */
+  /**
+   * Sends this replica's votes and the epoch's outcome, if it is known, to a peer that still waits for it.
+   */
   answer(to: ReplicaId, { seq, votes, outcome }: Epoch): void {
     if (outcome === null) return;
     const { port, epochs } = this.#options;
@@ -47,7 +49,7 @@ export class Repair {
     port.send(to, outcome);
   }
 
-  /** A peer has executed up to this epoch. */
+  /** Sends a lagging peer the outcomes of the epochs after `executed`, its last executed epoch. */
   show(to: ReplicaId, executed: SequenceNumber): void {
     const { port, epochs } = this.#options;
     const last = Math.min(epochs.decided, executed + SHOWN_MAX);
@@ -76,7 +78,7 @@ export class Repair {
     }
   }
 
-  /** The first epochs of which the outcome is open here. */
+  /** The oldest undecided epochs in which this replica has proposed. */
   #oldest(): readonly Epoch[] {
     const open: Epoch[] = [];
     for (const epoch of this.#options.epochs) {
@@ -93,7 +95,7 @@ export class Repair {
     for (const replica of epoch.lacking()) epochs.batchPorts[own.proposer]?.send(replica, own);
   }
 
-  /** For batches that correct replicas have delivered and that are not here. */
+  /** Asks a peer for the epoch's certified batches that this replica lacks. */
   #ask(peer: ReplicaId, epoch: Epoch): void {
     const missing = epoch.missing();
     if (missing.length > 0) this.#options.port.send(peer, new DispelPull(epoch.seq, missing));

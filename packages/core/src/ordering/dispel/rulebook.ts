@@ -5,18 +5,18 @@ import type { Delivery, Rulebook } from "../orderer.ts";
 import { DispelBatch, type DispelVote, DispelVotes, ONE } from "./messages.ts";
 
 /**
- * What may be executed: batches in the order of epochs and proposers, each with a quorum of votes that it is delivered, and with
- * enough votes of one odd round for nothing but 1 (dispel.md 10).
+ * The checker's rules for Dispel: batches execute in order of epoch and proposer, and each needs a quorum of
+ * ready votes and, in one odd round, n − f support votes for 1 alone (dispel.md 10).
  */
 export class EpochRules implements Rulebook {
   readonly #faults: FaultModel;
-  /** By name of the batch: its value. */
+  /** The digest of each batch's value, by the digest of the batch. */
   readonly #values = new Map<Digest, Digest>();
-  /** By what was voted for: who has. */
+  /** The senders of ready and support votes, keyed by epoch, proposer, and batch digest or round. */
   readonly #voters = new Map<string, Set<ReplicaId>>();
-  /** By place: names of batches that somebody voted for. */
+  /** By epoch and proposer: the batch digests that received a ready vote. */
   readonly #named = new Map<string, Set<Digest>>();
-  /** By place: rounds in which somebody supports 1 alone. */
+  /** By epoch and proposer: the rounds in which some replica supported 1 alone. */
   readonly #rounds = new Map<string, Set<number>>();
   #last = [0, 0] as readonly [number, number];
 

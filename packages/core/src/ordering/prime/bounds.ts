@@ -2,25 +2,25 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { UNKNOWN } from "./messages.ts";
 
-/** So many round trips a correct primary may take: how much the network's delays vary at most. */
+/** Number of round trips that a correct primary may take: the tolerated variation of network delays. */
 const VARIABILITY = 4;
-/** Shortest time, in ticks, after which a primary is late: pauses of a process, writes to a disk. */
+/** Minimum acceptable turnaround, in ticks. Allows for process pauses and disk writes. */
 export const PATIENCE_MIN = 8;
-/** A longer round trip counts at once, a shorter one by this part of the difference. */
+/** A longer round trip replaces the estimate at once; a shorter one lowers it by 1/DECAY of the gap. */
 const DECAY = 8;
 
 /**
- * What replicas say of the primary and of each other, and whether it follows that the primary is too slow (prime.md 6). Up to f of them lie, in
- * either direction.
+ * Aggregates the turnarounds and round trips that replicas report into the primary's turnaround and the bound
+ * that it must meet (prime.md 6). Up to f replicas may report values that are too high or too low.
  */
 export class Bounds {
   readonly #faults: FaultModel;
   readonly #self: ReplicaId;
-  /** By replica: how long the primary keeps it waiting. Who says nothing does not wait. */
+  /** By replica: the longest turnaround of the primary that it reported in this view; 0 without a report. */
   readonly #turnarounds: number[];
-  /** By replica: its round trip to us, which it has measured. */
+  /** By replica: the round-trip time to this replica that it measured. */
   readonly #roundTrips: number[];
-  /** By replica: within which time it would propose. */
+  /** By replica: the turnaround that it reports it could guarantee as primary. */
   readonly #offers: number[];
 
   constructor(self: ReplicaId, faults: FaultModel) {
@@ -32,7 +32,7 @@ export class Bounds {
     this.#roundTrips[self] = 0;
   }
 
-  /** Another view begins. How far replicas are from each other stays. */
+  /** Resets the turnarounds for a new view. Round-trip estimates are kept. */
   restart(): void {
     this.#turnarounds.fill(0);
   }
@@ -43,31 +43,31 @@ export class Bounds {
     this.#roundTrips[from] = isNearer ? Math.floor(known - (known - ticks) / DECAY) : ticks;
   }
 
-  /** The primary's delay only grows while its view lasts. */
+  /** Records a replica's report. Within a view, its reported turnaround can only grow. */
   onPace(from: ReplicaId, turnaround: number, bound: number): void {
     this.#turnarounds[from] = Math.max(this.#turnarounds[from] ?? 0, turnaround);
     this.#offers[from] = bound;
   }
 
-  /** Within which time this replica would propose, if it were the primary: with respect to all but the f that are farthest. */
+  /** The turnaround that this replica could guarantee as primary to all but the f farthest replicas. */
   get own(): number {
     const roundTrip = this.#withoutHighest(this.#roundTrips);
     return roundTrip === UNKNOWN ? UNKNOWN : Math.max(PATIENCE_MIN, VARIABILITY * roundTrip);
   }
 
-  /** What a primary may take: some correct replica would not take longer. */
+  /** The acceptable turnaround: at least one correct replica has reported that it would not take longer. */
   get acceptable(): number {
     const offers = [...this.#offers];
     offers[this.#self] = this.own;
     return this.#withoutHighest(offers);
   }
 
-  /** The (f + 1)-th lowest delay: f replicas may say that they do not wait. */
+  /** The (f + 1)-th lowest reported turnaround, because f faulty replicas may report no delay. */
   get turnaround(): number {
     return [...this.#turnarounds].sort((a, b) => a - b)[this.#faults.f] ?? 0;
   }
 
-  /** The (f + 1)-th highest: f replicas may say what they like. */
+  /** The (f + 1)-th highest value, because f faulty replicas may report arbitrarily high values. */
   #withoutHighest(values: readonly number[]): number {
     return [...values].sort((a, b) => a - b)[this.#faults.available - 1] ?? UNKNOWN;
   }

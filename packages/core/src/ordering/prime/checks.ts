@@ -20,15 +20,15 @@ import type { Summaries } from "./summaries.ts";
 
 export interface CheckContext {
   readonly protocol: AgreementProtocol;
-  /** Of the agreement on matrices. */
+  /** Address of the instance that agrees on matrices. */
   readonly address: InstanceAddress;
   readonly summaries: Summaries;
 }
 
-/** Messages that are authentic by their channel. */
+/** Unsigned messages, for which the authenticated channel is sufficient. */
 const PLAIN = [PrimeAcks, PrimePull, PrimeProbe, PrimePace];
 
-/** What must hold for a message to be authentic beyond its channel; null if it is none for this instance. */
+/** The signature checks that a message must pass; null if the message is not valid for this instance. */
 export function checks(
   context: CheckContext,
   instance: InstanceId,
@@ -55,7 +55,7 @@ function blameChecks(
   return contradictionChecks(message, (header) => protocol.checks(address, header));
 }
 
-/** Every row of a matrix is signed by its replica: the primary cannot make any up. */
+/** The agreement's own checks, plus the signature of each matrix row, so the primary cannot forge a row. */
 function agreementChecks(context: CheckContext, message: Message): readonly Check[] | null {
   const { protocol, address } = context;
   const found = protocol.checks(address, message);
@@ -66,7 +66,7 @@ function agreementChecks(context: CheckContext, message: Message): readonly Chec
   return [...found, ...rows.flatMap((row) => summaryChecks(context, row) ?? [])];
 }
 
-/** Nothing is left to check in a summary that has come before, as most in a matrix have. */
+/** The signature check of a summary. It is skipped for a stored summary, as most rows of a matrix are. */
 function summaryChecks({ address, summaries }: CheckContext, summary: PrimeSummary): readonly Check[] | null {
   const { signer, reached, signature } = summary;
   const { faults, hash } = address;

@@ -2,12 +2,12 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { PrimeSummary } from "./messages.ts";
 
-/** By coordinator: the number of a batch. */
+/** One batch number per coordinator, indexed by replica id. */
 export type Numbers = readonly SequenceNumber[];
 
 /**
- * Up to which batch of each coordinator these summaries make batches eligible: the quorum-th largest number, so that f + 1 correct
- * replicas hold them (prime.md 5).
+ * The last batch of each coordinator that these summaries make eligible for execution. This is the quorum-th
+ * largest number reported, so f + 1 correct replicas hold every eligible batch (prime.md 5).
  */
 export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultModel, "n" | "quorum">): Numbers {
   const { n, quorum } = faults;
@@ -26,7 +26,7 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
   return eligible;
 }
 
-/** Whether they make anything eligible beyond these numbers. Much cheaper than to say what. */
+/** Whether the summaries make any batch beyond `numbers` eligible. Much cheaper than `eligibleBy`. */
 export function areAhead(
   rows: readonly PrimeSummary[],
   numbers: Numbers,
@@ -40,7 +40,7 @@ export function areAhead(
   return false;
 }
 
-/** Whether a quorum of the rows has more of a coordinator than this number. */
+/** Whether a quorum of the rows reports a batch number above `number` for this coordinator. */
 function isAbove(
   rows: readonly PrimeSummary[],
   coordinator: ReplicaId,
@@ -54,12 +54,12 @@ function isAbove(
   return spare >= 0;
 }
 
-/** The larger number of each coordinator. */
+/** The element-wise maximum of two vectors. */
 export function joined(a: Numbers, b: Numbers): Numbers {
   return a.map((number, coordinator) => Math.max(number, b[coordinator] ?? 0));
 }
 
-/** Whether no number of `b` is above that of `a`. */
+/** Whether every element of `b` is at most the corresponding element of `a`. */
 export function covers(a: Numbers, b: Numbers): boolean {
   return b.every((number, coordinator) => number <= (a[coordinator] ?? 0));
 }

@@ -13,11 +13,11 @@ export interface ExecutionOptions
   readonly onExecuted: (batch: PrimeBatch) => void;
 }
 
-/** Executes what decided matrices make eligible, once it is here, and takes checkpoints (prime.md 5 and 8). */
+/** Executes eligible batches once this replica holds them, and takes checkpoints (prime.md 5 and 8). */
 export class Execution {
   readonly #options: ExecutionOptions;
   readonly #log: MatrixLog;
-  /** Where the last checkpoint was taken. */
+  /** The execution position of the last checkpoint. */
   #checkpoint: PrimePart;
 
   constructor(options: ExecutionOptions) {
@@ -35,7 +35,7 @@ export class Execution {
     return this.#log.ordered;
   }
 
-  /** Goes on from a checkpoint. */
+  /** Resumes from a checkpoint. */
   restart(part: PrimePart): void {
     this.#log.restart(part);
     this.#checkpoint = part;
@@ -45,7 +45,7 @@ export class Execution {
     this.#log.decided(seq, matrix);
   }
 
-  /** Executes all slots that have their turn and lack nothing. */
+  /** Executes slots in order, until a slot is undecided or one of its batches is missing. */
   proceed(): void {
     for (;;) {
       const due = this.#log.next();
@@ -58,7 +58,7 @@ export class Execution {
     }
   }
 
-  /** Null if one is missing. */
+  /** The batches that a slot executes; null if any of them is missing. */
   #batchesOf(due: Due): readonly PrimeBatch[] | null {
     const { streams } = this.#options.preOrdering;
     const batches: PrimeBatch[] = [];
@@ -80,7 +80,11 @@ export class Execution {
     onExecuted(batch);
   }
 
-  /** Also when a coordinator has used a quarter of its window: half of it is then free until the checkpoint is stable. */
+  /**
+   * Takes a checkpoint after `checkpointPeriod` slots, or once a coordinator has used a quarter of its window
+   * since the last one. That coordinator then has half of its window left while the checkpoint becomes
+   * stable.
+   */
   #takeCheckpoint(): void {
     const { executed } = this.#log;
     const { checkpointPeriod, disseminationWindow } = this.#options.parameters;

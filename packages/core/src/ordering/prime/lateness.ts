@@ -7,11 +7,11 @@ import { PrimePace, PrimeProbe, UNKNOWN } from "./messages.ts";
 import type { Summaries } from "./summaries.ts";
 import { Turnaround } from "./turnaround.ts";
 
-/** Below this nobody is late, and nothing has to be measured. */
+/** Turnaround, in ticks, below which a replica neither pings its peers nor suspects the primary. */
 const NOTICED = PATIENCE_MIN / 2;
 /** Ticks from one measurement to the next. */
 const PERIOD = 4;
-/** Ticks after which the primary gets what it may lack, while nobody knows how long it may take. */
+/** Ticks of waiting after which summaries are forwarded to the primary, if no bound is known yet. */
 const HELP_AFTER = 32;
 
 export interface LatenessOptions {
@@ -19,29 +19,30 @@ export interface LatenessOptions {
   readonly faults: FaultModel;
   readonly port: Port;
   readonly summaries: Summaries;
-  /** Where the agreement is. */
+  /** The agreement's current view and primary. */
   readonly position: () => {
     readonly view: View;
     readonly active: boolean;
     readonly primary: ReplicaId;
-    /** Whether the primary is free to propose, and this replica up to date enough to judge it. */
+    /** Whether the primary's window has room, and this replica is up to date enough to judge the primary. */
     readonly isDue: boolean;
   };
-  /** By how much patience has grown since views failed. */
+  /** Factor by which the acceptable turnaround has grown after failed views. */
   readonly multiplier: () => number;
   readonly suspect: (view: View) => void;
 }
 
 /**
- * Compares how long the primary takes with how long others would take in its place (prime.md 6). Its clock counts ticks, which come while
- * anything is waited for.
+ * Detects a slow primary by comparing its turnaround (the time it takes to propose new summaries) with the
+ * time that other replicas would need as primary (prime.md 6). Time is counted in ticks, which occur only
+ * while this replica waits for a proposal.
  */
 export class Lateness {
   readonly #options: LatenessOptions;
   readonly #turnaround = new Turnaround();
   readonly #bounds: Bounds;
   #now = 0;
-  /** The clock stood still then: who answers an earlier ping has taken longer than it shows. */
+  /** Tick at which the clock last stopped. Pongs to earlier pings would understate the round trip. */
   #stoppedAt = 0;
   #view: View = 0;
 
@@ -50,7 +51,7 @@ export class Lateness {
     this.#bounds = new Bounds(options.self, options.faults);
   }
 
-  /** Whether time has to pass. */
+  /** Whether the clock must keep ticking, because this replica waits for a proposal. */
   get isBusy(): boolean {
     return this.#turnaround.isWaiting || this.#options.summaries.isAhead;
   }
@@ -70,7 +71,7 @@ export class Lateness {
     if (!this.isBusy) this.#stoppedAt = this.#now;
   }
 
-  /** The proposals of this view say more. */
+  /** Ends the waits that the proposals of this view now satisfy. */
   onProposed(): void {
     this.#turnaround.onProposed(this.#options.summaries.proposed, this.#now);
   }
@@ -86,7 +87,7 @@ export class Lateness {
     if (step === "ping") port.send(from, new PrimeProbe("pong", ticks));
     else if (step === "result") this.#bounds.onRoundTrip(from, Math.max(1, ticks));
     else if (ticks > this.#stoppedAt && ticks <= this.#now) {
-      // A tick was under way when the ping left.
+      // Round up by one tick, because the ping left partway through a tick.
       port.send(from, new PrimeProbe("result", this.#now - ticks + 1));
     }
   }
@@ -108,7 +109,10 @@ export class Lateness {
     if (bounds.acceptable < UNKNOWN && bounds.turnaround > bounds.acceptable * multiplier()) suspect(view);
   }
 
-  /** Half of the time is over: perhaps others have not sent the primary the summaries that we have. */
+  /**
+   * Once half of the acceptable turnaround has passed, forwards the summaries that report batches not yet
+   * proposed. Their signers may not have sent them to the primary.
+   */
   #help(primary: ReplicaId): void {
     const { port, summaries } = this.#options;
     const { acceptable } = this.#bounds;

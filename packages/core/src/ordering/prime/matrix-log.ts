@@ -4,22 +4,22 @@ import type { Matrix } from "./matrix.ts";
 import type { BatchName } from "./messages.ts";
 import type { PrimePart } from "./part.ts";
 
-/** What one slot executes. */
+/** The batches that one slot executes. */
 export interface Due {
   readonly seq: SequenceNumber;
-  /** By coordinator, then by number. */
+  /** Sorted by coordinator, then by batch number. */
   readonly batches: readonly BatchName[];
-  /** What has executed after it. */
+  /** The last eligible batch of each coordinator once this slot has executed. */
   readonly eligible: Numbers;
 }
 
-/** Turns decided matrices into batches that execute, the same ones in the same order everywhere (prime.md 5). */
+/** Turns decided matrices into a sequence of batches that is the same at every replica (prime.md 5). */
 export class MatrixLog {
   /** Decided slots that wait for earlier ones, or for batches. */
   readonly #decided = new Map<SequenceNumber, Matrix>();
   #executed: PrimePart;
   #ordered: Numbers;
-  /** The next slot, once it was looked at. */
+  /** Cached result of {@link next}. */
   #due: Due | null = null;
 
   constructor(n: number) {
@@ -27,7 +27,7 @@ export class MatrixLog {
     this.#ordered = this.#executed.eligible;
   }
 
-  /** The last slot that has executed, and up to which batches. */
+  /** The last executed slot, and the last eligible batch of each coordinator at that slot. */
   get executed(): PrimePart {
     return this.#executed;
   }
@@ -37,7 +37,7 @@ export class MatrixLog {
     return this.#ordered;
   }
 
-  /** Goes on after this slot, from a saved or a transferred state. */
+  /** Resumes after the given slot, from a saved or a transferred state. */
   restart(part: PrimePart): void {
     this.#executed = part;
     this.#ordered = joined(this.#ordered, part.eligible);
@@ -51,7 +51,7 @@ export class MatrixLog {
     this.#ordered = joined(this.#ordered, matrix.eligible);
   }
 
-  /** What executes next; null if that is not decided. */
+  /** The next slot to execute, with its batches; null if that slot is not decided yet. */
   next(): Due | null {
     if (this.#due !== null) return this.#due;
     const seq = this.#executed.seq + 1;
@@ -63,7 +63,7 @@ export class MatrixLog {
     for (const { signer, start } of matrix.rows) starts.set(signer, start);
     const batches: BatchName[] = [];
     for (const [coordinator, last] of eligible.entries()) {
-      // What lies before a coordinator's new start and has not executed never will.
+      // Unexecuted batches below a coordinator's new start number are skipped for good.
       const first = Math.max(numberOf(before, coordinator) + 1, starts.get(coordinator) ?? 0);
       for (let number = first; number <= last; number += 1) batches.push({ coordinator, number });
     }
@@ -71,7 +71,7 @@ export class MatrixLog {
     return this.#due;
   }
 
-  /** {@link next} has executed. */
+  /** Records that the slot returned by {@link next} has executed. */
   finish({ seq, eligible }: Due): void {
     this.#executed = { seq, eligible };
     this.#decided.delete(seq);

@@ -7,13 +7,13 @@ import { eligibleBy, joined, type Numbers, zeros } from "./eligibility.ts";
 import { PrimeSummary } from "./messages.ts";
 
 const TAG = 0x504d; // "PM"
-/** A difference that takes a byte; a larger one follows this mark in full. */
+/** Differences below this value take one byte. Others are written as this marker followed by six bytes. */
 const LARGE = 0xff;
 const ROW_BYTES_MIN = 12;
 
-/** Signed summaries, one of each replica at most: what the primary proposes and replicas agree on (prime.md 5). */
+/** The value that the primary proposes: at most one signed summary per replica (prime.md 5). */
 export class Matrix {
-  /** In ascending order of their signers. */
+  /** The summaries, sorted by signer. */
   readonly rows: readonly PrimeSummary[];
   readonly #faults: FaultModel;
   #eligible: Numbers | null = null;
@@ -23,7 +23,7 @@ export class Matrix {
     this.#faults = faults;
   }
 
-  /** What it makes eligible, by itself. */
+  /** The last batch of each coordinator that this matrix makes eligible, ignoring earlier matrices. */
   get eligible(): Numbers {
     this.#eligible ??= eligibleBy(this.rows, this.#faults);
     return this.#eligible;
@@ -31,8 +31,9 @@ export class Matrix {
 }
 
 /**
- * The value to propose. Each number is written as its difference to the largest one of its coordinator: most take a byte, and a
- * matrix of 1024 replicas fits into a value.
+ * Encodes summaries as a value to propose. Each batch number is written as its difference from the largest
+ * number in its coordinator's column. Most differences take one byte, so a matrix of 1024 replicas fits into
+ * a value.
  */
 export function encodeMatrix(rows: readonly PrimeSummary[], faults: FaultModel, hash: Hash): Value {
   const tops = rows.reduce((numbers, { reached }) => joined(numbers, reached), zeros(faults.n));
@@ -52,7 +53,7 @@ export function encodeMatrix(rows: readonly PrimeSummary[], faults: FaultModel, 
   return value;
 }
 
-/** The matrix in a value, read once. The no-op has no rows; null if the bytes are no matrix. */
+/** Decodes the matrix in a value and caches it there. A no-op yields no rows; malformed bytes yield null. */
 export function matrixOf(value: Value, faults: FaultModel): Matrix | null {
   if (value.meaning instanceof Matrix) return value.meaning;
   return unlessMalformed(() => {

@@ -22,7 +22,7 @@ import type { AssignRequest, Message, MessageKind } from "../../wire/messages.ts
 import type { Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** What Prime's messages are on the wire and in the log: 144 to 159. */
+/** Kinds of Prime's messages on the wire and in the log. The range 144 to 159 is reserved for them. */
 export const PrimeKind = {
   Batch: 144,
   Acks: 145,
@@ -33,18 +33,18 @@ export const PrimeKind = {
 } as const;
 
 const Tag = { Batch: 0x5042, Summary: 0x5053 } as const; // "PB", "PS"
-/** Batches that one message acknowledges: as many as the largest windows of all coordinators hold together. */
+/** Maximum number of acknowledgements in one message. */
 const ACKS_MAX = 16 * REPLICAS_MAX;
 const ACK_BYTES = 41;
 const WANTED_BYTES = 8;
 
-/** Names a batch: whose it is, and its number, which counts from 1. */
+/** Identifies a batch by its coordinator and its number. Each coordinator numbers its batches from 1. */
 export interface BatchName {
   readonly coordinator: ReplicaId;
   readonly number: SequenceNumber;
 }
 
-/** What a coordinator wants executed. Its batches have numbers of their own. */
+/** A batch of commands that a coordinator broadcasts, numbered in that coordinator's own sequence. */
 export class PrimeBatch implements Message, BatchName {
   readonly kind: MessageKind = PrimeKind.Batch;
   readonly coordinator: ReplicaId;
@@ -52,7 +52,7 @@ export class PrimeBatch implements Message, BatchName {
   readonly value: Value;
   /** Clients that move to other coordinators once the commands have executed. */
   readonly assignments: readonly AssignRequest[];
-  /** Of all that the batch says, its name too. */
+  /** Digest of the coordinator, number, value and assignments. */
   readonly digest: Digest;
 
   private constructor(fields: Omit<PrimeBatch, "kind">) {
@@ -72,10 +72,13 @@ export class PrimeBatch implements Message, BatchName {
   }
 }
 
-/** One replica's word on a batch. */
+/** One replica's acknowledgement of a batch. */
 export interface BatchAck extends BatchName {
   readonly digest: Digest;
-  /** A quorum has acknowledged it, as the sender has seen. Else the sender itself has, and will never acknowledge another one. */
+  /**
+   * True if the sender knows that a quorum acknowledged the batch. False if this is only the sender's own
+   * acknowledgement: a promise never to acknowledge another batch with this number.
+   */
   readonly isCertified: boolean;
 }
 
@@ -89,13 +92,13 @@ export class PrimeAcks implements Message {
   }
 }
 
-/** What a replica holds of all coordinators' batches, signed: a row of the matrices that are ordered (prime.md 4). */
+/** A replica's signed statement of the batches that it holds: one row of a matrix (prime.md 4). */
 export class PrimeSummary implements Message {
   readonly kind: MessageKind = PrimeKind.Summary;
   readonly signer: ReplicaId;
-  /** The signer's own batches below this number do not count any more, unless they are eligible (prime.md 8). */
+  /** The signer has abandoned its own batches below this number, unless already eligible (prime.md 8). */
   readonly start: SequenceNumber;
-  /** By coordinator: all its batches up to this number are certified, and here. */
+  /** By coordinator: all its batches up to this number are certified and held by the signer. */
   readonly reached: readonly SequenceNumber[];
   readonly signature: Uint8Array;
 
@@ -107,7 +110,9 @@ export class PrimeSummary implements Message {
   }
 }
 
-/** Of a digest: signers take short messages only. */
+/**
+ * The claim signed for a summary. It holds only the summary's digest, because signers take short messages.
+ */
 export function summaryClaim(
   { signer, start, reached }: Omit<PrimeSummary, "kind" | "signature">,
   hash: Hash,
@@ -118,7 +123,7 @@ export function summaryClaim(
   return { type: "statement", instance: ROOT, message };
 }
 
-/** Asks what the receiver knows of batches: of each coordinator, from this number on. */
+/** Requests the receiver's acknowledgements for each listed coordinator, from the given batch number on. */
 export class PrimePull implements Message {
   readonly kind: MessageKind = PrimeKind.Pull;
   readonly wanted: readonly BatchName[];
@@ -133,7 +138,10 @@ export class PrimePull implements Message {
 
 const STEPS = ["ping", "pong", "result"] as const;
 
-/** Measures a round trip, in ticks: a ping has the time of its sender, a pong gives it back, and the result goes to who answered. */
+/**
+ * Measures a round trip, in ticks. A ping carries the sender's clock and the pong echoes it; the sender of
+ * the ping then reports the elapsed time to the responder as the result.
+ */
 export class PrimeProbe implements Message {
   readonly kind: MessageKind = PrimeKind.Probe;
   readonly step: (typeof STEPS)[number];
@@ -145,12 +153,15 @@ export class PrimeProbe implements Message {
   }
 }
 
-/** How long the primary of this view takes, and how long the sender would take at most in its place, in ticks (prime.md 6). */
+/**
+ * Reports the turnaround of this view's primary as the sender measured it, and the turnaround that the sender
+ * could guarantee as primary, both in ticks (prime.md 6).
+ */
 export class PrimePace implements Message {
   readonly kind: MessageKind = PrimeKind.Pace;
   readonly view: View;
   readonly turnaround: number;
-  /** {@link UNKNOWN} as long as the sender does not know. */
+  /** {@link UNKNOWN} until the sender knows enough round-trip times. */
   readonly bound: number;
 
   constructor(fields: Omit<PrimePace, "kind">) {
@@ -160,7 +171,7 @@ export class PrimePace implements Message {
   }
 }
 
-/** A time that nobody has measured: above all others. */
+/** Stands for a duration that has not been measured. It is larger than every measured duration. */
 export const UNKNOWN = 0xffff_ffff;
 
 const BATCH_NAME: Fields<BatchName> = { coordinator: u16, number: u48 };

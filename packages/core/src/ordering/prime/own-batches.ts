@@ -7,23 +7,23 @@ import type { OrdererContext } from "../orderer.ts";
 import { PrimeBatch } from "./messages.ts";
 import type { PreOrdering } from "./pre-ordering.ts";
 
-/** What a coordinator skips that has forgotten what it sent: more than all windows. */
+/** Batch numbers that a coordinator skips after it has lost its log. Larger than any window. */
 const SKIPPED = 65_536;
 
 export interface OwnBatchesOptions extends Pick<OrdererContext, "self"> {
   readonly hash: Hash;
-  /** Of this replica's own stream. */
+  /** The port of the instance that carries this replica's batches. */
   readonly port: Port;
   readonly preOrdering: PreOrdering;
   readonly window: number;
-  /** A batch was given up: what it holds is to be proposed again. */
+  /** Called for an abandoned batch, whose commands must be proposed again. */
   readonly dropped: (value: Value) => void;
 }
 
 /** The batches that this replica proposes, and their numbers (prime.md 3 and 8). */
 export class OwnBatches {
   readonly #options: OwnBatchesOptions;
-  /** Those that have not executed. */
+  /** The proposed batches that have not executed yet, by number. */
   readonly #submitted = new Map<SequenceNumber, PrimeBatch>();
   #next: SequenceNumber = 1;
   #start: SequenceNumber = 1;
@@ -32,12 +32,12 @@ export class OwnBatches {
     this.#options = options;
   }
 
-  /** The number of the newest one. */
+  /** The last batch number used. */
   get last(): SequenceNumber {
     return this.#next - 1;
   }
 
-  /** The first number that counts. */
+  /** The first batch number that has not been abandoned. */
   get start(): SequenceNumber {
     return this.#start;
   }
@@ -51,7 +51,7 @@ export class OwnBatches {
     return this.#next <= (preOrdering.streams[self]?.low ?? 0) + proposalWindowOf(window);
   }
 
-  /** It is in the log before others see it: after a restart this number must not mean another batch. */
+  /** Logs a new batch, then broadcasts it: a restart must not reuse its number for another batch. */
   propose(value: Value, assignments: readonly AssignRequest[]): void {
     const { self, hash, port, preOrdering } = this.#options;
     const batch = PrimeBatch.of({ coordinator: self, number: this.#next, value, assignments }, hash);
@@ -62,7 +62,10 @@ export class OwnBatches {
     preOrdering.begin(batch);
   }
 
-  /** Another batch than the one that we remember was sent in a life that we have forgotten. */
+  /**
+   * Records the execution of one of this replica's batches. A digest that differs from the submitted batch's
+   * means that the number was used before the log was lost; the submitted commands are then proposed again.
+   */
   onExecuted(number: SequenceNumber, digest: Digest): void {
     const submitted = this.#submitted.get(number);
     this.#submitted.delete(number);
@@ -70,24 +73,24 @@ export class OwnBatches {
     if (submitted !== undefined && submitted.digest !== digest) this.#options.dropped(submitted.value);
   }
 
-  /** Numbers up to this one are used. */
+  /** Marks all numbers up to `number` as used. */
   skip(number: SequenceNumber): void {
     this.#next = Math.max(this.#next, number + 1);
   }
 
-  /** The state that was transferred covers the batches up to this one. */
+  /** Releases the submitted batches up to `last`, which a saved or transferred state covers. */
   onCovered(last: SequenceNumber): void {
     this.skip(last);
     this.#giveBack((number) => number <= last);
   }
 
-  /** From the log. */
+  /** Restores the start number from the summary in the log. */
   recoverStart(start: SequenceNumber): void {
     this.#start = start;
     this.skip(start - 1);
   }
 
-  /** Gives up the numbers in use. The new ones count once a matrix says where they start. */
+  /** Abandons the numbers in use and skips ahead. The new start takes effect once a decided matrix has it. */
   restart(): void {
     this.#start = this.#next + SKIPPED;
     this.#next = this.#start;

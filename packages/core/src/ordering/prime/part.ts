@@ -6,7 +6,9 @@ import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Numbers } from "./eligibility.ts";
 
-/** The orderer's part of the replicated state: the last slot executed, and up to which batch of each coordinator. */
+/**
+ * Prime's part of the replicated state: the last executed slot and each coordinator's last eligible batch.
+ */
 export interface PrimePart {
   readonly seq: SequenceNumber;
   readonly eligible: Numbers;
@@ -26,7 +28,7 @@ export function decodePart(part: Uint8Array): PrimePart {
   return { seq, eligible };
 }
 
-/** How far the agreement is in an anchor; null if that does not open. */
+/** The agreement's sequence number in an anchor; null if the anchor is invalid. */
 export function lowIn(anchor: Anchor, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => decodePart(part).seq);
 }

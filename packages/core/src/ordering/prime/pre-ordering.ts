@@ -8,18 +8,24 @@ import { type BatchAck, PrimeAcks, type PrimeBatch } from "./messages.ts";
 import { type BatchSlot, Stream } from "./stream.ts";
 
 export interface PreOrderingOptions extends Pick<OrdererContext, "self" | "faults" | "hash" | "observer"> {
-  /** By coordinator: its batches are logged in an instance of their own, for the log holds one record of a kind for each number. */
+  /**
+   * One port per coordinator. Each coordinator's batches are logged in a separate instance, because the log
+   * holds only one record per instance, kind and number.
+   */
   readonly ports: readonly Port[];
   readonly port: Port;
-  /** Batches of one coordinator that may be in use. */
+  /** Size of each coordinator's window of batch numbers. */
   readonly window: number;
 }
 
-/** Who holds which batch: a quorum's acknowledgements certify that no other one has its number (prime.md 3). */
+/**
+ * Receives and acknowledges the batches of all coordinators. A quorum of acknowledgements certifies a batch:
+ * no other batch can be certified under the same coordinator and number (prime.md 3).
+ */
 export class PreOrdering {
   readonly streams: readonly Stream[];
   readonly #options: PreOrderingOptions;
-  /** What this replica has acknowledged, and has not said yet. */
+  /** This replica's acknowledgements that have not been broadcast yet. */
   #unsent: BatchAck[] = [];
   #hasMoved = false;
 
@@ -29,7 +35,7 @@ export class PreOrdering {
     this.streams = Array.from({ length: faults.n }, (_, coordinator) => new Stream(coordinator, window));
   }
 
-  /** By coordinator: up to where its batches are certified and here. */
+  /** By coordinator: the number up to which all its batches are certified and held here. */
   get reached(): Numbers {
     return this.streams.map(({ reached }) => reached);
   }
@@ -38,24 +44,24 @@ export class PreOrdering {
     return this.#unsent.length > 0;
   }
 
-  /** Whether {@link reached} may have grown since this was last asked. */
+  /** Whether {@link reached} may have grown since the last call. */
   takeMoved(): boolean {
     const hasMoved = this.#hasMoved;
     this.#hasMoved = false;
     return hasMoved;
   }
 
-  /** There is something new to say in a summary. */
+  /** Makes the next {@link takeMoved} return true, so that a new summary is considered. */
   touch(): void {
     this.#hasMoved = true;
   }
 
-  /** A batch of this replica's own, which is in the log. */
+  /** Registers one of this replica's own batches, which the caller has already logged. */
   begin(batch: PrimeBatch): void {
     this.#acknowledge(batch);
   }
 
-  /** A batch from its coordinator, or one that we have asked for. Returns what is wrong with it. */
+  /** Handles a batch sent by its coordinator or in answer to a pull. Returns the misbehaviour, if any. */
   onBatch(from: ReplicaId, batch: PrimeBatch): Misbehaviour | null {
     const slot = this.streams[batch.coordinator]?.at(batch.number);
     if (slot === undefined) return null;
@@ -64,7 +70,7 @@ export class PreOrdering {
     return null;
   }
 
-  /** Whether anything but one vote more came of them. */
+  /** Counts acknowledgements. Returns whether {@link reached} advanced for any coordinator. */
   onAcks(from: ReplicaId, { acks }: PrimeAcks): boolean {
     const { faults } = this.#options;
     let isNew = false;
@@ -83,7 +89,7 @@ export class PreOrdering {
     this.#unsent = [];
   }
 
-  /** From the log: what it says of a batch is certified, if the last summary covers it. */
+  /** Restores a batch from the log. `isCertified` says that this replica's last summary covers it. */
   recover(batch: PrimeBatch, isCertified: boolean): void {
     const slot = this.streams[batch.coordinator]?.at(batch.number);
     if (slot === undefined) return;
@@ -91,19 +97,19 @@ export class PreOrdering {
     if (isCertified) slot.certify(batch.digest);
   }
 
-  /** Once all batches are back. */
+  /** Called once all batches in the log have been recovered. */
   resume(): void {
     for (const stream of this.streams) this.#advance(stream.coordinator);
     this.#hasMoved = true;
   }
 
-  /** Batches up to these have executed, or never will. */
+  /** Records that the batches up to `numbers` have executed or were skipped. */
   pass(numbers: Numbers): void {
     for (const [coordinator, number] of numbers.entries()) this.streams[coordinator]?.pass(number);
     this.#hasMoved = true;
   }
 
-  /** A stable checkpoint covers the batches up to these. */
+  /** Records that a stable checkpoint covers the batches up to `numbers`. */
   cover(numbers: Numbers): void {
     for (const [coordinator, number] of numbers.entries()) this.streams[coordinator]?.cover(number);
   }
@@ -111,7 +117,7 @@ export class PreOrdering {
   #onFresh(slot: BatchSlot, batch: PrimeBatch): Misbehaviour | null {
     const { coordinator } = batch;
     if (slot.acknowledged !== null || slot.certified !== null) {
-      // It lacks our word, or has forgotten what it sent before.
+      // The coordinator has missed this replica's acknowledgement, or has forgotten an earlier batch.
       this.#options.port.send(coordinator, new PrimeAcks(slot.words(coordinator)));
       return slot.acknowledged?.digest === batch.digest ? null : Misbehaviour.Equivocation;
     }
@@ -121,14 +127,16 @@ export class PreOrdering {
     return null;
   }
 
-  /** It is in the log: after a restart this replica must not acknowledge another one. */
+  /**
+   * Acknowledges a batch. It must be logged first, so that no other batch is acknowledged after a restart.
+   */
   #acknowledge(batch: PrimeBatch): void {
     const { self, faults, observer } = this.#options;
     const { coordinator, number, digest } = batch;
     const slot = this.streams[coordinator]?.at(number);
     if (slot === undefined) return;
     slot.acknowledged = batch;
-    // Its coordinator has acknowledged it by sending it.
+    // Sending a batch counts as the coordinator's acknowledgement.
     slot.onAck(coordinator, digest, faults);
     if (slot.certified === null) slot.onAck(self, digest, faults);
     if (coordinator !== self) this.#unsent.push({ coordinator, number, digest, isCertified: false });
@@ -136,7 +144,7 @@ export class PreOrdering {
     this.#advance(coordinator);
   }
 
-  /** In place of another one that we had acknowledged, perhaps: the log keeps the one that counts. */
+  /** Stores the certified batch. In the log it replaces any other batch acknowledged under this number. */
   #fill(slot: BatchSlot, batch: PrimeBatch): void {
     if (slot.batch !== null) return;
     this.#options.ports[batch.coordinator]?.persist(batch.number, batch);

@@ -57,7 +57,7 @@ import { MatrixRules } from "./rulebook.ts";
 import { Summaries } from "./summaries.ts";
 import { Timer, Timers } from "./timers.ts";
 
-/** Up to this size acknowledgements leave at once. Beyond, a replica collects them for a moment. */
+/** Largest cluster that sends acknowledgements at once. Larger clusters buffer them for a short time. */
 const SMALL = 16;
 
 type Notice =
@@ -66,13 +66,16 @@ type Notice =
   | { readonly type: "entered"; readonly standing: Standing };
 
 /**
- * Prime: every replica spreads batches of its own, and says in signed summaries what it holds. The primary orders matrices of summaries, which
- * says what executes; it is replaced if it takes longer than others would (prime.md).
+ * The Prime orderer (prime.md). Every replica broadcasts its own batches (`OwnBatches`), and a quorum of
+ * acknowledgements certifies each batch (`PreOrdering`). Replicas sign summaries of the certified batches
+ * that they hold (`Summaries`). The primary proposes a matrix of summaries, the agreement decides it, and
+ * `Execution` executes the batches that the matrix makes eligible. `Lateness` suspects a primary that is
+ * slower than other replicas would be, and `Repair` recovers from lost messages.
  */
 class Prime implements Orderer {
   readonly routing: Moves;
   readonly #context: OrdererContext;
-  /** Of the agreement on matrices; those below it are the coordinators'. */
+  /** Instance id of the agreement on matrices. Each lower id carries the batches of one coordinator. */
   readonly #instance: InstanceId;
   readonly #port: Port;
   readonly #jobs: Jobs;
@@ -175,7 +178,7 @@ class Prime implements Orderer {
       if (value === null) break;
       this.#proposeBatch(value);
     }
-    // Clients that want to move wait for no command.
+    // Reassignment requests do not wait for commands: an empty batch carries them.
     const mustMove = this.routing.any && this.#own.isIdle && this.#own.mayPropose;
     if (mustMove) this.#proposeBatch(noop(this.#context.hash));
   }
@@ -242,7 +245,7 @@ class Prime implements Orderer {
   #superior(): Superior {
     const { superior, faults } = this.#context;
     return {
-      // Of the bytes alone, so that correct replicas judge alike: an old summary only makes a matrix useless.
+      // Judge the bytes alone, so that correct replicas agree. A stale summary only makes a matrix useless.
       judge: ({ view, value }) => {
         if (matrixOf(present(value, "a fresh proposal has its value"), faults) !== null)
           return Verdict.Accept;
@@ -265,7 +268,7 @@ class Prime implements Orderer {
   #onDecided(seq: SequenceNumber, value: Value): void {
     const matrix = present(matrixOf(value, this.#context.faults), "a quorum has found that it is a matrix");
     this.#execution.decided(seq, matrix);
-    // Its proposal may have passed this replica by.
+    // This replica may have missed the proposal of the decided matrix.
     this.#onProposed(matrix.eligible);
     this.#timers.arm(Timer.Repair);
   }
@@ -289,7 +292,7 @@ class Prime implements Orderer {
     this.#settle();
   }
 
-  /** What every event may have made possible. */
+  /** Runs after every event: handles queued notices, executes, acknowledges, summarises and proposes. */
   #settle(): void {
     for (const notice of this.#notices.splice(0)) this.#onNotice(notice);
     this.#execution.proceed();
@@ -315,7 +318,7 @@ class Prime implements Orderer {
     this.#lateness.onProposed();
   }
 
-  /** Signs what this replica holds, if that is more than before. It is in the log before others can rely on it. */
+  /** Signs a new summary if this replica has made progress. The summary is logged before it is sent. */
   #summarise(): void {
     if (this.#isSigning || this.#timers.isRunning(Timer.Summary) || !this.#preOrdering.takeMoved()) return;
     const { self, hash } = this.#context;
@@ -334,7 +337,7 @@ class Prime implements Orderer {
     });
   }
 
-  /** The primary proposes the newest summaries, if they make anything eligible. */
+  /** The primary proposes the newest summaries if they make more batches eligible. */
   #lead(): void {
     if (this.#timers.isRunning(Timer.Proposal) || !this.#agreement.mayPropose || !this.#summaries.isAhead)
       return;
@@ -345,7 +348,7 @@ class Prime implements Orderer {
     this.#onProposed(matrixOf(value, faults)?.eligible ?? []);
   }
 
-  /** Goes on from a saved or a transferred state. */
+  /** Resumes from a saved or a transferred state. */
   #jumpTo(part: PrimePart): void {
     this.#execution.restart(part);
     this.#preOrdering.pass(part.eligible);
@@ -368,7 +371,7 @@ class Prime implements Orderer {
     this.#own.recoverStart(summary.start);
   }
 
-  /** Gets what is missing, and gives up the numbers of own batches that can never be certified. */
+  /** Runs a repair tick, and abandons this replica's batch numbers if its next batch is disputed. */
   #mend(): void {
     if (this.#repair.tick(this.#own.last)) this.#timers.arm(Timer.Repair);
     if (this.#repair.isDisputed(this.#own.start)) this.#own.restart();

@@ -6,15 +6,18 @@ import { type BatchAck, type BatchName, PrimeAcks, PrimePull } from "./messages.
 import type { PreOrdering } from "./pre-ordering.ts";
 import type { Summaries } from "./summaries.ts";
 
-/** Batches that are sent again at a time. */
+/** Maximum number of own batches retransmitted in one tick. */
 const RESENT_MAX = 4;
-/** Batches of one coordinator in answer to one question. */
+/** Maximum number of batches per coordinator in the answer to one pull request. */
 const ANSWERED_MAX = 32;
-/** Bytes of batches in answer to one question, but for the batch that crosses it. */
+/** Byte budget for the batches that answer one pull request. The last batch may exceed it. */
 const ANSWER_BYTES_MAX = 1_048_576;
-/** What waits at 2, 4, 8 and 16 ticks in a row is helped, and every 16 from then on: it may have come just before the first. */
+/**
+ * Longest retry interval, in ticks. Retries occur after 2, 4, 8 and 16 ticks without progress, then every 16.
+ * The first tick is skipped because the wait may have begun just before it.
+ */
 const SLOWEST = 16;
-/** Ticks after which a coordinator gives up a number for which somebody has acknowledged another batch. */
+/** Ticks after which a coordinator abandons a number for which a peer has acknowledged a different batch. */
 const DISPUTE_TICKS = 8;
 
 export interface RepairOptions {
@@ -28,11 +31,14 @@ export interface RepairOptions {
   readonly ordered: () => Numbers;
 }
 
-/** Messages get lost, and coordinators send to some alone: says again what matters, and asks for what is missing (prime.md 7). */
+/**
+ * Retransmits this replica's batches and summary, and pulls missing batches. Messages may be lost, and a
+ * faulty coordinator may send a batch to only some replicas (prime.md 7).
+ */
 export class Repair {
   readonly #options: RepairOptions;
   readonly #peers: readonly ReplicaId[];
-  /** Where every stream was at the last tick, and at how many ticks in a row it has waited there. */
+  /** By coordinator: the batch number reached at the last tick, and (`#ages`) the ticks stalled there. */
   #reached: Numbers = [];
   readonly #ages: number[];
   #ordered: Numbers = [];
@@ -45,7 +51,7 @@ export class Repair {
     this.#ages = new Array<number>(options.faults.n).fill(0);
   }
 
-  /** Time has passed. `last` is this replica's newest batch. Whether anything still waits. */
+  /** Runs one repair tick. `last` is this replica's newest batch. Returns whether another tick is needed. */
   tick(last: SequenceNumber): boolean {
     const { self, preOrdering, ordered } = this.#options;
     const { reached } = preOrdering;
@@ -65,8 +71,9 @@ export class Repair {
   }
 
   /**
-   * Whether a batch of ours can never be certified, for all that is known: somebody has another one, of a life that we have forgotten.
-   * `start` is the first of our numbers that counts.
+   * Whether this replica's next batch appears impossible to certify: it has stalled, and a peer vouches for a
+   * different batch with its number, sent before this replica lost its log. `start` is this replica's first
+   * batch number that is not abandoned.
    */
   isDisputed(start: SequenceNumber): boolean {
     const { self, preOrdering } = this.#options;
@@ -91,7 +98,7 @@ export class Repair {
     if (words.length > 0) port.send(from, new PrimeAcks(words));
   }
 
-  /** By coordinator: up to where somebody has its batches, or a decided slot needs them. */
+  /** By coordinator: the highest batch number that a summary reports or a decided slot needs. */
   #goal(): Numbers {
     const { summaries, ordered } = this.#options;
     const goal = [...ordered()];
@@ -103,7 +110,7 @@ export class Repair {
     return goal;
   }
 
-  /** Our batches, to those that have not acknowledged them. */
+  /** Retransmits this replica's uncertified batches to the peers that have not acknowledged them. */
   #resend(last: SequenceNumber): void {
     const { self, ports, preOrdering } = this.#options;
     const stream = preOrdering.streams[self];
@@ -117,7 +124,10 @@ export class Repair {
     }
   }
 
-  /** All for their word, and a few for the batches: one more each time, until one of them is correct. */
+  /**
+   * Asks all peers for their acknowledgements of missing batches, and a few peers for the batches too. The
+   * number of these peers grows with the wait up to f + 1, so that one of them is correct.
+   */
   #ask(goal: Numbers): void {
     const { faults, port, preOrdering, ordered } = this.#options;
     const wanted: BatchName[] = [];
@@ -138,7 +148,7 @@ export class Repair {
     this.#turn += sources;
   }
 
-  /** Our summary may have reached nobody. */
+  /** Rebroadcasts this replica's summary while ordering makes no progress, in case the summary was lost. */
   #remind(): void {
     const { self, port, summaries, ordered } = this.#options;
     const isStuck = covers(this.#ordered, ordered());

@@ -11,7 +11,10 @@ interface Row {
   readonly reached: readonly number[];
 }
 
-/** What is executed: of each decided matrix in turn the batches that a quorum of its rows names, each acknowledged by a quorum (prime.md 5). */
+/**
+ * The checker's rules for Prime: decided matrices execute in slot order, each executes the batches that a
+ * quorum of its rows reports, and a quorum must have acknowledged each of these batches (prime.md 5).
+ */
 export class MatrixRules extends ListedRules {
   readonly #context: RulebookContext;
   readonly #matrices = new Map<Digest, Uint8Array>();
@@ -64,7 +67,7 @@ export class MatrixRules extends ListedRules {
     return null;
   }
 
-  /** The batches of one replica that the next slot executes. */
+  /** Names of one coordinator's batches that the next slot executes. */
   #named(rows: readonly Row[], coordinator: ReplicaId): readonly string[] {
     const start = rows.find(({ signer }) => signer === coordinator)?.start ?? 0;
     const before = this.#eligible[coordinator] ?? 0;
@@ -89,7 +92,10 @@ export class MatrixRules extends ListedRules {
     return Math.max(0, ...numbers.filter(isNamed));
   }
 
-  /** The vote of who executes it may be on its way, if it has not voted for another one. */
+  /**
+   * The batch with this name that a quorum acknowledged, or null. If the executing replica has sent no
+   * acknowledgement for this name yet, its own may still be buffered, and is counted.
+   */
   #certified(name: string, replica: ReplicaId): PrimeBatch | null {
     const { quorum } = this.#context.faults;
     const candidates = [...(this.#batches.get(name)?.values() ?? [])];
@@ -101,7 +107,9 @@ export class MatrixRules extends ListedRules {
   }
 }
 
-/** A tag, the number of rows, and the largest number of each coordinator; then the rows, with differences to these. */
+/**
+ * Decodes a matrix: a tag, the row count, each coordinator's largest number, then the rows as differences.
+ */
 function readRows(bytes: Uint8Array, n: number): readonly Row[] {
   if (bytes.length === 0) return [];
   const input = new Reader(bytes.subarray(2));

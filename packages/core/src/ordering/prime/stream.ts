@@ -3,19 +3,22 @@ import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Tally } from "../reliable-broadcast.ts";
 import type { BatchAck, PrimeBatch } from "./messages.ts";
 
-/** Windows of batches that are taken: their coordinator may know of a newer checkpoint, which is up to a window ahead of ours. */
+/**
+ * Number of windows above the low watermark in which batches are accepted. The coordinator may know a stable
+ * checkpoint that is up to one window ahead of this replica's.
+ */
 const WINDOWS = 2;
 
-/** What a replica knows of one batch. */
+/** A replica's state for one batch number of one coordinator. */
 export class BatchSlot {
   readonly number: SequenceNumber;
-  /** The batch that this replica has acknowledged: it never acknowledges another one here. */
+  /** The batch that this replica acknowledged. It never acknowledges another batch with this number. */
   acknowledged: PrimeBatch | null = null;
-  /** Somebody has acknowledged another batch than we have. */
+  /** Whether a peer has vouched for a different batch than the one that this replica acknowledged. */
   isDisputed = false;
   #certified: Digest | null = null;
   #body: PrimeBatch | null = null;
-  /** Null once they have served their purpose. */
+  /** The acknowledgements received; null once the batch is certified. */
   #acks: Tally | null = new Tally();
   #claims: Tally | null = null;
 
@@ -23,35 +26,35 @@ export class BatchSlot {
     this.number = number;
   }
 
-  /** The only batch that a quorum can have acknowledged, once that is known. */
+  /** Digest of the batch that a quorum acknowledged; null until known. At most one such batch exists. */
   get certified(): Digest | null {
     return this.#certified;
   }
 
-  /** The certified batch, if it is here. */
+  /** The certified batch; null until this replica holds it. */
   get batch(): PrimeBatch | null {
     return this.#body;
   }
 
-  /** Whether this replica has said so, or is known to have said so. */
+  /** Whether an acknowledgement from `replica` was counted. Always false once the batch is certified. */
   isAcknowledgedBy(replica: ReplicaId): boolean {
     return this.#acks?.has(replica) ?? false;
   }
 
-  /** This replica's word on it, if it has one. */
+  /** This replica's acknowledgement of the certified digest, or else of the batch it accepted, if any. */
   words(coordinator: ReplicaId): readonly BatchAck[] {
     const digest = this.#certified ?? this.acknowledged?.digest;
     if (digest === undefined) return [];
     return [{ coordinator, number: this.number, digest, isCertified: this.#certified !== null }];
   }
 
-  /** A replica has acknowledged the batch with this digest: a quorum certifies it. */
+  /** Counts an acknowledgement. A quorum of acknowledgements of one digest certifies the batch. */
   onAck(from: ReplicaId, digest: Digest, { quorum }: FaultModel): void {
     this.#compare(digest);
     if ((this.#acks?.count(from, digest) ?? 0) >= quorum) this.certify(digest);
   }
 
-  /** A replica has seen a quorum acknowledge it: so has a correct one, if enough say so. */
+  /** Counts a claim that the batch is certified. f + 1 equal claims include a correct one, and suffice. */
   onClaim(from: ReplicaId, digest: Digest, { oneCorrect }: FaultModel): void {
     this.#compare(digest);
     if (this.#certified === null) this.#claims ??= new Tally();
@@ -65,7 +68,7 @@ export class BatchSlot {
     if (this.acknowledged?.digest === digest) this.#body = this.acknowledged;
   }
 
-  /** The certified batch has come. */
+  /** Stores the body of the certified batch. */
   fill(batch: PrimeBatch): void {
     this.#body = batch;
   }
@@ -80,11 +83,11 @@ export class Stream {
   readonly coordinator: ReplicaId;
   readonly #window: number;
   readonly #slots = new Map<SequenceNumber, BatchSlot>();
-  /** The slot that was asked for last: acknowledgements of one batch come in hundreds. */
+  /** Cache of the last slot looked up: hundreds of acknowledgements may arrive for one batch. */
   #recent: BatchSlot | undefined;
-  /** Up to here a stable checkpoint covers the stream. */
+  /** The last batch number that a stable checkpoint covers. */
   #low: SequenceNumber = 0;
-  /** Up to here everything is certified and here, or executed, or void. */
+  /** Every batch up to this number is certified and held here, or has executed, or was skipped. */
   #reached: SequenceNumber = 0;
 
   constructor(coordinator: ReplicaId, window: number) {
@@ -104,7 +107,7 @@ export class Stream {
     return this.#slots.get(number);
   }
 
-  /** The slots in use from this number on, so many at most. */
+  /** The existing slots among the `countMax` numbers that start at `first`. */
   from(first: SequenceNumber, countMax: number): readonly BatchSlot[] {
     const found: BatchSlot[] = [];
     for (let number = first; number < first + countMax; number += 1) {
@@ -114,7 +117,7 @@ export class Stream {
     return found;
   }
 
-  /** The slot, made if need be; undefined outside of the window. */
+  /** Returns the slot, creating it if needed; undefined if it does not exist and is outside the window. */
   at(number: SequenceNumber): BatchSlot | undefined {
     if (this.#recent?.number === number) return this.#recent;
     const found = this.#slots.get(number);
@@ -126,20 +129,22 @@ export class Stream {
     return slot;
   }
 
-  /** Goes on over batches that are certified and here. Whether it has moved. */
+  /** Advances `reached` over consecutive certified batches held here. Returns whether it advanced. */
   advance(): boolean {
     const before = this.#reached;
     while ((this.#slots.get(this.#reached + 1)?.batch ?? null) !== null) this.#reached += 1;
     return this.#reached > before;
   }
 
-  /** Batches up to this one have executed, or never will. */
+  /** Records that all batches up to `number` have executed or were skipped. */
   pass(number: SequenceNumber): void {
     this.#reached = Math.max(this.#reached, number);
     this.advance();
   }
 
-  /** A stable checkpoint covers the stream up to here. What lies below the one before is of use to nobody. */
+  /**
+   * Moves the low watermark to a new stable checkpoint, and deletes the slots that the previous one covered.
+   */
   cover(number: SequenceNumber): void {
     if (number <= this.#low) return;
     for (const old of this.#slots.keys()) if (old <= this.#low) this.#slots.delete(old);

@@ -4,13 +4,16 @@ import { sameBytes } from "../../wire/reply.ts";
 import { areAhead, covers, eligibleBy, joined, type Numbers, zeros } from "./eligibility.ts";
 import type { PrimeSummary } from "./messages.ts";
 
-/** The newest summary of each replica, and whether they say more than the primary has proposed (prime.md 4 and 5). */
+/**
+ * Keeps the newest summary of each replica, and tracks whether the summaries make batches eligible that the
+ * primary has not proposed yet (prime.md 4 and 5).
+ */
 export class Summaries {
   readonly #faults: FaultModel;
   readonly #newest = new Map<ReplicaId, PrimeSummary>();
-  /** What the proposals of this view, and all decided slots, make eligible. */
+  /** The last batch of each coordinator made eligible by this view's proposals or by decided slots. */
   #proposed: Numbers;
-  /** Null if something has changed since it was found out. */
+  /** Cached result of `isAhead`; null if it must be recomputed. */
   #isAhead: boolean | null = false;
 
   constructor(faults: FaultModel) {
@@ -22,17 +25,17 @@ export class Summaries {
     return this.#proposed;
   }
 
-  /** In ascending order of their signers. */
+  /** The newest summaries, sorted by signer. */
   get rows(): readonly PrimeSummary[] {
     return [...this.#newest.values()].sort((a, b) => a.signer - b.signer);
   }
 
-  /** What could be eligible. */
+  /** The last batch of each coordinator that would be eligible if the newest summaries were proposed. */
   get eligible(): Numbers {
     return joined(this.#proposed, eligibleBy(this.rows, this.#faults));
   }
 
-  /** Whether the summaries make anything eligible that no proposal does. */
+  /** Whether the summaries make a batch eligible that no proposal has made eligible yet. */
   get isAhead(): boolean {
     this.#isAhead ??= areAhead([...this.#newest.values()], this.#proposed, this.#faults);
     return this.#isAhead;
@@ -42,7 +45,7 @@ export class Summaries {
     return this.#newest.get(replica);
   }
 
-  /** Whether it is the one that is here, so that its signature was checked. */
+  /** Whether an identical summary is stored, in which case its signature has already been verified. */
   has(summary: PrimeSummary): boolean {
     const held = this.#newest.get(summary.signer);
     if (held === undefined || held === summary) return held === summary;
@@ -56,8 +59,9 @@ export class Summaries {
   }
 
   /**
-   * Takes an authentic summary, unless it says no more than the one that is here. Whoever has lost its memory may say less of some and
-   * more of others: it is taken. Whether anything has changed.
+   * Stores an authenticated summary unless it reports nothing beyond the stored one, and returns whether it
+   * was stored. A replica that lost its log may report lower numbers for some coordinators and higher numbers
+   * for others; such a summary is stored.
    */
   add(summary: PrimeSummary): boolean {
     const held = this.#newest.get(summary.signer);
@@ -68,14 +72,14 @@ export class Summaries {
     return true;
   }
 
-  /** A proposal of the present view, or a decided slot. */
+  /** Records the batches made eligible by a proposal of the current view or by a decided slot. */
   onProposed(eligible: Numbers): void {
     if (covers(this.#proposed, eligible)) return;
     this.#proposed = joined(this.#proposed, eligible);
     this.#isAhead = null;
   }
 
-  /** Another view: only what is decided counts. */
+  /** Called on entering a view: forgets the proposals that were not decided. */
   restart(decided: Numbers): void {
     this.#proposed = decided;
     this.#isAhead = null;

@@ -4,14 +4,17 @@ import type { OrdererContext } from "../orderer.ts";
 
 export const Timer = { Blame: 1, Acks: 2, Summary: 3, Proposal: 4, Measure: 5, Repair: 6 } as const;
 
-/** Acknowledgements are collected for as long as it takes to send as many messages as there are replicas. */
+/** Estimated time to send one message. Acknowledgements are buffered for n times this long. */
 const MICROS_PER_MESSAGE = 20;
-/** From one summary or matrix to the next, at least: there are n² numbers in a matrix, and n copies of it. */
+/**
+ * Minimum interval between two summaries or two matrices, in microseconds per replica. The interval grows
+ * with n because a matrix holds n² numbers and is sent to all replicas.
+ */
 const PERIOD_PER_REPLICA = 200;
-/** Ticks of the clock that measures the primary, in one suspicion delay. */
+/** Number of ticks per suspicion delay on the clock that measures the primary's turnaround. */
 const TICKS_PER_DELAY = 64;
 
-/** Prime's timers. Each runs only while something needs it. */
+/** Prime's one-shot timers. They are armed on demand, so none runs in an idle cluster. */
 export class Timers {
   readonly #port: Port;
   readonly #delays: ReadonlyMap<TimerId, Micros>;
@@ -34,7 +37,7 @@ export class Timers {
     return this.#running.has(timer);
   }
 
-  /** Starts it, unless it runs. */
+  /** Starts the timer unless it is already running. */
   arm(timer: TimerId): void {
     if (this.#running.has(timer)) return;
     this.#running.add(timer);

@@ -1,6 +1,9 @@
 import { covers, joined, type Numbers } from "./eligibility.ts";
 
-/** Waits that are timed at once. They begin at least {@link APART} ticks after each other: the first are the longest. */
+/**
+ * Maximum number of waits timed at once. Waits begin at least {@link APART} ticks apart. Dropping later waits
+ * loses little, because the oldest wait is the longest.
+ */
 const WAITS_MAX = 32;
 const APART = 4;
 
@@ -10,14 +13,15 @@ interface Wait {
 }
 
 /**
- * How long the primary takes to propose what could be eligible, as this replica sees it (prime.md 6). Times are ticks, and never longer than
- * the time that has really passed.
+ * Measures the primary's turnaround at this replica (prime.md 6). A wait begins when the summaries held here
+ * could make more batches eligible, and ends when a proposal makes these batches eligible. Times are in ticks
+ * and never exceed the real elapsed time.
  */
 export class Turnaround {
   #waits: Wait[] = [];
   #longest = 0;
 
-  /** Whether anything is waited for. */
+  /** Whether any wait is in progress. */
   get isWaiting(): boolean {
     return this.#waits.length > 0;
   }
@@ -28,7 +32,7 @@ export class Turnaround {
     return Math.max(this.#longest, first === undefined ? 0 : now - first.since);
   }
 
-  /** How long the present wait has lasted; 0 if there is none. */
+  /** Age of the oldest wait in progress; 0 if there is none. */
   age(now: number): number {
     const [first] = this.#waits;
     return first === undefined ? 0 : now - first.since;
@@ -43,14 +47,14 @@ export class Turnaround {
   begin(eligible: Numbers, now: number): void {
     const last = this.#waits.at(-1);
     if (last !== undefined && covers(last.eligible, eligible)) return;
-    // One proposal may answer for all: later waits end no sooner than earlier ones.
+    // Each wait includes the batches of earlier waits, so waits end in the order in which they began.
     this.#waits.push({
       eligible: last === undefined ? eligible : joined(last.eligible, eligible),
       since: now,
     });
   }
 
-  /** The proposals of this view make so much eligible. */
+  /** Ends the waits whose batches are all covered by `proposed`, the batches proposed so far. */
   onProposed(proposed: Numbers, now: number): void {
     while (this.#waits[0] !== undefined && covers(proposed, this.#waits[0].eligible)) {
       this.#longest = this.longest(now);
@@ -58,12 +62,12 @@ export class Turnaround {
     }
   }
 
-  /** Nothing can be expected of the primary now. */
+  /** Discards the waits in progress, for periods in which a delay is not the primary's fault. */
   abandon(): void {
     this.#waits = [];
   }
 
-  /** Another view begins, whose primary has done nothing wrong yet. */
+  /** Resets all measurements for the primary of a new view. */
   restart(): void {
     this.#waits = [];
     this.#longest = 0;
