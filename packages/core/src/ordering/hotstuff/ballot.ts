@@ -8,7 +8,7 @@ import { Certificate, type Vote } from "../../wire/messages.ts";
 import { voteClaim } from "./claims.ts";
 import { HotStuffKind } from "./messages.ts";
 
-/** Views whose votes are collected at the same time: votes of later ones push out the oldest. */
+/** Maximum number of views whose votes are collected at once. A later view evicts the oldest. */
 const VIEWS_MAX = 8;
 
 export interface BallotOptions {
@@ -16,7 +16,7 @@ export interface BallotOptions {
   readonly faults: FaultModel;
   readonly port: Port;
   readonly jobs: Jobs;
-  /** A quorum voted for a block. */
+  /** Called with each quorum certificate formed. */
   readonly certified: (certificate: Certificate) => void;
 }
 
@@ -24,7 +24,7 @@ export interface BallotOptions {
 export class Ballot {
   readonly #options: BallotOptions;
   readonly #views = new Map<View, ShareCollection>();
-  /** Views up to this one have a certificate. */
+  /** The highest view with a known certificate. Votes up to this view are ignored. */
   #settled: View = 0;
 
   constructor(options: BallotOptions) {
@@ -38,7 +38,7 @@ export class Ballot {
     if (votes?.add(from, subjectOf(vote), share) === true) this.#combine(vote, votes);
   }
 
-  /** A certificate of this view is known: its votes and older ones are of no use any more. */
+  /** Discards the votes up to and including `view`, for which a certificate is known. */
   settle(view: View): void {
     if (view <= this.#settled) return;
     this.#settled = view;
@@ -76,7 +76,7 @@ export class Ballot {
   }
 }
 
-/** What a vote is for: all that its share signs. */
+/** The key that groups equal votes within a view: the block's height and digest. */
 function subjectOf({ seq, digest }: Vote): string {
   return `${seq} ${digest}`;
 }

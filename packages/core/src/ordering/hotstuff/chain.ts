@@ -5,10 +5,10 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { GENESIS_BLOCK, type HotStuffBlock } from "./messages.ts";
 
-/** Names a block and says where it stands. */
+/** Identifies a block by its view, height and digest. */
 export interface BlockPosition {
   readonly view: View;
-  /** Its height. */
+  /** The block's height. */
   readonly seq: SequenceNumber;
   readonly digest: Digest;
 }
@@ -26,31 +26,31 @@ export function decodePart(part: Uint8Array): BlockPosition {
   return place;
 }
 
-/** A block whose ancestors are all here. */
+/** A block that is linked to the root of the local block tree. */
 export interface ChainedBlock extends BlockPosition {
-  /** Null for the block from which the chain starts here: the genesis, or that of a checkpoint. */
+  /** Null for the root of the local tree: the genesis block, or the block of a checkpoint. */
   readonly block: HotStuffBlock | null;
-  /** Null if it was forgotten. */
+  /** Null for the root, and once the parent has been pruned. */
   parent: ChainedBlock | null;
   /** Whether this replica's log has the block and all its ancestors since the last checkpoint. */
   isDurable: boolean;
 }
 
-/** So many blocks are kept without asking what of them is needed. */
+/** Number of blocks that may be kept before abandoned forks are pruned. */
 const BLOCKS_MIN = 256;
 
 /** The block from which every chain begins. */
 export const GENESIS: BlockPosition = { view: 0, seq: 0, digest: GENESIS_BLOCK };
 
 /**
- * The tree of blocks, and what of it is certain: the highest quorum certificate, the lock and the last committed block
- * (hotstuff.md 5). Every block in it hangs together with the last checkpoint.
+ * The block tree, with the highest quorum certificate, the lock and the last committed block (hotstuff.md 5).
+ * A block is added only if its parent is in the tree.
  */
 export class Chain {
   readonly #links = new Map<Digest, ChainedBlock>();
-  /** Blocks below this height are of use to nobody who does not need the state. */
+  /** Blocks below this height are pruned. A peer that lacks them needs a state transfer. */
   #floor: SequenceNumber = 0;
-  /** With more blocks than this, those that were left out are forgotten. */
+  /** Number of blocks above which abandoned forks are pruned. */
   #blocksMax = BLOCKS_MIN;
   #committed: ChainedBlock;
   #high: Certificate | null = null;
@@ -65,14 +65,15 @@ export class Chain {
     return this.#committed;
   }
 
-  /** The highest quorum certificate whose block is here; null if that is the genesis. */
+  /** The highest quorum certificate whose block this replica has received; null at the genesis. */
   get high(): Certificate | null {
     return this.#high;
   }
 
   /**
-   * The certificate that committed the last block, for who has committed only up to this height: null if the highest one shows as
-   * much. A block that was left out of the chain may have the certificate, and then no later block shows what it committed.
+   * The certificate that caused the last commit, for a peer that has committed only up to height `committed`.
+   * Null if the peer is not behind, or if this is also the highest certificate. The certified block may be on
+   * an abandoned fork, in which case no later block proves the commit.
    */
   hiddenProof(committed: SequenceNumber): Certificate | null {
     const isHidden = this.#proof !== null && this.#proof.view < this.highView;
@@ -83,7 +84,7 @@ export class Chain {
     return this.#high?.view ?? 0;
   }
 
-  /** View of the block that this replica is locked on: it votes for nothing that leaves it out, unless a later one has a quorum. */
+  /** View of the locked block. This replica votes only for blocks whose parent has at least this view. */
   get lockedView(): View {
     return this.#lockedView;
   }
@@ -93,7 +94,7 @@ export class Chain {
     return this.#links.get(this.#high?.digest ?? GENESIS_BLOCK) ?? null;
   }
 
-  /** Blocks that are kept. */
+  /** Number of blocks in the tree. */
   get size(): number {
     return this.#links.size;
   }
@@ -102,7 +103,7 @@ export class Chain {
     return this.#links.get(digest);
   }
 
-  /** Takes a block, if its parent is here. */
+  /** Adds a block to the tree. Returns null if its parent is missing. */
   add(block: HotStuffBlock): ChainedBlock | null {
     const known = this.#links.get(block.digest);
     if (known !== undefined) return known;
@@ -115,8 +116,9 @@ export class Chain {
   }
 
   /**
-   * A quorum voted for this block, which is here. Three blocks of consecutive views, each certified, commit the first of them: the
-   * blocks that are committed now, the oldest first.
+   * Applies the certificate of a block in the tree: updates the highest certificate and the lock. Three
+   * certified blocks of consecutive views commit the first of them and its ancestors. Returns the newly
+   * committed blocks, oldest first.
    */
   certify(certificate: Certificate): readonly ChainedBlock[] {
     const third = present(this.#links.get(certificate.digest), "a certified block is here");
@@ -131,25 +133,27 @@ export class Chain {
     return committed;
   }
 
-  /** Whether the chain up to the highest quorum certificate has the block, as far as is remembered. */
+  /** Whether the block is the highest certified block or one of its ancestors still in the tree. */
   includes({ view, digest }: Pick<BlockPosition, "view" | "digest">): boolean {
     let each = this.tip;
     while (each !== null && each.view > view) each = each.parent;
     return each?.digest === digest;
   }
 
-  /** Forgets blocks below this height, and those that were left out. */
+  /** Prunes the blocks below height `low`, and abandoned forks. */
   prune(low: SequenceNumber): void {
     this.#floor = low;
     this.#forget();
   }
 
-  /** Leaders whose blocks are left out must not fill the memory: at most half of what is kept between two checkpoints is of that kind. */
+  /** Prunes abandoned forks once the tree has doubled in size, so that they cannot fill the memory. */
   tidy(): void {
     if (this.#links.size > this.#blocksMax) this.#forget();
   }
 
-  /** Begins anew from the block of a checkpoint: what was known of the chain before it is forgotten, and what hangs on it is kept. */
+  /**
+   * Makes the block of a checkpoint the root. Its descendants are kept, and all other blocks are discarded.
+   */
   restart(place: BlockPosition): void {
     const later = [...this.#links.values()]
       .filter(({ seq }) => seq > place.seq)
@@ -163,7 +167,7 @@ export class Chain {
     }
   }
 
-  /** Takes back what a replica had promised before it stopped. */
+  /** Restores the lock from the log after a restart. */
   recover(lockedView: View): void {
     this.#lockedView = Math.max(this.#lockedView, lockedView);
   }
@@ -175,8 +179,8 @@ export class Chain {
   }
 
   /**
-   * Keeps the chain up to the highest certificate, newer blocks, and the proof of the last commit, with their ancestors. What else is
-   * needed after all is fetched.
+   * Prunes the tree to the blocks at or above the highest certified view, the last committed block, the block
+   * whose certificate proves that commit, and their ancestors. A pruned block is fetched again if needed.
    */
   #forget(): void {
     const kept = new Set<ChainedBlock>();

@@ -15,7 +15,7 @@ import {
   type ViewEnd,
 } from "./messages.ts";
 
-/** What must hold for a message of HotStuff to be authentic beyond its channel; null if it is none, or cannot be valid. */
+/** The signature checks that a message must pass; null if it is not a well-formed HotStuff message. */
 export function checks(instance: InstanceId, message: Message, hash: Hash): readonly Check[] | null {
   const found: Check[] = [];
   return addAll(instance, message, hash, found) ? found : null;
@@ -31,12 +31,12 @@ function addAll(instance: InstanceId, message: Message, hash: Hash, found: Check
     if (message instanceof HotStuffSync) addViewEnd(instance, message.viewEnd, found);
     return true;
   }
-  // Shares are looked at when they are combined.
+  // Signature shares are verified when they are combined.
   if (message instanceof Vote) return message.kind === HotStuffKind.Vote;
   return message instanceof HotStuffWish || message instanceof HotStuffFetch;
 }
 
-/** Whether its form is that of a valid block; what is signed in it is added to the checks. */
+/** Returns whether the block is well-formed, and if so adds the checks of its signatures to `found`. */
 function addBlock(instance: InstanceId, block: HotStuffBlock, hash: Hash, found: Check[]): boolean {
   const { view, justify, viewEnd } = block;
   if (view <= (justify?.view ?? 0) || (viewEnd !== null && viewEnd.view !== view - 1)) return false;

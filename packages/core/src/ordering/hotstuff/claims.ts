@@ -9,7 +9,7 @@ const Tag = {
 } as const;
 const VOTE_BYTES = 46;
 
-/** What a vote for a block says, and a quorum certificate. */
+/** The claim that is signed in a vote for a block, and thus in the block's quorum certificate. */
 export function voteClaim(
   instance: InstanceId,
   block: { readonly view: View; readonly seq: SequenceNumber; readonly digest: Digest },
@@ -18,7 +18,7 @@ export function voteClaim(
   return { type: "vote", instance, message: out.finish() };
 }
 
-/** The block that a claim of {@link voteClaim} votes for; null if it is another claim. */
+/** Decodes the view and block digest from a {@link voteClaim}; null for any other claim. */
 export function voteIn({ type, ...claim }: Claim): { readonly view: View; readonly digest: Digest } | null {
   if (type !== "vote" || !("message" in claim) || claim.message.length !== VOTE_BYTES) return null;
   const input = new Reader(claim.message);
@@ -28,7 +28,7 @@ export function voteIn({ type, ...claim }: Claim): { readonly view: View; readon
   return { view, digest: input.digest() };
 }
 
-/** What a replica says that gives up a view, and the proof that the view has ended. */
+/** The claim that is signed in a time-out for a view, and thus in the proof that the view has ended. */
 export function timeoutClaim(instance: InstanceId, view: View): VoteClaim {
   return { type: "vote", instance, message: new Writer(8).u16(Tag.Timeout).u48(view).finish() };
 }

@@ -1,18 +1,19 @@
 import type { ReplicaId, View } from "../../kernel/ids.ts";
 import { leaderOf } from "./messages.ts";
 
-/** Rounds of all leaders by which a wish may be ahead. */
+/** Maximum distance of a requested view from the current view, in full rotations of the n leaders. */
 const ROUNDS_AHEAD = 2;
 
 /**
- * Why views must go on: a block with commands commits only when three more follow it, and a replica that has commands must wait
- * for its turn to lead. While neither is so, nobody proposes, and no timer runs.
+ * Tracks whether more blocks are needed: a block with commands commits only after three more blocks, and a
+ * replica with commands must wait for a view that it leads. If neither applies, no leader proposes and no
+ * timer runs.
  */
 export class Demand {
   readonly #n: number;
-  /** The newest block that has something to execute. */
+  /** View of the newest block that has commands or assignments. */
   #goal: View = 0;
-  /** How far the last block that all have been sent commits the chain. */
+  /** View of the last committed block, as of the newest block added to the chain. */
   #shown: View = 0;
   /** Views must go on at least until this one. */
   #turn: View = 0;
@@ -26,24 +27,24 @@ export class Demand {
     return this.#shown < this.#goal || view < this.#turn;
   }
 
-  /** A block was proposed; with what it certifies, the chain is committed up to the view named. */
+  /** Records a new block. `committed` is the last committed view once its parent's certificate is applied. */
   onBlock(view: View, isEmpty: boolean, committed: View): void {
     if (!isEmpty) this.#goal = Math.max(this.#goal, view);
     this.#shown = Math.max(this.#shown, committed);
   }
 
-  /** A replica has commands for the view that it will lead. */
+  /** Handles a peer's request to keep views advancing until `wished`, a view that the peer leads. */
   onWish(from: ReplicaId, wished: View, view: View): void {
     if (leaderOf(wished, this.#n) !== from || wished > view + ROUNDS_AHEAD * this.#n) return;
     this.#turn = Math.max(this.#turn, wished);
   }
 
-  /** A peer has given up this view: it waits for something. */
+  /** A peer that times out in the current view is waiting for progress, so one more view is needed. */
   onTimeout(timeout: View, view: View): void {
     if (timeout === view) this.#turn = Math.max(this.#turn, view + 1);
   }
 
-  /** The next view that this replica leads: it has commands for it. */
+  /** Returns the next view that this replica leads, and records that views must advance until then. */
   wish(self: ReplicaId, view: View): View {
     let wished = view + 1;
     while (leaderOf(wished, this.#n) !== self) wished += 1;

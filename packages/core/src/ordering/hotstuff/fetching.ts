@@ -18,9 +18,9 @@ export interface FetchingOptions {
   readonly timer: TimerId;
   /** How long a peer has to answer before another one is asked. */
   readonly delay: Micros;
-  /** Heights above the last committed block that are fetched at most: beyond, the state is transferred. */
+  /** Maximum distance above the last committed block to fetch. Larger gaps need a state transfer. */
   readonly heightsMax: number;
-  /** Blocks are here that hang together with the chain, the oldest first. */
+  /** Called with the fetched blocks, oldest first, once they connect to the local chain. */
   readonly fetched: (blocks: readonly HotStuffBlock[]) => void;
 }
 
@@ -29,13 +29,13 @@ interface Wanted {
   readonly seq: SequenceNumber;
 }
 
-/** Gets a certified block that is missing, with all its ancestors, from the newest to the oldest (hotstuff.md 8). */
+/** Fetches a missing certified block and its missing ancestors, newest first (hotstuff.md 8). */
 export class Fetching {
   readonly #options: FetchingOptions;
   readonly #peers: readonly ReplicaId[];
-  /** The block that the chain is to be continued to. */
+  /** The newest block of the fetch in progress; null if there is none. */
   #target: Wanted | null = null;
-  /** What has come of the way to it, the newest first. */
+  /** The target and its ancestors received so far, newest first. */
   #blocks: HotStuffBlock[] = [];
   #turn = 0;
 
@@ -44,14 +44,14 @@ export class Fetching {
     this.#peers = peersOf(options.self, options.n);
   }
 
-  /** A quorum voted for this block, or a leader proposes on it: a peer that says so is asked first. */
+  /** Starts fetching a certified block. `from`, the peer that referred to the block, is asked first. */
   want(wanted: Wanted, from: ReplicaId): void {
     const { chain, heightsMax } = this.#options;
     if (wanted.seq <= chain.committed.seq || wanted.seq > chain.committed.seq + heightsMax) return;
     if (this.#target !== null && this.#target.seq >= wanted.seq) return;
     this.#target = wanted;
     this.#blocks = [];
-    // We may have collected the votes ourselves, or know it from our log.
+    // `from` is this replica itself if it formed the certificate or recovered it from the log.
     if (this.#peers.includes(from)) this.#ask(from);
     else this.expire();
   }
@@ -66,14 +66,14 @@ export class Fetching {
     this.expire();
   }
 
-  /** Nobody has answered in time, or not with all of it. */
+  /** Asks the next peer, after a time-out or an incomplete answer. */
   expire(): void {
     if (this.#target === null) return;
     this.#turn += 1;
     this.#ask(this.#peers[this.#turn % this.#peers.length] as ReplicaId);
   }
 
-  /** The chain has changed: what is missing will be said again. */
+  /** Cancels the fetch in progress. A block that is still needed must be requested again with `want`. */
   stop(): void {
     if (this.#target === null) return;
     this.#target = null;
@@ -81,7 +81,7 @@ export class Fetching {
     this.#options.port.cancelTimer(this.#options.timer);
   }
 
-  /** Answers a peer with what it lacks. */
+  /** Answers a fetch request with the requested block and its ancestors above the given height. */
   serve(to: ReplicaId, { digest, above }: HotStuffFetch): void {
     const { chain, port } = this.#options;
     const answer = answerWith(downFrom(chain.get(digest) ?? null, above));

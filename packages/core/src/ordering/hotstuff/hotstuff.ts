@@ -43,8 +43,9 @@ const INSTANCE: InstanceId = 0;
 const [VIEW_TIMER, FETCH_TIMER]: readonly [TimerId, TimerId] = [1, 2];
 
 /**
- * Chained HotStuff: one chain of blocks, another leader for each, committed once three certified blocks of consecutive views
- * follow each other. Each client has a coordinator, which proposes the client's commands when it is its turn to lead.
+ * Chained HotStuff. Each view's leader proposes a block of its own clients' commands. A block passes through
+ * `Proposals` into the `Chain`, the `Voter` votes, and the next leader's `Ballot` forms the certificate.
+ * Three certified blocks of consecutive views commit the first. The `Pacemaker` ends views that stall.
  */
 class HotStuff implements Orderer {
   readonly routing: Moves;
@@ -60,9 +61,9 @@ class HotStuff implements Orderer {
   readonly #proposals: Proposals;
   /** The highest quorum certificate whose block is missing. */
   #unlinked: Certificate | null = null;
-  /** A certificate that commits blocks here, once its own block has come: later blocks do not show it. */
+  /** A peer's proof of a commit that later blocks do not show. It is applied once its block is fetched. */
   #missedProof: Certificate | null = null;
-  /** What this replica proposed and has not executed. */
+  /** This replica's proposed blocks with commands that have not executed yet. */
   readonly #submitted = new Map<Digest, ChainedBlock>();
   /** The last block that is executed. */
   #executed: BlockPosition = GENESIS;
@@ -134,7 +135,7 @@ class HotStuff implements Orderer {
     this.#settle();
   }
 
-  /** A leader without a batch keeps the chain going if others need that. */
+  /** Proposes batches. Without one, a leader proposes an empty block if the chain must advance. */
   propose(batches: Batches): void {
     while (this.#mayPropose) {
       const value = batches.next(this.#isIdle);
@@ -183,7 +184,7 @@ class HotStuff implements Orderer {
     return true;
   }
 
-  /** Who is behind is shown what proves where we are, and asks for the blocks that it lacks. */
+  /** Sends a lagging peer the certificates that prove our progress. The peer fetches the blocks itself. */
   pursue(from: ReplicaId, { decided: [decided = 0], views: [view = 0] }: Status): void {
     if (decided < this.executed || view < this.#pacemaker.view) this.#show(from);
     const proof = this.#chain.hiddenProof(decided);
@@ -193,7 +194,7 @@ class HotStuff implements Orderer {
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
     const place = decodePart(own ?? anchor.part);
     if (own === null) this.#jump(place);
-    // What lies below the checkpoint before is of use to nobody who does not need the state.
+    // Keep the blocks since the previous stable checkpoint. Peers further behind need a state transfer.
     else this.#chain.prune(this.#low);
     this.#low = place.seq;
     return [{ instance: INSTANCE, seq: place.view }];
@@ -258,7 +259,7 @@ class HotStuff implements Orderer {
     this.#port.broadcast(block);
   }
 
-  /** Asks for blocks until it is our turn to lead. */
+  /** Asks all replicas to keep proposing blocks until this replica's next view as leader. */
   #wish(): void {
     this.#port.broadcast(new HotStuffWish(this.#demand.wish(this.#context.self, this.#pacemaker.view)));
   }
@@ -267,14 +268,14 @@ class HotStuff implements Orderer {
     this.#learn(block.justify, from);
     if (block.viewEnd !== null) this.#pacemaker.onEnd(block.viewEnd);
     this.#proposals.onBlock(from, block);
-    // A newer certificate than its parent's may be known here, and no lock forbids the vote: the parent is needed all the same.
+    // Fetch a missing parent even if a newer certificate is known, as long as the lock allows the vote.
     const { view, justify } = block;
     const isOpen =
       view === this.#pacemaker.view && justify !== null && justify.view >= this.#chain.lockedView;
     if (isOpen && this.#chain.get(justify.digest) === undefined) this.#fetching.want(justify, from);
   }
 
-  /** Takes the blocks whose parents are here, and votes for the one of this view. */
+  /** Adds the proposals whose parents have arrived to the chain, and votes for the current view's block. */
   #takeBlocks(): void {
     for (const block of this.#proposals.ready()) {
       const link = present(this.#link(block), "the parent is here");
@@ -288,7 +289,7 @@ class HotStuff implements Orderer {
     }
   }
 
-  /** Takes a block into the chain, and with it what it says about its parent. Null if that is missing. */
+  /** Adds a block to the chain and applies its parent's certificate. Null if the parent is missing. */
   #link(block: HotStuffBlock): ChainedBlock | null {
     const isNew = this.#chain.get(block.digest) === undefined;
     const link = this.#chain.add(block);
@@ -302,7 +303,7 @@ class HotStuff implements Orderer {
     return link;
   }
 
-  /** A quorum voted for a block, which may be missing. */
+  /** Handles a quorum certificate, and fetches its block if that is missing. */
   #learn(certificate: Certificate | null, from: ReplicaId): void {
     if (certificate === null) return;
     this.#pacemaker.onCertificate(certificate.view);
@@ -346,7 +347,7 @@ class HotStuff implements Orderer {
   }
 
   #onVote(from: ReplicaId, vote: Vote): void {
-    // Later ones could only push out those that are needed now.
+    // Votes for later views could evict the votes that are needed now.
     if (vote.view <= this.#pacemaker.view + 1) this.#ballot.add(from, vote);
   }
 
@@ -363,7 +364,7 @@ class HotStuff implements Orderer {
     if (viewEnd !== null) this.#pacemaker.onEnd(viewEnd);
   }
 
-  /** A peer that has executed more shows why (hotstuff.md 8). The block that it certifies stands two above what it commits. */
+  /** Handles a peer's proof of a commit (hotstuff.md 8): a certificate two heights above that commit. */
   #onProof(certificate: Certificate, from: ReplicaId): void {
     if (certificate.seq <= this.executed + 2) return;
     if (this.#chain.get(certificate.digest) !== undefined) return this.#certify(certificate);
@@ -375,7 +376,7 @@ class HotStuff implements Orderer {
     this.#port.send(to, new HotStuffSync(this.#chain.high, this.#pacemaker.end));
   }
 
-  /** What every event may have made possible. */
+  /** Runs after every event: votes, re-queues the batches of abandoned blocks, and updates the view timer. */
   #settle(): void {
     this.#takeBlocks();
     for (const [digest, link] of this.#submitted) {

@@ -33,38 +33,38 @@ import { DecodeError } from "../../wire/reader.ts";
 import type { Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** What HotStuff's messages are on the wire and in the log: 96 to 111. */
+/** Kinds of HotStuff's messages on the wire and in the log. The range 96 to 111 is reserved for them. */
 export const HotStuffKind = {
   Block: 96,
   Vote: 97,
-  /** A quorum voted for a block. Inside other messages only. */
+  /** A quorum certificate for a block. Occurs only inside other messages. */
   Certificate: 98,
   Timeout: 99,
   Sync: 100,
   Wish: 101,
   Fetch: 102,
   Blocks: 103,
-  /** In the log only: what a replica must not forget of its votes. */
+  /** In the log only: the voting state that must survive a restart. */
   State: 104,
 } as const;
 
 /** The parent of the first block. */
 export const GENESIS_BLOCK: Digest = "\0".repeat(DIGEST_BYTES);
-/** Blocks in one answer. */
+/** Maximum number of blocks in the answer to one fetch request. */
 const ANSWER_BLOCKS_MAX = 64;
-/** An empty block on the genesis. */
+/** Lower bound on the size of an encoded block: an empty block whose parent is the genesis. */
 const BLOCK_BYTES_MIN = 16;
 const BLOCK_TAG = 0x4842; // "HB"
 
-/** A quorum has given up this view: the proof that the next one has begun. */
+/** A time-out certificate: proves that a quorum timed out in `view`, so that the next view has begun. */
 export interface ViewEnd {
   readonly view: View;
   readonly aggregate: Uint8Array;
 }
 
 /**
- * One block of the chain (hotstuff.md 2). Its parent is always the block that its quorum certificate is for. The name covers
- * everything but signatures: whoever signed for the parent, it is the same block.
+ * One block of the chain (hotstuff.md 2). Its parent is always the block that `justify` certifies. The digest
+ * excludes signatures, so it does not depend on which quorum certified the parent.
  */
 export class HotStuffBlock implements Message {
   readonly kind: MessageKind = HotStuffKind.Block;
@@ -74,9 +74,11 @@ export class HotStuffBlock implements Message {
   readonly value: Value;
   /** Clients that move to other coordinators once the commands have executed. */
   readonly assignments: readonly AssignRequest[];
-  /** Proof that the view before was given up, if the parent is not of it. Not part of the block's name. */
+  /**
+   * Proof that the previous view timed out, if the parent is from an older view. Not covered by the digest.
+   */
   readonly viewEnd: ViewEnd | null;
-  /** The block's name. */
+  /** The digest that identifies the block. */
   readonly digest: Digest;
 
   private constructor(fields: Omit<HotStuffBlock, "kind" | "seq" | "parent">) {
@@ -97,7 +99,7 @@ export class HotStuffBlock implements Message {
     return new HotStuffBlock({ ...fields, digest: hash(out.finish()) });
   }
 
-  /** Its height: the slot of the global order in which it executes, if it ever does. */
+  /** The block's height: its slot in the global order if it commits. */
   get seq(): SequenceNumber {
     return (this.justify?.seq ?? 0) + 1;
   }
@@ -107,15 +109,18 @@ export class HotStuffBlock implements Message {
   }
 }
 
-/** A replica gives up a view (hotstuff.md 7). */
+/** Announces that the sender has timed out in a view and will not vote in it (hotstuff.md 7). */
 export class HotStuffTimeout implements Message {
   readonly kind: MessageKind = HotStuffKind.Timeout;
   readonly view: View;
   /** The highest quorum certificate that the sender knows; null if that is the genesis'. */
   readonly high: Certificate | null;
-  /** Its last vote: the leader that it was for may be the faulty one (hotstuff.md 11.1). */
+  /**
+   * The sender's last vote, repeated because the leader that was to collect it may be faulty
+   * (hotstuff.md 11.1).
+   */
   readonly vote: Vote | null;
-  /** For the proof that the view has ended. */
+  /** The sender's signature share for the proof that the view has ended. */
   readonly share: Uint8Array;
 
   constructor(fields: Omit<HotStuffTimeout, "kind">) {
@@ -126,7 +131,7 @@ export class HotStuffTimeout implements Message {
   }
 }
 
-/** Shows a replica that is behind what proves the present view. */
+/** Sends a lagging replica the certificates that prove the current view or a commit. */
 export class HotStuffSync implements Message {
   readonly kind: MessageKind = HotStuffKind.Sync;
   readonly high: Certificate | null;
@@ -138,7 +143,9 @@ export class HotStuffSync implements Message {
   }
 }
 
-/** The sender has commands to propose, and asks that views go on until it leads this one. */
+/**
+ * Asks replicas to keep advancing views until `view`, in which the sender leads and has commands to propose.
+ */
 export class HotStuffWish implements Message {
   readonly kind: MessageKind = HotStuffKind.Wish;
   readonly view: View;
@@ -152,7 +159,7 @@ export class HotStuffWish implements Message {
 export class HotStuffFetch implements Message {
   readonly kind: MessageKind = HotStuffKind.Fetch;
   readonly digest: Digest;
-  /** The height that the asker has. */
+  /** The requester's committed height. Only blocks above it are wanted. */
   readonly above: SequenceNumber;
 
   constructor(digest: Digest, above: SequenceNumber) {
@@ -171,15 +178,15 @@ export class HotStuffBlocks implements Message {
   }
 }
 
-/** In the log only: what a replica must not forget of its votes. */
+/** In the log only: the voting state that must survive a restart. */
 export class HotStuffState implements Message {
   readonly kind: MessageKind = HotStuffKind.State;
-  /** The last view in which it has voted, or which it has given up. */
+  /** The last view in which the replica voted or timed out. */
   readonly votedView: View;
-  /** Of the block that it is locked on. */
+  /** The view of the block on which the replica is locked. */
   readonly lockedView: View;
   readonly high: Certificate | null;
-  /** The block that it voted for last. */
+  /** The block for which the replica voted last. */
   readonly voted: { readonly view: View; readonly seq: SequenceNumber; readonly digest: Digest } | null;
 
   constructor(fields: Omit<HotStuffState, "kind">) {
@@ -190,7 +197,7 @@ export class HotStuffState implements Message {
   }
 }
 
-/** Who leads a view. */
+/** The leader of a view. Leaders rotate round-robin. */
 export function leaderOf(view: View, n: number): ReplicaId {
   return view % n;
 }
@@ -270,7 +277,7 @@ export const HOTSTUFF_MESSAGES: MessageTable = {
   },
 };
 
-/** Blocks that one answer holds: as many as fit into a MiB, and one in any case. */
+/** Builds a fetch answer from as many blocks as fit into 1 MiB, but at least one; null if there are none. */
 export function answerWith(blocks: Iterable<HotStuffBlock>): HotStuffBlocks | null {
   const chosen: HotStuffBlock[] = [];
   let room = ANSWER_BYTES_MAX;

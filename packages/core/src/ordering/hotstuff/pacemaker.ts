@@ -15,28 +15,33 @@ export interface PacemakerOptions {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly timer: TimerId;
-  /** How long a view may take; doubles with views that end without a block. */
+  /** Base time-out of a view. It doubles after views that time out. */
   readonly delay: Micros;
-  /** Replicas that seem to be down: nobody waits for their blocks. */
+  /** Replicas presumed down. A view that one of them leads times out at once. */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** The replica gives up this view: it must not vote in it any more, not even after a restart. */
+  /**
+   * Called when this replica times out in a view. It must never vote in that view again, even after a
+   * restart.
+   */
   readonly givingUp: (view: View) => void;
-  /** What the others should know when this replica gives up a view. */
+  /** The highest certificate and the last vote, which this replica's time-out message carries. */
   readonly known: () => { readonly high: Certificate | null; readonly vote: Vote | null };
-  /** A view has ended without a certificate. */
+  /** Called when a proof of a quorum's time-outs moves this replica to a later view. */
   readonly gaveUp: () => void;
 }
 
-/** Brings replicas through the views: by certificates while all goes well, by time-outs otherwise (hotstuff.md 7). */
+/**
+ * Advances the view: on a quorum certificate normally, on a quorum of time-outs otherwise (hotstuff.md 7).
+ */
 export class Pacemaker {
   readonly #options: PacemakerOptions;
   #view: View = 1;
   #end: ViewEnd | null = null;
-  /** The newest time-out of each replica, our own too. */
+  /** The newest time-out message of each replica, including this one. */
   readonly #timeouts = new Map<ReplicaId, HotStuffTimeout>();
-  /** The last view that this replica has given up. */
+  /** The last view in which this replica timed out. */
   #givenUp: View = 0;
-  /** The view whose end is being proven. */
+  /** The view whose time-out shares are being combined; 0 if there is none. */
   #combining: View = 0;
   #failures = 0;
   #timing = false;
@@ -55,8 +60,9 @@ export class Pacemaker {
   }
 
   /**
-   * Whether enough replicas have said what they know since the last view was given up. A leader that proposes before may leave out a
-   * block on which correct replicas are locked (hotstuff.md 11.4).
+   * Whether the previous view timed out and a quorum's time-out messages, with their highest certificates,
+   * have arrived. A leader that proposes earlier may omit a block on which correct replicas are locked
+   * (hotstuff.md 11.4).
    */
   get isInformed(): boolean {
     const ended = this.#view - 1;
@@ -64,7 +70,7 @@ export class Pacemaker {
     return this.#count((view) => view >= ended) >= this.#options.faults.quorum;
   }
 
-  /** Runs the timer while something is waited for, and only then. */
+  /** Starts or cancels the view timer, which runs only while this replica is `waiting` for progress. */
   pace(waiting: boolean): void {
     const { port, timer, delay, faults } = this.#options;
     if (waiting === this.#timing) return;
@@ -74,17 +80,17 @@ export class Pacemaker {
     else port.setTimer(timer, delay * multiplierAfter(this.#failures, faults.n));
   }
 
-  /** A quorum voted in this view: the next one has begun. */
+  /** Enters the view after a certified one, and takes back one doubling of the time-out. */
   onCertificate(view: View): void {
     if (this.#enter(view + 1)) this.#failures = Math.max(0, this.#failures - 1);
   }
 
-  /** Blocks were committed: the time is long enough. */
+  /** Resets the time-out to its base value, because a commit shows that views complete in time. */
   onCommit(): void {
     this.#failures = 0;
   }
 
-  /** A quorum has given up this view, as the signatures prove. */
+  /** Handles a verified proof that a quorum timed out in a view, and enters the following view. */
   onEnd(end: ViewEnd): void {
     if (end.view > (this.#end?.view ?? 0)) this.#end = end;
     if (!this.#enter(end.view + 1)) return;
@@ -92,13 +98,16 @@ export class Pacemaker {
     this.#options.gaveUp();
   }
 
-  /** A view has taken too long. */
+  /** Handles expiry of the view timer: this replica gives up the current view. */
   expire(): void {
     this.#timing = false;
     this.#giveUp();
   }
 
-  /** What it says of certificates and votes was looked at before. Whether the sender is in an older view. */
+  /**
+   * Records a time-out message, whose certificate and vote the caller has already handled. Returns whether
+   * the sender is in an older view.
+   */
   onTimeout(from: ReplicaId, timeout: HotStuffTimeout): boolean {
     if (timeout.view <= (this.#timeouts.get(from)?.view ?? 0)) return timeout.view < this.#view;
     this.#timeouts.set(from, timeout);
@@ -107,7 +116,7 @@ export class Pacemaker {
     return timeout.view < this.#view;
   }
 
-  /** After a restart: the replica had come to this view at least, and had voted or given up in it. */
+  /** Restores the view after a restart. `view` is the last one in which this replica voted or timed out. */
   recover(view: View): void {
     this.#view = Math.max(this.#view, view);
   }
@@ -123,7 +132,10 @@ export class Pacemaker {
     return true;
   }
 
-  /** As many as hold a correct replica's time-out are in this view or a later one, or have given it up: so does this replica. */
+  /**
+   * If f + 1 replicas, and so a correct one, have timed out in the current view or a later one, moves to the
+   * highest such view and times out there too.
+   */
   #follow(): void {
     const { faults } = this.#options;
     if (this.#count((view) => view > this.#givenUp) < faults.oneCorrect) return;

@@ -6,12 +6,16 @@ import type { OrdererContext } from "../orderer.ts";
 import type { Chain } from "./chain.ts";
 import { type HotStuffBlock, leaderOf } from "./messages.ts";
 
-/** Takes one block from each leader for each of its views, and keeps the newest until its parent is here. */
+/**
+ * Accepts one block per view from its leader. Buffers each leader's newest block until the parent arrives.
+ */
 export class Proposals {
   readonly #n: number;
   readonly #port: Port;
   readonly #chain: Chain;
-  /** By leader: the last view in which it has proposed. What else it proposes there counts only if a quorum votes for it. */
+  /**
+   * By leader: the last view in which it proposed. Further blocks of that view are ignored unless certified.
+   */
   readonly #last = new Map<ReplicaId, View>();
   readonly #parked = new Map<ReplicaId, HotStuffBlock>();
 
@@ -29,14 +33,15 @@ export class Proposals {
     if (view === last && this.#chain.get(digest) === undefined && other !== digest) {
       return this.#port.report(from, Misbehaviour.Equivocation);
     }
-    // Without a proof that its view has begun, or a newer one than what is certified, nobody needs it.
+    // Ignore a block that does not prove that its view has begun, or whose view is already taken or
+    // certified.
     const isEntered = (justify?.view ?? 0) === view - 1 || viewEnd !== null;
     if (!isEntered || view <= last || view <= this.#chain.highView) return;
     this.#last.set(from, view);
     this.#parked.set(from, block);
   }
 
-  /** Blocks whose parents are here now. */
+  /** Removes and yields the buffered blocks whose parents are now in the chain. */
   *ready(): Iterable<HotStuffBlock> {
     for (const [from, block] of this.#parked) {
       const hasParent = this.#chain.get(block.parent) !== undefined;
@@ -46,12 +51,12 @@ export class Proposals {
   }
 }
 
-/** Windows that a chain may be ahead of the last stable checkpoint before its blocks are not voted for, but for empty ones. */
+/** Non-empty blocks get no vote if they are more than this many windows above the last stable checkpoint. */
 const WINDOWS_AHEAD = 2;
-/** Windows of heights above the last committed block that are fetched at most: beyond, the state is transferred. */
+/** Maximum number of windows above the last committed block to fetch. Larger gaps need a state transfer. */
 export const WINDOWS_MAX = 4;
 
-/** Whether a replica may vote for what the block contains; `low` is the height of the last stable checkpoint. */
+/** Whether the block's contents permit a vote; `low` is the height of the last stable checkpoint. */
 export function isAcceptable(
   block: HotStuffBlock,
   low: SequenceNumber,

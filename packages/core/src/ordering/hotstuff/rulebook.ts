@@ -5,25 +5,26 @@ import type { Delivery, Rulebook } from "../orderer.ts";
 import { voteIn } from "./claims.ts";
 import { HotStuffBlock, HotStuffKind } from "./messages.ts";
 
-/** What a vote or a certificate is for. */
+/** The block that a vote or a certificate supports. */
 interface Supported {
   readonly view: View;
   readonly digest: Digest;
 }
 
 /**
- * What may be executed: a block that is the first of three of consecutive views, for each of which a quorum has voted, or an ancestor
- * of one. And no view has two blocks that a quorum voted for (hotstuff.md 5 and 12).
+ * The checker's rules for HotStuff: an executed block must be the first of three chained, certified blocks of
+ * consecutive views, or an ancestor of such a block. No view may have two certified blocks (hotstuff.md 5 and
+ * 12).
  */
 export class ChainRules implements Rulebook {
   readonly #quorum: number;
   readonly #blocks = new Map<Digest, HotStuffBlock>();
   readonly #children = new Map<Digest, HotStuffBlock[]>();
-  /** By block: who has signed a vote for it. */
+  /** By block digest: the replicas that have signed a vote for the block. */
   readonly #voters = new Map<Digest, Set<ReplicaId>>();
   /**
-   * By view and block: who has sent a vote for it, or a certificate. A signature alone may be lost in a crash, and its vote given to
-   * another block.
+   * By view and block: the replicas that have sent a vote or a certificate for the block. Votes that were
+   * only signed do not count: a crash may lose such a vote, and the replica may then vote for another block.
    */
   readonly #supporters = new Map<string, Set<ReplicaId>>();
   /** By view: the block that a quorum supports. */
@@ -67,7 +68,7 @@ export class ChainRules implements Rulebook {
     return (this.#children.get(block.digest) ?? []).some((child) => this.#isCommitted(child));
   }
 
-  /** Certified blocks of the next view on top of a certified one. */
+  /** The certified children of a block in the directly following view; none if the block is not certified. */
   #followers(block: HotStuffBlock): readonly HotStuffBlock[] {
     if (!this.#isCertified(block)) return [];
     const next = this.#children.get(block.digest) ?? [];
@@ -79,7 +80,7 @@ export class ChainRules implements Rulebook {
   }
 }
 
-/** The votes and certificates that a message shows. */
+/** The votes and certificates that a message contains. */
 function supportedIn(message: Message): readonly Supported[] {
   if (message instanceof Vote && message.kind === HotStuffKind.Vote) return [message];
   const shown: Message & Partial<Record<"justify" | "high" | "vote", Supported | null>> = message;

@@ -13,13 +13,19 @@ export interface VoterOptions {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly chain: Chain;
-  /** Replicas that seem to be down. Votes that one of them should collect go to all (hotstuff.md 7). */
+  /** Replicas presumed down. A vote whose collector is one of them is broadcast instead (hotstuff.md 7). */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** Its own vote. If the collector has failed, every replica collects votes, which come with the time-outs (hotstuff.md 11.1). */
+  /**
+   * Passes this replica's vote to its own vote collection. If the collector fails, every replica forms the
+   * certificate from the votes that time-out messages carry (hotstuff.md 11.1).
+   */
   readonly own: (vote: Vote) => void;
 }
 
-/** Votes, at most once in each view, and remembers that over a restart (hotstuff.md 4 and 5). */
+/**
+ * Casts at most one vote per view, and logs its state to keep that rule after a restart (hotstuff.md 4 and
+ * 5).
+ */
 export class Voter {
   readonly #options: VoterOptions;
   #votedView: View = 0;
@@ -30,7 +36,7 @@ export class Voter {
     this.#options = options;
   }
 
-  /** The last view in which this replica has voted, or which it has given up. */
+  /** The last view in which this replica voted or timed out. */
   get votedView(): View {
     return this.#votedView;
   }
@@ -40,7 +46,7 @@ export class Voter {
     return this.#vote;
   }
 
-  /** `safeNode`: a block's parent is the one that it justifies, so the lock is compared by views alone. */
+  /** The paper's `safeNode` rule. `justify` always certifies the parent, so comparing views is sufficient. */
   allows({ view, block }: ChainedBlock): boolean {
     return view > this.#votedView && (block?.justify?.view ?? 0) >= this.#options.chain.lockedView;
   }
@@ -54,7 +60,7 @@ export class Voter {
     this.#sign(this.#voted);
   }
 
-  /** Votes no more in this view. */
+  /** Durably records that this replica will not vote in `view` or any earlier view. */
   abstain(view: View): void {
     if (view <= this.#votedView) return;
     this.#votedView = view;
@@ -66,12 +72,15 @@ export class Voter {
     this.#voted = voted;
   }
 
-  /** After a restart: nobody may have got the last vote. */
+  /** Signs and sends the last vote again after a restart, since it may have been lost. */
   resume(): void {
     if (this.#voted !== null) this.#sign(this.#voted);
   }
 
-  /** A quorum certificate promises that the block outlives a crash of all replicas, and so do its ancestors: some were fetched. */
+  /**
+   * Logs the block and its ancestors that are not logged yet, such as fetched ones. A quorum certificate
+   * promises that all these blocks survive a crash of all replicas.
+   */
   #keep(link: ChainedBlock): void {
     const blocks: HotStuffBlock[] = [];
     for (let each: ChainedBlock | null = link; each?.isDurable === false; each = each.parent) {

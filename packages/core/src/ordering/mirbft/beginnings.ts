@@ -5,7 +5,7 @@ import { NOTHING, Vote } from "../../wire/messages.ts";
 import { type Broadcastable, ReliableBroadcast } from "../reliable-broadcast.ts";
 import { MirKind } from "./messages.ts";
 
-/** Epochs ahead of ours for which votes are kept. */
+/** Votes are kept for at most this many epochs beyond the current epoch. */
 const AHEAD_MAX = 16;
 
 export interface BeginningsOptions {
@@ -14,15 +14,18 @@ export interface BeginningsOptions {
   readonly port: Port;
   readonly timer: TimerId;
   readonly delay: Micros;
-  /** The epoch that this replica is in or on its way to, and whether it is in it. */
+  /** The epoch that this replica is in or is changing to, and whether it has entered that epoch. */
   readonly position: () => { readonly view: View; readonly active: boolean };
 }
 
-/** Reliable broadcast of the NewViews with which epochs begin: two replicas in one epoch have the same leaders (mirbft.md 5). */
+/**
+ * Reliably broadcasts each epoch's NewView, so that all correct replicas in an epoch have the same leaders
+ * (mirbft.md 5).
+ */
 export class Beginnings {
   readonly #options: BeginningsOptions;
   readonly #broadcasts = new Map<View, ReliableBroadcast<Broadcastable>>();
-  /** Our own votes for the newest epoch, by kind: they may have been lost. */
+  /** This replica's newest vote of each kind, kept for retransmission. */
   readonly #own = new Map<number, Vote>();
   #isTiming = false;
 
@@ -30,7 +33,9 @@ export class Beginnings {
     this.#options = options;
   }
 
-  /** A valid NewView is here. Whether all correct replicas that begin this epoch begin it by this one. */
+  /**
+   * Echoes a valid NewView. Returns whether a quorum is ready for it, so that the epoch may begin with it.
+   */
   isAgreed(view: View, digest: Digest): boolean {
     const broadcast = this.#at(view);
     if (broadcast === null) return false;
@@ -38,7 +43,7 @@ export class Beginnings {
     return broadcast.certified === digest;
   }
 
-  /** False if it changes nothing. */
+  /** Counts a vote. Returns true only if this vote completes the agreement on a NewView. */
   receive(from: ReplicaId, { kind, view, digest }: Vote): boolean {
     const broadcast = this.#at(view);
     if (broadcast === null || broadcast.certified !== null) return false;
@@ -47,7 +52,9 @@ export class Beginnings {
     return broadcast.certified !== null;
   }
 
-  /** From the log: what we have said once we do not say otherwise. */
+  /**
+   * Restores one of this replica's votes from the log, so that it casts no conflicting vote after a restart.
+   */
   recover(vote: Vote): void {
     const { kind, view, digest } = vote;
     this.#own.set(kind, vote);
@@ -56,7 +63,9 @@ export class Beginnings {
     else broadcast.onReady(this.#options.self, digest);
   }
 
-  /** Time has passed: what we said may have been lost. */
+  /**
+   * Retransmits this replica's votes for an epoch that it has not entered yet, since they may have been lost.
+   */
   tick(): void {
     this.#isTiming = false;
     const { port, position } = this.#options;
@@ -83,7 +92,7 @@ export class Beginnings {
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
   }
 
-  /** Null for epochs that are over or far away. */
+  /** The broadcast of an epoch, created if needed; null if the epoch is past or too far ahead. */
   #at(view: View): ReliableBroadcast<Broadcastable> | null {
     const { view: present } = this.#options.position();
     for (const old of this.#broadcasts.keys()) if (old < present) this.#broadcasts.delete(old);

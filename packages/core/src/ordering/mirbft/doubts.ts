@@ -2,31 +2,32 @@ import type { ReplicaId } from "../../kernel/ids.ts";
 import type { Key } from "../suspicion/stopwatches.ts";
 import type { Turn } from "./turns.ts";
 
-/** Doublings of the time for which a replica is doubted, at most. */
+/** Maximum number of times that the period of doubt about a replica is doubled. */
 const DOUBLINGS_MAX = 10;
 
 interface Doubt {
-  /** The first turn in which it may lead again. */
+  /** The first turn in which the replica may lead again. */
   readonly until: Turn;
   readonly times: number;
 }
 
 /**
- * Replicas that had better not lead, as far as this one has seen: who held up an epoch that ended, and who is missing in the next one.
- * Each time that it happens again they are doubted for twice as many turns (mirbft.md 5).
+ * Tracks the replicas that this replica doubts as leaders: any that stalled an epoch, or were not among the
+ * leaders of a new epoch. A doubt lasts for a number of turns that doubles with each recurrence
+ * (mirbft.md 5).
  */
 export class Doubts {
   readonly #self: ReplicaId;
   readonly #f: number;
   readonly #silent: ReadonlySet<ReplicaId>;
-  /** Peers that were not behind when they last said how far they are. */
+  /** Replicas that were not lagging according to their last status message. */
   readonly #upToDate = new Set<ReplicaId>();
-  /** In the order in which there was last a reason. */
+  /** The doubts by replica, ordered from the least to the most recently renewed. */
   readonly #doubts = new Map<ReplicaId, Doubt>();
-  /** What has been waited for since long, and of whom. */
+  /** The overdue slot or client request, and the replica responsible for it. */
   #late: { readonly replica: ReplicaId; readonly key: Key } | null = null;
 
-  /** `f`: how many replicas may be faulty. `silent`: of whom nothing has been heard lately. */
+  /** `f` is the number of tolerated faults. `silent` holds the replicas not heard from lately. */
   constructor(self: ReplicaId, f: number, silent: ReadonlySet<ReplicaId>) {
     this.#self = self;
     this.#f = f;
@@ -40,8 +41,9 @@ export class Doubts {
   }
 
   /**
-   * Whether an epoch had better begin without this replica. Of more than f that are doubted, only those do not lead of which there was
-   * last a reason. Doubts last for turns, and while a faulty leader keeps every turn from ending, those about correct replicas do not end.
+   * Whether a replica should be excluded from a new epoch's leaders: it is silent, or among the f most
+   * recently doubted. The limit is needed because doubts expire by turns, so doubts about correct replicas
+   * would never expire while a faulty leader keeps the turn from ending.
    */
   isLeftOut(replica: ReplicaId, turn: Turn): boolean {
     if (replica === this.#self) return false;
@@ -50,19 +52,19 @@ export class Doubts {
     return doubted.slice(-this.#f).includes(replica);
   }
 
-  /** Whether a replica is well, as far as can be seen: it could lead. */
+  /** Whether a replica is fit to lead: up to date, not silent and not doubted. */
   isWell(replica: ReplicaId, turn: Turn): boolean {
     return this.#upToDate.has(replica) && !this.has(replica, turn);
   }
 
-  /** A peer has said how far it is. */
+  /** Records whether a peer's status message shows it to be up to date. */
   onStatus(from: ReplicaId, isUpToDate: boolean): void {
     if (isUpToDate) this.#upToDate.add(from);
     else this.#upToDate.delete(from);
   }
 
   add(replica: ReplicaId, turn: Turn): void {
-    // Whether it is up to date again, it has to say itself.
+    // The replica counts as up to date again only after its next status message.
     if (replica !== this.#self) this.#upToDate.delete(replica);
     const { until, times } = this.#doubts.get(replica) ?? { until: 0, times: 0 };
     const longer = { until: turn + 2 ** Math.min(times + 1, DOUBLINGS_MAX), times: times + 1 };
@@ -70,17 +72,17 @@ export class Doubts {
     this.#doubts.set(replica, until > turn ? { until, times } : longer);
   }
 
-  /** The replica has been late with this for half the time that it has. */
+  /** Records the replica responsible for a slot or request that has used up half of its time-out. */
   onLate(replica: ReplicaId, key: Key): void {
     this.#late = { replica, key };
   }
 
-  /** It has come after all. */
+  /** Clears the overdue slot or request once it has completed. */
   onDone(key: Key): void {
     if (this.#late?.key === key) this.#late = null;
   }
 
-  /** The epoch ends: whoever is late has held it up. */
+  /** Called when the epoch ends: doubts the replica responsible for the overdue slot or request, if any. */
   onLeft(turn: Turn): void {
     if (this.#late !== null) this.add(this.#late.replica, turn);
     this.#late = null;

@@ -1,15 +1,15 @@
 import { VOTE } from "../../wire/common-codecs.ts";
 import type { MessageTable } from "../../wire/message-table.ts";
 
-/** What MirBFT's own messages are on the wire and in the log: 128 to 143. */
+/** Kinds of MirBFT's own messages on the wire and in the log. The range 128 to 143 is reserved for them. */
 export const MirKind = {
   Echo: 128,
   Ready: 129,
 } as const;
 
 /**
- * Votes for the NewView with which an epoch begins, by which all correct replicas accept the same one: its view is the epoch, its digest
- * that of the NewView. The log keeps the newest of each kind.
+ * Echo and ready votes, which make all correct replicas accept the same NewView for an epoch. A vote's view
+ * is the epoch, and its digest is the NewView's digest. The log keeps the newest vote of each kind.
  */
 export const MIR_MESSAGES: MessageTable = {
   [MirKind.Echo]: { name: "MirEcho", ...VOTE, log: "state", fixedSize: true },

@@ -53,18 +53,21 @@ import { type Turn, type TurnOptions, Turns } from "./turns.ts";
 
 const INSTANCE: InstanceId = 0;
 const [BLAME_TIMER, VOTES_TIMER]: readonly [TimerId, TimerId] = [1, 2];
-/** Windows of slots that may pass without a client's command. */
+/** An awaited request is overdue once this many windows of slots have been proposed without it. */
 const TWIN_WINDOWS = 4;
 
-/** What the instance told us, until it is not on the stack. */
+/** A callback from the agreement, queued until the call into the agreement has returned. */
 type Notice =
   | { readonly type: "proposed"; readonly value: Value }
   | { readonly type: "entered"; readonly standing: Standing }
   | { readonly type: "left" };
 
 /**
- * MirBFT: one log, in which all replicas propose in turn. Each client belongs to one of them at a time, and to the next one when a turn of the
- * buckets ends. If a leader fails, an epoch begins without it (mirbft.md).
+ * The MirBFT orderer: one log whose slots are assigned to the leaders round-robin (mirbft.md). Each client
+ * belongs to one leader, and moves to the next leader at the end of each turn, a fixed run of slots (`Turns`,
+ * `Schedule`). A leader proposes its clients' commands, the agreement decides the slot, and `LogExecution`
+ * executes slots in order. If a leader stalls, `Blame` ends the epoch (a view of the agreement); the next
+ * epoch excludes the leaders in `Doubts`, and starts once `Beginnings` has agreed on its NewView.
  */
 class MirBft implements Orderer {
   readonly routing: Routing;
@@ -112,7 +115,7 @@ class MirBft implements Orderer {
       ...context,
       instance: INSTANCE,
       checkpointPeriod: period,
-      // Replicas may execute a slot in different epochs, with other leaders. What is ours has its turn here.
+      // A slot's leader depends on the epoch in which it executes, so own batches are recognised by digest.
       coordinatorOf: (seq, value, submitted) =>
         submitted?.digest === value.digest ? self : this.#schedule.leaderOf(seq),
       onExecuted: (seq, value) => {
@@ -156,7 +159,10 @@ class MirBft implements Orderer {
     this.#settle();
   }
 
-  /** Own slots before those that others have proposed in are filled, for everything later waits for them (mirbft.md 4). */
+  /**
+   * Proposes batches, then fills this leader's slots up to the schedule's goal with no-ops, because later
+   * slots cannot execute before them (mirbft.md 4).
+   */
   propose(batches: Batches): void {
     while (this.#schedule.mayPropose) {
       const value = batches.next(this.#execution.isIdle);
@@ -164,7 +170,7 @@ class MirBft implements Orderer {
       this.#execution.submitted(this.#agreement.propose(value, []), value);
       this.#settle();
     }
-    // The last of them is left to the commands that wait here for their batch.
+    // If commands are queued here, keep the last of these slots free for their batch.
     const left = batches.waiting ? this.#schedule.leaders.length : 0;
     while (this.#schedule.mayPropose && this.#agreement.nextSlot + left <= this.#schedule.goal) {
       this.#agreement.propose(noop(this.#context.hash), []);
@@ -251,7 +257,10 @@ class MirBft implements Orderer {
     };
   }
 
-  /** A batch holds commands of its leader's clients alone, in this turn. What belongs to the next one waits (mirbft.md 3). */
+  /**
+   * Accepts a batch only if all its clients belong to the slot's leader in the slot's turn. A proposal for a
+   * later turn is held until this replica reaches that turn (mirbft.md 3).
+   */
   #judge({ view, seq, value }: Proposal): Verdict {
     const { hash } = this.#context;
     const batch = present(value, "a fresh proposal has its value");
@@ -265,13 +274,15 @@ class MirBft implements Orderer {
     return verdict;
   }
 
-  /** Who leads in this slot has done what no correct replica does. */
+  /** Blames the leader of a slot for a protocol violation, and complains about the epoch. */
   #accuse(view: number, seq: SequenceNumber): void {
     this.#doubts.onLate(this.#schedule.leaderOf(seq), seq);
     this.#watch.accuse(view);
   }
 
-  /** Acts on what the instance reported, once it is not on the stack. */
+  /**
+   * Runs after every event, outside any call into the agreement: handles notices, executes and changes turns.
+   */
   #settle(): void {
     for (const notice of this.#notices.splice(0)) this.#onNotice(notice);
     this.#execution.proceed();
@@ -283,7 +294,7 @@ class MirBft implements Orderer {
     else this.#watch.resume(Row.Proposal);
   }
 
-  /** Everything of the turn before is executed: its buckets go on to the next leaders. */
+  /** Starts a turn once all earlier slots have executed. Each bucket of clients moves to the next leader. */
   #enterTurn(turn: Turn): void {
     this.#schedule.turn = turn;
     this.#watch.restart(Row.Proposal);
@@ -294,8 +305,8 @@ class MirBft implements Orderer {
   }
 
   /**
-   * If a replica is well that does not lead, this epoch has lasted long enough: in the next one it does. Not if that epoch's primary
-   * seems to be down, for then everybody would wait for it (mirbft.md 5).
+   * Complains about the epoch if a healthy replica is not a leader, so that the next epoch includes it. Does
+   * not complain if the next epoch's primary is doubted, since all replicas would wait for it (mirbft.md 5).
    */
   #callBack(): void {
     const { view, active } = this.#agreement;
@@ -316,7 +327,8 @@ class MirBft implements Orderer {
     for (let replica = 0; replica < this.#context.faults.n; replica += 1) {
       if (leaders?.includes(replica) === false) this.#doubts.add(replica, this.#schedule.turn);
     }
-    // What was proposed up to the maximum is proposed again, or something else there: its turn will tell.
+    // Re-queue own batches above the new epoch's maximum. Lower slots are decided again, and execution shows
+    // whether they kept their batches.
     this.#execution.drop((seq) => seq > maximum);
     this.#awaited.restart();
     this.#context.superior.moved();
@@ -327,7 +339,10 @@ class MirBft implements Orderer {
     this.#doubts.onDone(client);
   }
 
-  /** Half the time is over: who has to propose gets what it may lack, and others are asked whether they know more. */
+  /**
+   * Called when half of a time-out has passed. Notes which replica is late, and either asks peers for the
+   * missing decision or forwards the client's request to the leader that must propose it.
+   */
   #help(row: Row, key: Key): void {
     if (row === Row.Decision) {
       this.#doubts.onLate(this.#schedule.leaderOf(Number(key)), key);
@@ -336,7 +351,7 @@ class MirBft implements Orderer {
     const client = String(key);
     if (row !== Row.Proposal) return;
     if (!this.#context.superior.forward(client)) this.#awaited.served(client, COUNTER_MAX);
-    // Else the owner may be waiting for that slot, too.
+    // Blame the client's leader only if no slot is outstanding, since it may be waiting for that slot too.
     else if (this.#agreement.decided >= this.#schedule.goal)
       this.#doubts.onLate(this.routing.coordinatorOf(client, 0), client);
   }

@@ -5,9 +5,12 @@ import { present } from "../../kernel/invariant.ts";
 import type { Watched } from "../suspicion/watch.ts";
 import { ownerOf, type Turn, type Turns } from "./turns.ts";
 
-/** Who has to propose where in this epoch and turn, and whose commands. It is what the watch sees of the instance (mirbft.md 2 to 5). */
+/**
+ * Assigns slots and clients to leaders in the current epoch and turn. Also presents the agreement's progress
+ * to the `Watch` that detects stalls (mirbft.md 2 to 5).
+ */
 export class Schedule implements Watched {
-  /** The turn that this replica is in: everything before it is executed. */
+  /** The current turn. All slots of earlier turns have executed. */
   turn: Turn = 0;
   readonly #agreement: Agreement;
   readonly #turns: Turns;
@@ -29,12 +32,18 @@ export class Schedule implements Watched {
     return ownerOf(client, turn, this.leaders);
   }
 
-  /** Slots of the next turn are for its owners, who are known to all once this one is executed: the barrier (mirbft.md 3). */
+  /**
+   * Enforces the barrier: no leader proposes in a turn before it has executed the previous turn
+   * (mirbft.md 3).
+   */
   get mayPropose(): boolean {
     return this.#agreement.mayPropose && this.#agreement.nextSlot <= this.#turns.lastOf(this.turn);
   }
 
-  /** Up to which slot everybody has to propose: at the end of a turn to its last one, for somebody may have none left in it. */
+  /**
+   * The slot up to which all leaders must propose: normally the highest known slot. Near the end of a turn it
+   * is the turn's last slot, because a leader with commands may have no slot left in this turn.
+   */
   get goal(): SequenceNumber {
     const last = this.#turns.lastOf(this.turn);
     const { known } = this.#agreement;
@@ -57,7 +66,7 @@ export class Schedule implements Watched {
     return this.#agreement.decided;
   }
 
-  /** A slot that has to be filled is waited for, though nobody may have proposed there. */
+  /** The highest slot to wait for. Includes the slots up to `goal`, even if they have no proposal yet. */
   get known(): SequenceNumber {
     return Math.max(this.#agreement.known, this.goal);
   }

@@ -3,29 +3,32 @@ import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import type { Parameters } from "../../parameters.ts";
 
-/** What of the log's division is not the usual. */
+/** Overrides for the default division of the log into windows and turns. */
 export interface TurnOptions {
-  /** Slots that each replica has between the watermarks, at least. */
+  /** Minimum number of slots per replica between the watermarks. */
   readonly slotsEach?: number;
-  /** Whether buckets change hands. */
+  /** Whether buckets of clients rotate among the leaders. */
   readonly rotates?: boolean;
 }
 
-/** As many as view changes of the largest clusters can report. */
+/**
+ * Default for `slotsEach`, limited by the number of slots that a view change of the largest cluster can
+ * report.
+ */
 const SLOTS_EACH = 2;
-/** Checkpoints in a turn, and slots that each replica has in it, at least. */
+/** Minimum length of a turn, both in checkpoint periods and in slots per replica. */
 const TURN_LENGTH = 4;
 
-/** A turn of the buckets: slots in which they do not change hands. Turns count from 0. */
+/** A turn is a run of slots in which each bucket of clients keeps its leader. Turns count from 0. */
 export type Turn = number;
 
-/** How the log is divided, and who proposes which client's commands in which part of it (mirbft.md 3 and 7). */
+/** Divides the log into windows, checkpoint periods and turns (mirbft.md 3 and 7). */
 export class Turns {
   /** Slots between the watermarks. */
   readonly window: number;
   /** Slots after which a checkpoint is due. */
   readonly checkpointPeriod: number;
-  /** Slots of a turn. */
+  /** Number of slots in a turn. */
   readonly length: number;
 
   constructor(
@@ -34,7 +37,7 @@ export class Turns {
     { slotsEach = SLOTS_EACH, rotates = true }: TurnOptions = {},
   ) {
     this.window = Math.max(parameters.orderWindow, slotsEach * n);
-    // Whoever has used its last slot below the watermark has another one after the next checkpoint.
+    // A leader that has used its last slot in the window must get another one at the next checkpoint.
     const room = Math.max(1, proposalWindowOf(this.window) - n);
     this.checkpointPeriod = Math.min(parameters.checkpointPeriod, room);
     this.length = rotates ? TURN_LENGTH * Math.max(this.checkpointPeriod, n) : Number.POSITIVE_INFINITY;
@@ -49,12 +52,17 @@ export class Turns {
   }
 }
 
-/** Who proposes this client's commands in a turn: each bucket goes to the next leader when a turn ends. */
+/**
+ * The leader that proposes a client's commands in a turn. Each turn moves every bucket to the next leader.
+ */
 export function ownerOf(client: Digest, turn: Turn, leaders: readonly ReplicaId[]): ReplicaId {
   return leaderAt(leaders, bucketOf(client) + turn + 1);
 }
 
-/** Of 65,536. The same bytes of a key say whom the client asks first: in turn 0 that is the owner, if all replicas lead. */
+/**
+ * The client's bucket, one of 65,536. The same key bytes select the replica that the client contacts first,
+ * so in turn 0 the client reaches its leader directly if all replicas lead.
+ */
 function bucketOf(client: Digest): number {
   return client.charCodeAt(29) * 256 + client.charCodeAt(30);
 }
