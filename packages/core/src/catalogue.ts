@@ -13,22 +13,25 @@ import { rcc } from "./ordering/rcc/rcc.ts";
 import { single } from "./ordering/single/single.ts";
 import type { ReplyStyle } from "./replica/executor.ts";
 
-/** A protocol that a cluster can run: its name, whom it tolerates, and its recipe. */
+/** A protocol that a cluster can run: its name, its fault model, its ordering and its style of replies. */
 export interface Protocol {
   readonly name: string;
   readonly summary: string;
-  /** The fault model for a cluster of n, of which `slow` more may be slow: 0 if absent, and where there is no fast path. */
+  /**
+   * The fault model for n replicas. `slow` replicas may be slow without ending the fast path. `slow` defaults
+   * to 0, and protocols without a fast path ignore it.
+   */
   faults(n: number, slow?: number): FaultModel;
   readonly ordering: OrderingProtocol;
   /** How clients are answered (dqbft.md 4.4, Replies). */
   readonly replies: ReplyStyle;
-  /** Whether it has a fast path, and with it a scheme of certificates of all but c replicas (sbft.md 1). */
+  /** Whether the protocol has a fast path, which needs certificates of all but c replicas (sbft.md 1). */
   readonly fastPath?: true;
 }
 
 const PBFT = pbft({ authentication: "mac" });
 
-/** Every protocol by name: the only file that knows them all. */
+/** All protocols. No other file lists them all. */
 export const CATALOGUE: readonly Protocol[] = [
   {
     name: "destiny",

@@ -12,13 +12,13 @@ import { Writer } from "./wire/writer.ts";
 
 const TABLE = mergeTables(COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages));
 
-/** Every message that there is, by its kind, in ascending order: an array, for it is asked for every message. */
+/** All message types, indexed by kind. The table is an array because it is consulted for every message. */
 export const MESSAGES: readonly (MessageEntry | undefined)[] = Array.from(
   { length: Math.max(...Object.keys(TABLE).map(Number)) + 1 },
   (_, kind) => TABLE[kind],
 );
 
-/** The kinds of all messages to which this applies, in ascending order. */
+/** The kinds of all messages whose table entry satisfies `applies`, in ascending order. */
 export function kindsWhere(applies: (entry: MessageEntry) => boolean): readonly MessageKind[] {
   return [...MESSAGES.keys()].filter((kind) => {
     const entry = MESSAGES[kind];
@@ -26,7 +26,10 @@ export function kindsWhere(applies: (entry: MessageEntry) => boolean): readonly 
   });
 }
 
-/** Kinds of which decided slots are made in the log, in the order in which peers are served: values before their proofs. */
+/**
+ * The kinds of log records that make up a decided slot, in the order in which they are sent to a peer: values
+ * first, then proofs.
+ */
 export const SERVED_KINDS: readonly MessageKind[] = [
   ...kindsWhere(({ log }) => log === "value"),
   ...kindsWhere(({ log }) => log === "proof"),
@@ -35,13 +38,13 @@ export const SERVED_KINDS: readonly MessageKind[] = [
 /** Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is. */
 export const STATE_KINDS: readonly MessageKind[] = kindsWhere(({ log }) => log === "state");
 
-/** What a frame carries. */
+/** The content of a frame: a message and the instance to which it is addressed. */
 export interface Frame {
   readonly instance: InstanceId;
   readonly message: Message;
 }
 
-/** The bytes of a message, for every peer the same. */
+/** Encodes a message. The bytes do not depend on the recipient, so a broadcast is encoded once. */
 export function encodeFrame(instance: InstanceId, message: Message): Uint8Array {
   const entry = MESSAGES[message.kind];
   invariant(entry !== undefined, "every message is in the table of its protocol");
@@ -50,12 +53,12 @@ export function encodeFrame(instance: InstanceId, message: Message): Uint8Array 
   return out.finish();
 }
 
-/** The instance that a frame of ours is for, without decoding it. */
+/** Reads the instance id from a frame that this replica encoded, without decoding the message. */
 export function instanceIn(frame: Uint8Array): InstanceId {
   return (frame[1] as number) | ((frame[2] as number) << 8);
 }
 
-/** The message in a frame. Throws {@link DecodeError} on anything but exactly one message in its one spelling. */
+/** Decodes a frame. Throws {@link DecodeError} unless it holds exactly one canonically encoded message. */
 export function decodeFrame(bytes: Uint8Array, hash: Hash): Frame {
   if (bytes.length > LIMITS.frameBytesMax) throw new DecodeError("a frame above its limit");
   const input = new Reader(bytes);

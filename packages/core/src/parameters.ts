@@ -2,7 +2,10 @@ import { NEWEST_FEATURE_LEVEL } from "./kernel/features.ts";
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 
-/** What an operator may tune. The same at every replica: some of it decides what a valid value is. */
+/**
+ * The settings of a cluster. They must be equal at all replicas, because some of them determine which values
+ * are valid.
+ */
 export interface Parameters {
   /** Window of a D-instance, in slots: `W_D` of dqbft.md 11. */
   readonly disseminationWindow: number;
@@ -16,46 +19,49 @@ export interface Parameters {
   readonly referencesPerInstanceMax: number;
   /** Assignments that a correct O-primary puts into one O-value: `a`. */
   readonly assignmentsMax: number;
-  /** References of one D-instance ordered but not disseminated here that a correct O-primary allows: `qOpt`. */
+  /**
+   * Maximum number of slots of one D-instance that a correct O-primary lets be ordered before they are
+   * disseminated at the O-primary: `qOpt`.
+   */
   readonly optimisticMax: number;
   /** Whether the O-primary orders on headers, or waits until dissemination is proven (DQBFT 3.2.1). */
   readonly ordering: "optimistic" | "pessimistic";
-  /** How long the O-primary collects references while others are under way. */
+  /** Maximum time for which the O-primary collects references while earlier proposals are in flight. */
   readonly orderBatchDelay: Micros;
-  /** How long a coordinator collects requests while a batch of its own is under way. */
+  /** Maximum time for which a coordinator collects requests while one of its batches is in flight. */
   readonly batchDelay: Micros;
-  /** Bytes at which a batch is full; the request that crosses it still goes in. */
+  /** Size at which a batch is full. The request that crosses this size is still included. */
   readonly batchBytes: number;
-  /** How long to wait for what should have come before asking again: `delta` of linear-hybster.md 7. */
+  /** Time to wait for a missing message before requesting it again: `delta` of linear-hybster.md 7. */
   readonly pullDelay: Micros;
-  /** Period of the status that tells peers how far a replica is: `Ts`. */
+  /** Interval between the Status messages that report a replica's progress to its peers: `Ts`. */
   readonly statusPeriod: Micros;
   /**
    * How long each stage of another replica's work may take before it is suspected: `T_D`, `T_C`, `T_O`, `T_OC` and `T_fill` of
    * dqbft.md 8. Doubles with every view change of the instance.
    */
   readonly suspicionDelay: Micros;
-  /** How long a view change may take before the next view is tried; doubles. */
+  /** Time that a view change may take before the next view is tried. Doubles when a view change fails. */
   readonly viewChangeDelay: Micros;
   /** How long the O-primary may still use headers of a view that we know has ended: `grace`. */
   readonly graceDelay: Micros;
   /** Slots of probation after a first view change: `P0`. */
   readonly probationSlots: number;
-  /** How often probation doubles at most. */
+  /** Maximum number of times that the length of probation doubles. */
   readonly probationCap: number;
   /** Least time between two reinstatements of one replica: `R0`. Doubles. */
   readonly reinstatementDelay: Micros;
-  /** Requests of one client that may wait at a replica; and replies kept for it. */
+  /** Maximum number of pending requests, and of cached replies, per client at a replica. */
   readonly pipeline: number;
   /** Bytes of requests that may wait at a replica. */
   readonly intakeBytesMax: number;
-  /** Clients that the client table holds where anyone may submit. */
+  /** Capacity of the client table in a cluster that accepts any client. */
   readonly clientsMax: number;
   /** Replicas beside the faulty ones that may be slow without ending the fast path, where there is one: `c` of sbft.md 1. */
   readonly slowReplicas: number;
   /**
-   * First slot of the global order whose checkpoint is of the state as a tree, which costs what has changed; never if absent, as in
-   * clusters that are older than that.
+   * First slot of the global order whose checkpoint uses the state tree, where the cost of a checkpoint
+   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it.
    */
   readonly treeFrom?: SequenceNumber | undefined;
   /** Which changes to results, digests and messages apply: see `kernel/features.ts`. Versions before 0.3.0 wrote no level. */
@@ -64,7 +70,7 @@ export interface Parameters {
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
 const WINDOW_BYTES_MAX = 536_870_912;
-/** What trusted subsystems remember of each counter. */
+/** Number of recent values of each counter for which a trusted subsystem can issue a certificate again. */
 const REISSUED_MAX = 512;
 /** Items of evidence that fit into one proposal. */
 const ENTRIES_MAX = 1024;

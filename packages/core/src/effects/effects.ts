@@ -9,8 +9,9 @@ import type { Piece } from "../wire/state-transfer.ts";
 import type { CounterValue } from "../wire/statement.ts";
 
 /**
- * All that the core can ask of the world. Effects of one step keep their order, and nothing that follows a `Persist`,
- * in this step or a later one, leaves before that record is durable.
+ * The actions that the core can request from its driver (the simulator or the node). The effects of one step
+ * are performed in order. No message that follows a `persist`, in the same step or a later one, is sent
+ * before that record is durable.
  */
 export type Effect =
   | {
@@ -36,23 +37,25 @@ export type Effect =
   | { readonly type: "serve-state"; readonly request: StateRequest }
   | { readonly type: "save-checkpoint"; readonly checkpoint: SavedCheckpoint }
   | { readonly type: "retire"; readonly watermarks: readonly Watermark[] }
-  /** From now on these key tables are known: what names one of their configurations can be checked. */
+  /** Gives the driver the roster's keys, so that it can verify messages of the roster's configurations. */
   | { readonly type: "configure"; readonly roster: Roster }
   | { readonly type: "report"; readonly peer: ReplicaId; readonly reason: Misbehaviour };
 
-/** Where a job's result goes. */
+/**
+ * Identifies a job: the instance that receives the result, and the ticket under which it expects the result.
+ */
 export interface Job {
   readonly instance: InstanceId;
   readonly ticket: Ticket;
 }
 
-/** One replica's share, as it came: unverified. */
+/** One replica's share of a certificate, not yet verified. */
 export interface Share {
   readonly signer: ReplicaId;
   readonly share: Uint8Array;
 }
 
-/** What a job came to. */
+/** The result of a `certify` or `combine` job. */
 export type JobResult =
   /** Our own share, and for a trusted claim the individual certificate; for a succession the counter's old value. */
   | {
@@ -63,14 +66,14 @@ export type JobResult =
     }
   /** Our trusted subsystem refused: its counter is ahead of our log (hybster.md 10.2). */
   | { readonly type: "refused" }
-  /** The aggregate, if enough shares were good, and who sent bad ones. */
+  /** The aggregate, or null if too few shares were valid, and the senders of invalid shares. */
   | {
       readonly type: "combined";
       readonly aggregate: Uint8Array | null;
       readonly culprits: readonly ReplicaId[];
     };
 
-/** A message to remember, under its place in the log. */
+/** A message to write to the log, with its instance and sequence number. */
 export interface LogRecord {
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
@@ -85,16 +88,16 @@ export interface HistoryRequest {
   readonly last: SequenceNumber;
 }
 
-/** Pieces of a saved checkpoint that a peer asks for. It is sent nothing if that checkpoint is not on the disk. */
+/** A peer's request for pieces of a saved checkpoint. No answer is sent if the checkpoint is not on disk. */
 export interface StateRequest {
   readonly to: ReplicaId;
   readonly seq: SequenceNumber;
-  /** Goes back with the answer. */
+  /** The requester's id for this request, which the answer repeats. */
   readonly ticket: number;
   readonly pieces: readonly Piece[];
 }
 
-/** A low watermark: slots up to it may leave memory, and the disk once history is too large. */
+/** A low watermark. Slots up to `seq` may be dropped from memory, and from disk once history is too large. */
 export interface Watermark {
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
@@ -105,10 +108,13 @@ export interface SavedCheckpoint {
   readonly seq: SequenceNumber;
   readonly pages: readonly { readonly index: number; readonly bytes: Uint8Array }[];
   readonly pageCount: number;
-  /** Nodes of its tree, if it is one: they were written before, and what nobody needs any more may go. */
+  /** Present if the state is a tree. The nodes are already written; this field says which may be deleted. */
   readonly nodes?: SavedNodes;
-  /** Checkpoints saved before that must stay readable beside it, for peers that fetch them; the others may go. */
+  /** Earlier checkpoints that must stay readable because peers may fetch them. The others may be deleted. */
   readonly kept: readonly SequenceNumber[];
-  /** Whether it must be durable before all that follows, as a state that was fetched; others may take their time. */
+  /**
+   * Whether the checkpoint must be durable before all later effects, as a fetched state must. Other
+   * checkpoints may be written in the background.
+   */
   readonly first?: boolean;
 }

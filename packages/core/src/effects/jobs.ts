@@ -5,10 +5,14 @@ import type { Port } from "./port.ts";
 
 type Continuation = (result: JobResult) => void;
 
-/** The jobs of one address that are under way: who asked for what. As many as its user has things to sign and combine at once. */
+/**
+ * The pending `certify` and `combine` jobs of one port, each with the callback for its result. A job gets a
+ * ticket and goes through the port to the driver. The driver returns the result in a later event, which the
+ * owner passes to `complete`. The number of pending jobs is bounded only by the owner.
+ */
 export class Jobs {
   readonly #port: Port;
-  /** Made with the first: instances that are idle have none, and there are tens of thousands. */
+  /** Created with the first job, because a process may hold tens of thousands of idle instances. */
   #waiting: Map<Ticket, Continuation> | null = null;
   #next: Ticket = 1;
 

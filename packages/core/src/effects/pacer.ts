@@ -1,30 +1,34 @@
 import type { Micros, TimerId } from "../kernel/ids.ts";
 import type { Port } from "./port.ts";
 
-/** What a proposer has, when it asks whether to go. */
+/** The state of a proposer's queue, as passed to {@link Pacer.ready}. */
 export interface Waiting {
-  /** Items that could be proposed now. */
+  /** Number of items that could be proposed now. */
   readonly count: number;
-  /** Whether they fill a proposal. */
+  /** Whether the waiting items fill a proposal. */
   readonly full: boolean;
-  /** Whether nothing proposed before is still under way. */
+  /** Whether no earlier proposal is still in flight. */
   readonly idle: boolean;
-  /** Whether it has to wait for something else: asked again after each delay. */
+  /** Whether the proposer is blocked for another reason. The timer then restarts after each delay. */
   readonly held?: boolean;
 }
 
 /**
- * Decides when to stop collecting and propose: when a proposal is full; when the delay is over; and while nothing is under
- * way, as soon as as many items wait as were in play when the last proposals ended, those in them and those that had come
- * since. A lone client is served at once; many, whose commands come back together, fill proposals that spare signatures.
+ * Decides when a proposer stops collecting items and proposes. The proposer proposes when the items fill a
+ * proposal, when the delay has expired, or when no proposal is in flight and the queue has reached a target
+ * length. The target is the number of items in the proposals that just completed plus the number that were
+ * queued at that moment.
+ *
+ * A single client is therefore served at once. Many clients, whose next commands arrive at about the same
+ * time, share one proposal, which saves signatures.
  */
 export class Pacer {
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
-  /** Items proposed since nothing was under way. */
+  /** Number of items proposed since the proposer was last idle. */
   #underWay = 0;
-  /** How many items to wait for. */
+  /** The queue length at which an idle proposer proposes without waiting for the delay. */
   #enough = 1;
   #timing = false;
   #overdue = false;
@@ -35,7 +39,10 @@ export class Pacer {
     this.#delay = delay;
   }
 
-  /** Whether to propose now; else, if anything waits, the delay is running. To be asked after every event. */
+  /**
+   * Returns whether to propose now. If not, and items are waiting, ensures that the timer is running. Call
+   * this method after every event.
+   */
   ready(waiting: Waiting): boolean {
     if (waiting.idle && this.#underWay > 0) {
       this.#enough = this.#underWay + waiting.count;
@@ -51,7 +58,7 @@ export class Pacer {
     return false;
   }
 
-  /** So many were proposed. */
+  /** Records a proposal of `count` items and cancels the timer. */
   proposed(count: number): void {
     this.#underWay += count;
     this.#enough = Math.max(1, count);
@@ -60,7 +67,7 @@ export class Pacer {
     this.#timing = false;
   }
 
-  /** The delay is over. */
+  /** Handles the expiry of the pacer's timer. */
   expire(): void {
     this.#timing = false;
     this.#overdue = true;

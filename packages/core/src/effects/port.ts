@@ -5,14 +5,17 @@ import type { Claim } from "../wire/claim.ts";
 import type { Message } from "../wire/messages.ts";
 import type { Effect, Share, StateRequest } from "./effects.ts";
 
-/** What the driver gives a replica: takes effects, in order. All instances of a replica share one. */
+/** The driver's ordered queue of effects. All instances of a replica share one outbox. */
 export interface Outbox {
   push(effect: Effect): void;
-  /** Where the nodes of the state's tree are; in memory if absent. */
+  /** The store for the nodes of the state tree. If absent, the nodes are kept in memory. */
   readonly nodes?: NodeStore;
 }
 
-/** One instance's way out. It stamps the instance, so a protocol never knows its own address. */
+/**
+ * An instance's access to the outbox. The port adds the instance id to the effects, so protocol code never
+ * needs to know its own id.
+ */
 export class Port {
   readonly #outbox: Outbox;
   readonly #instance: InstanceId;
@@ -26,12 +29,12 @@ export class Port {
     this.#outbox.push({ type: "send", instance: this.#instance, to, message });
   }
 
-  /** To every other replica. */
+  /** Sends the message to every other replica. */
   broadcast(message: Message): void {
     this.#outbox.push({ type: "broadcast", instance: this.#instance, message });
   }
 
-  /** Replaces the timer of the same name. */
+  /** Starts a timer, replacing a running timer with the same id. */
   setTimer(timer: TimerId, delay: Micros): void {
     this.#outbox.push({ type: "set-timer", instance: this.#instance, timer, delay });
   }
@@ -40,12 +43,12 @@ export class Port {
     this.#outbox.push({ type: "cancel-timer", instance: this.#instance, timer });
   }
 
-  /** Makes a record durable before anything that follows leaves. */
+  /** Writes a record to the log. Later messages are sent only after the record is durable. */
   persist(seq: SequenceNumber, message: Message): void {
     this.#outbox.push({ type: "persist", record: { instance: this.#instance, seq, message } });
   }
 
-  /** Makes a record durable in time; nothing waits for it. */
+  /** Writes a record to the log without delaying later messages. The record becomes durable eventually. */
   note(seq: SequenceNumber, message: Message): void {
     this.#outbox.push({ type: "note", record: { instance: this.#instance, seq, message } });
   }

@@ -1,32 +1,39 @@
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import type { Share } from "./effects.ts";
 
-/** A list of links: for two shares or three, as most collections have, an array takes three times the memory. */
+/**
+ * A share as an element of a linked list. Most collections hold two or three shares, for which an array would
+ * take three times the memory.
+ */
 interface Supporting extends Share {
-  /** What the share is about. */
+  /** The digest that the share supports. */
   readonly subject: Digest;
-  /** The one that came after it. */
+  /** The next share in order of arrival. */
   next: Supporting | null;
 }
 
-/** Up to so many shares are looked through, rather than looked up: most collections hold our own and the primary's. */
+/**
+ * Up to this many shares, senders are found by linear search instead of in a set. Most collections hold only
+ * this replica's share and the primary's.
+ */
 const FEW = 8;
 
 /**
- * Shares over one statement, as a collector gathers them: unverified, the first of each sender, set apart by what they
- * support. Small as long as it holds few: there is one for every slot.
+ * The unverified shares that a collector has received for one statement. Only the first share of each sender
+ * is kept, together with the digest that it supports. Every slot has a collection, so a collection with few
+ * shares must take little memory.
  */
 export class ShareCollection {
   #first: Supporting | null = null;
   #last: Supporting | null = null;
   #count = 0;
-  /** Who has sent one, if these are many. */
+  /** The senders of all shares. Null until there are more than {@link FEW} shares. */
   #senders: Set<ReplicaId> | null = null;
   #culprits: Set<ReplicaId> | null = null;
   /** A combine job is under way. */
   combining = false;
 
-  /** Whether this is the sender's first share. */
+  /** Adds a share and returns true, unless the sender has already sent a share. */
   add(from: ReplicaId, subject: Digest, share: Uint8Array): boolean {
     if (this.#has(from)) return false;
     const supporting = { signer: from, share, subject, next: null };
@@ -43,7 +50,10 @@ export class ShareCollection {
     for (const culprit of culprits) this.#culprits.add(culprit);
   }
 
-  /** Shares that support it, in the order of their signers, once there may be so many; none before. */
+  /**
+   * The shares for `subject`, sorted by signer, without the shares of condemned senders. Empty while the
+   * whole collection has fewer than `threshold` shares. The result may still be shorter than `threshold`.
+   */
   supporting(subject: Digest, threshold: number): Share[] {
     if (this.#count < threshold) return [];
     const shares: Share[] = [];
@@ -68,7 +78,7 @@ export class ShareCollection {
     return false;
   }
 
-  /** There are many by now. */
+  /** Adds a sender to `#senders`. The first call builds that set from the list. */
   #note(sender: ReplicaId): void {
     if (this.#senders !== null) return void this.#senders.add(sender);
     this.#senders = new Set();

@@ -1,8 +1,11 @@
-/** A map with at most so many keys: a further one replaces the key that was added first. */
+/** A map with at most `sizeMax` keys. When the map is full, a new key evicts the oldest key. */
 export class BoundedMap<Key, Value> {
   readonly #sizeMax: number;
   readonly #values = new Map<Key, Value>();
-  /** In a ring. To find the first key of a `Map`, V8 passes all that were deleted before it. */
+  /**
+   * The keys in insertion order, as a ring buffer. Asking the `Map` for its first key would be slow, because
+   * V8 scans past all deleted entries.
+   */
   readonly #keys: Key[] = [];
   #next = 0;
 
@@ -14,7 +17,7 @@ export class BoundedMap<Key, Value> {
     return this.#values.get(key);
   }
 
-  /** A key that is there keeps its age. */
+  /** Sets a value. Updating an existing key does not change its position in the eviction order. */
   set(key: Key, value: Value): void {
     const { size } = this.#values;
     this.#values.set(key, value);

@@ -1,4 +1,4 @@
-/** The operator's to put right: a setting, a file or a port that is not as it must be. The message says what to do. */
+/** An error that the operator must fix, such as a wrong setting, file or port. The message says how. */
 export class ConfigurationError extends Error {
   override readonly name = "ConfigurationError";
 }

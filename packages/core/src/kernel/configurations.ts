@@ -1,16 +1,20 @@
 import type { View } from "./ids.ts";
 
-/** Number of a configuration, 0 at genesis: which trusted subsystems the replicas have (hybster.md 10.1). */
+/**
+ * Number of a configuration, 0 at genesis. A configuration is the set of identities of the replicas' trusted
+ * subsystems (hybster.md 10.1).
+ */
 export type Configuration = number;
 
-/** Configurations that a cluster can have after the first. */
+/** The highest configuration number. */
 export const CONFIGURATION_MAX: Configuration = 2 ** 16 - 1;
 
 const VIEWS_MAX = 2 ** 32;
 
 /**
- * Views of one configuration of n replicas: a multiple of n, so that `(home + view) mod n` is the primary in all of them. The
- * number of a view holds its configuration, and is ordered as (configuration, view within it).
+ * Number of views in each configuration of n replicas. The number is a multiple of n, so that `(home + view)
+ * mod n` gives the primary in every configuration. A view number encodes its configuration: views are ordered
+ * by configuration first, then by their offset within the configuration.
  */
 export function viewsPerConfiguration(n: number): number {
   return VIEWS_MAX - (VIEWS_MAX % n);
@@ -26,7 +30,7 @@ export function firstViewOf(configuration: Configuration, n: number): View {
   return configuration * viewsPerConfiguration(n);
 }
 
-/** The view of another configuration that has the same place in it. */
+/** The view of `configuration` that has the same offset as `view` has in its own configuration. */
 export function sameViewIn(view: View, configuration: Configuration, n: number): View {
   return firstViewOf(configuration, n) + (view % viewsPerConfiguration(n));
 }

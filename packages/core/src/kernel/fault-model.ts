@@ -1,4 +1,7 @@
-/** How many replicas may fail and how, and with it every quorum size: the only place with quorum arithmetic. */
+/**
+ * How many replicas may fail and in which way, and the quorum sizes that follow. All quorum arithmetic is in
+ * this class.
+ */
 export class FaultModel {
   readonly kind: "byzantine" | "hybrid";
   /** Replicas in the cluster. */
@@ -7,7 +10,7 @@ export class FaultModel {
   readonly f: number;
   /** Votes that decide a slot: any two quorums share enough replicas for the kind of fault. */
   readonly quorum: number;
-  /** Votes of which at least one is from a correct replica. */
+  /** The smallest number of votes that must include a vote of a correct replica: f + 1. */
   readonly oneCorrect: number;
   /** Replicas that may be slow without ending the fast path, where there is one: `c` of sbft.md 1. */
   readonly c: number;
@@ -21,44 +24,60 @@ export class FaultModel {
     this.oneCorrect = model.f + 1;
   }
 
-  /** Votes that decide a slot at once: all but c, 3f + c + 1 if n = 3f + 2c + 1 (sbft.md 1). */
+  /**
+   * Number of votes that decide a slot on the fast path: all but c, which is 3f + c + 1 if n = 3f + 2c + 1
+   * (sbft.md 1).
+   */
   get fastQuorum(): number {
     return this.n - this.c;
   }
 
-  /** Replicas of which every quorum has at least one: the others decide nothing without them. */
+  /** Size of the smallest set that intersects every quorum. The replicas outside such a set cannot decide. */
   get inEveryQuorum(): number {
     return this.n - this.quorum + 1;
   }
 
-  /** Replicas that can be waited for: 2f + 2c + 1 if n = 3f + 2c + 1, `VQ` of sbft.md 1. */
+  /**
+   * The largest number of replicas that a protocol may wait for, since f may never answer: 2f + 2c + 1 if n =
+   * 3f + 2c + 1, `VQ` of sbft.md 1.
+   */
   get available(): number {
     return this.n - this.f;
   }
 
-  /** Correct replicas of a fast quorum that are among any {@link available}: f + c + 1 if n = 3f + 2c + 1 (sbft.md 7). */
+  /**
+   * Minimum number of correct replicas that a fast quorum shares with any set of {@link available} replicas:
+   * f + c + 1 if n = 3f + 2c + 1 (sbft.md 7).
+   */
   get fastWitnesses(): number {
     return this.fastQuorum + this.available - this.n - this.f;
   }
 
-  /** Replicas that must vouch for a checkpoint before slots are forgotten: a quorum where votes are all that there is (sbft.md 6). */
+  /**
+   * Number of replicas that must sign a checkpoint before its slots are discarded: f + 1 with trusted
+   * counters, otherwise a quorum (sbft.md 6).
+   */
   get stability(): number {
     return this.kind === "hybrid" ? this.oneCorrect : this.quorum;
   }
 
-  /** Whether a proposer and one supporter are a quorum, as with three replicas: who supports a proposal knows it decided. */
+  /**
+   * Whether the proposer and one voter form a quorum, as with three replicas. A replica that votes for a
+   * proposal then knows that the proposal is decided.
+   */
   get pairDecides(): boolean {
     return this.quorum === 2;
   }
 
-  /** Votes that make a quorum together with so many that are certain. */
+  /** Number of further votes that a quorum needs when `certain` votes are already counted. */
   quorumBeside(certain: number): number {
     return this.quorum - certain;
   }
 
   /**
-   * n > 3f + 2c. Any two quorums share f + 1 replicas, so at least one correct one: 2f + c + 1 if n = 3f + 2c + 1. Two values
-   * cannot both have {@link fastWitnesses} among as many as are {@link available}.
+   * The Byzantine model: n > 3f + 2c. Any two quorums share f + 1 replicas, and so at least one correct
+   * replica. A quorum is 2f + c + 1 if n = 3f + 2c + 1. Among {@link available} replicas, two different
+   * values cannot both have {@link fastWitnesses} votes.
    */
   static byzantine(n: number, c = 0): FaultModel {
     const f = Math.floor((n - 1 - 2 * c) / 3);

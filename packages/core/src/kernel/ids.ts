@@ -14,11 +14,12 @@ export type Ticket = number;
 export type Micros = number;
 
 /**
- * SHA-256 of something, as a string of 32 latin-1 characters: equality and map keys are free, and the wire has 32 bytes.
+ * A SHA-256 digest as a string of 32 latin-1 characters, so that digests can be compared with `===` and used
+ * as map keys. On the wire a digest has 32 bytes.
  */
 export type Digest = string;
 
-/** The replica layer's own address, beside those of the inner instances. */
+/** The instance id that addresses the replica itself instead of one of its agreement instances. */
 export const ROOT: InstanceId = 0xffff;
 /** Most replicas that a cluster can have: instance ids and entry fields are 16 bits wide. */
 export const REPLICAS_MAX = 1024;
@@ -27,7 +28,7 @@ export const COUNTER_MAX: number = 2 ** 48 - 1;
 /** Length of a digest, in bytes and in characters. */
 export const DIGEST_BYTES = 32;
 
-/** All of `n` replicas but oneself, by number. */
+/** The ids of all `n` replicas except `self`, in ascending order. */
 export function peersOf(self: ReplicaId, n: number): readonly ReplicaId[] {
   return Array.from({ length: n }, (_, id) => id).filter((id) => id !== self);
 }

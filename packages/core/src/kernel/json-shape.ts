@@ -1,9 +1,11 @@
-/** A JSON value has not the shape that it must have. The message names the place. */
+/** A JSON value does not have the expected shape. The message names the offending field. */
 export class ShapeError extends Error {
   override readonly name = "ShapeError";
 }
 
-/** A JSON value of unknown shape, read field by field. Whatever is not as asked throws {@link ShapeError}. */
+/**
+ * Validates a JSON object field by field. Every accessor throws {@link ShapeError} if its field is invalid.
+ */
 export class Shape {
   readonly #where: string;
   readonly #fields: ReadonlyMap<string, unknown>;
@@ -17,7 +19,7 @@ export class Shape {
     this.#fields = new Map(Object.entries(json));
   }
 
-  /** A field that is an object in turn. */
+  /** A field that is a nested object. */
   field(name: string): Shape {
     return new Shape(`"${name}" of ${this.#where}`, this.#fields.get(name));
   }

@@ -1,4 +1,4 @@
-/** Why something that a peer sent was refused. Counted per peer; never thrown. */
+/** Reasons for rejecting a peer's message. Misbehaviour is counted per peer and never thrown. */
 export const Misbehaviour = {
   BadFrame: "bad-frame",
   BadCertificate: "bad-certificate",
@@ -12,12 +12,18 @@ export const Misbehaviour = {
   TooManyRelays: "too-many-relays",
   /** Our own trusted subsystem refused: its counter is ahead of our log, and we do not vote any more in that instance. */
   CounterAhead: "counter-ahead",
-  /** Of ourselves: peers remember more of what we did than we do, so our memory is an older copy, and we sign nothing. */
+  /**
+   * Reported about this replica itself: peers remember actions of this replica that its own data lacks. The
+   * replica therefore runs on an old copy of its data, and signs nothing.
+   */
   OldMemory: "old-memory",
   WrongResult: "wrong-result",
-  /** Part of the replicated state that the certified root does not vouch for. */
+  /** The peer sent a part of the replicated state that does not match the certified root. */
   WrongState: "wrong-state",
-  /** It has executed the same commands and has another state: it is faulty, we are, or the service is not deterministic. */
+  /**
+   * The peer executed the same commands and reached a different state. Either the peer or this replica is
+   * faulty, or the service is not deterministic.
+   */
   OtherState: "other-state",
 } as const;
 export type Misbehaviour = (typeof Misbehaviour)[keyof typeof Misbehaviour];

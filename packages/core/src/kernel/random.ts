@@ -1,4 +1,4 @@
-/** A seeded generator (xorshift128): one seed, one sequence, on every machine. Never for secrets. */
+/** A seeded generator (xorshift128). A seed gives the same sequence on every machine. Not for secrets. */
 export class Random {
   readonly #state: Uint32Array = new Uint32Array(4);
 
@@ -19,7 +19,8 @@ export class Random {
     const state = this.#state;
     const a = state[0] as number;
     let t = state[3] as number;
-    // One by one, for a simulation draws millions: `copyWithin` is a call.
+    // The words are moved one by one because a call of `copyWithin` is slower, and a simulation draws
+    // millions of numbers.
     state[3] = state[2] as number;
     state[2] = state[1] as number;
     state[1] = a;
@@ -40,7 +41,7 @@ export class Random {
     return this.next() < probability * 0x1_0000_0000;
   }
 
-  /** A generator of its own for one concern, so that using one does not shift the others. */
+  /** Derives a separate generator for one purpose, so that its draws do not affect other sequences. */
   fork(concern: number): Random {
     return new Random((this.next() ^ Math.imul(concern + 1, 0x85eb_ca6b)) >>> 0);
   }

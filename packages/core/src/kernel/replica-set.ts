@@ -3,9 +3,12 @@ import type { ReplicaId } from "./ids.ts";
 /** Bits in a word: as many as fit into a small integer of every JavaScript engine. */
 const BITS = 30;
 
-/** A set of replicas, one bit for each: a replica of a large cluster counts hundreds of votes in each of thousands of slots. */
+/**
+ * A set of replicas as a bitmap. The set must be compact, because a replica of a large cluster counts
+ * hundreds of votes in each of thousands of slots.
+ */
 export class ReplicaSet {
-  /** Allocated at once for 330 replicas: an array that grows later lies elsewhere in memory. */
+  /** Preallocated for 330 replicas, because growing an array later moves its elements elsewhere in memory. */
   readonly #words: number[] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
   #size = 0;
 
@@ -17,7 +20,7 @@ export class ReplicaSet {
     return ((this.#words[(replica / BITS) | 0] ?? 0) & (1 << (replica % BITS))) !== 0;
   }
 
-  /** False if it was in the set already. */
+  /** Adds a replica. Returns false if the replica was already in the set. */
   add(replica: ReplicaId): boolean {
     const words = this.#words;
     const place = (replica / BITS) | 0;

@@ -4,9 +4,11 @@ import { invariant } from "./invariant.ts";
 const FIRST_CAPACITY = 8;
 
 /**
- * How much of a window a primary uses. Deviation: a quarter stays free (the protocols let it use all). A primary may learn of a stable
- * checkpoint before its backups do, by more than its proposals take: they would refuse what is beyond their windows, and ask for it
- * only when it is missed.
+ * The number of slots of a window in which a primary may propose.
+ *
+ * Deviation: the last quarter stays free, although the protocols allow the whole window. A primary may learn
+ * of a stable checkpoint so much earlier than its backups that its proposals arrive before their windows have
+ * advanced. The backups would drop these proposals and request them only after noticing the gap.
  */
 export function proposalWindowOf(window: number): number {
   return window - Math.floor(window / 4);
@@ -53,7 +55,7 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
     return slot !== undefined && slot.seq === seq ? slot : undefined;
   }
 
-  /** The slot, made if need be. */
+  /** Returns the slot, and creates it if necessary. `seq` must lie between the watermarks. */
   claim(seq: SequenceNumber): Slot {
     invariant(this.contains(seq), "a slot between the watermarks");
     while (seq - this.#low > this.#slots.length) this.#grow();
@@ -66,7 +68,7 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
     return slot;
   }
 
-  /** Raises the low watermark and forgets what lies below it. */
+  /** Raises the low watermark and discards the slots up to and including `low`. */
   advance(low: SequenceNumber): void {
     if (low <= this.#low) return;
     for (let index = 0; index < this.#slots.length; index += 1) {

@@ -1,4 +1,7 @@
-/** The first number from this part of a circle's places on with which strides come by all of them. `part` is more than 0, 1 at most. */
+/**
+ * The smallest stride of at least `places * part` that is coprime to `places`. Repeated steps of that stride
+ * visit every position of a ring of `places` positions. Requires 0 < `part` <= 1.
+ */
 export function strideOf(places: number, part: number): number {
   let stride = Math.ceil(places * part);
   while (divisorOf(stride, places) > 1) stride += 1;

@@ -1,7 +1,7 @@
 import { DecodeError } from "../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 
-/** Plain data: what JSON can say, and nothing that it would say differently. */
+/** Plain data: the values that survive encoding as JSON and decoding unchanged. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** A value that no state, argument or result may hold, or a use of it that is not allowed. The text is the same at every replica. */
@@ -13,14 +13,15 @@ export class PlainDataError extends TypeError {
 const DEPTH_MAX = 64;
 
 /**
- * The one spelling of plain data: keys sorted by code units, no spaces, numbers as ECMAScript prints them, and `-0` as
- * itself, because a program can tell it from `0`. Throws a {@link PlainDataError} for everything that is not {@link Json}.
+ * The canonical encoding of plain data: keys sorted by code units, no spaces, numbers as ECMAScript prints
+ * them, and `-0` preserved, because a program can distinguish it from `0`. Throws a {@link PlainDataError}
+ * for any value that is not {@link Json}.
  */
 export function encodeJson(value: unknown): Uint8Array {
   return encodeUtf8(spell(value, 0));
 }
 
-/** The plain data that these bytes spell, in any spelling that JSON has. Throws {@link DecodeError}. */
+/** Parses JSON, which need not be canonical, into plain data. Throws {@link DecodeError}. */
 export function decodeJson(bytes: Uint8Array): Json {
   const text = decodeUtf8(bytes);
   let value: unknown;
@@ -38,9 +39,10 @@ export function decodeJson(bytes: Uint8Array): Json {
 }
 
 /**
- * A copy of plain data that shares nothing with it, `depth` levels below the root. `reveal` says what to read in place of
- * an object. Throws a {@link PlainDataError} for everything that is not {@link Json}: numbers that are not finite, undefined,
- * functions, dates, holes, halves of surrogate pairs, a key `__proto__`, symbols as keys, too many levels.
+ * Makes a deep copy of plain data that lies `depth` levels below the root. `reveal` maps each object to the
+ * object that is read instead, such as the target of a proxy. Throws a {@link PlainDataError} for any value
+ * that is not {@link Json}: numbers that are not finite, undefined, functions, dates, sparse arrays, lone
+ * surrogates, a key `__proto__`, symbols as keys, and nesting that is too deep.
  */
 export function ownedCopy(value: unknown, depth: number, reveal: (object: object) => object = itself): Json {
   if (typeof value !== "object" || value === null) return checkScalar(value);
@@ -58,7 +60,7 @@ function itself(object: object): object {
   return object;
 }
 
-/** The value, if it is plain data without parts; else throws a TypeError. */
+/** Returns the value if it is a scalar of plain data. Otherwise throws a TypeError. */
 export function checkScalar(value: unknown): null | boolean | number | string {
   switch (typeof value) {
     case "boolean":
@@ -76,7 +78,7 @@ export function checkScalar(value: unknown): null | boolean | number | string {
   }
 }
 
-/** The key, if plain data may have it; else throws a TypeError. */
+/** Returns the key if it is allowed in plain data. Otherwise throws a TypeError. */
 export function checkKey(key: string): string {
   if (key === "__proto__") throw new PlainDataError("the key __proto__ is not plain data");
   if (!isWellFormed(key)) throw new PlainDataError("a key with half of a surrogate pair is not plain data");

@@ -3,18 +3,20 @@ import type { OpenValues } from "./open-values.ts";
 import { PagedMap } from "./paged-map.ts";
 
 /**
- * What the collections of a service hold, by name. A command's changes are put aside until it has succeeded: one that throws leaves
- * nothing behind.
+ * The entries of all collections of a service, by entry name. A command's writes are buffered until the
+ * command succeeds, so a command that throws changes nothing.
  */
 export class CollectionChanges {
   readonly saved: PagedMap = new PagedMap();
-  /** Null for what is deleted. */
+  /** The buffered writes of the running command. Null marks a deletion. */
   readonly #changes = new Map<string, Uint8Array | null>();
   /** Null unless a command is running that may change values in place. */
   open: OpenValues | null = null;
   #writable = false;
 
-  /** Runs what may change the collections. If it throws, they are as they were. */
+  /**
+   * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
+   */
   change<Result>(run: () => Result, open: OpenValues | null): Result {
     this.#writable = true;
     this.open = open;
@@ -38,7 +40,7 @@ export class CollectionChanges {
     return changed === undefined ? this.saved.get(name) !== undefined : changed !== null;
   }
 
-  /** New plain data, whoever set it. */
+  /** Decodes the value. Every call returns a new copy. */
   get(name: string): Json | undefined {
     const bytes = this.bytes(name);
     return bytes === undefined ? undefined : decodeJson(bytes);
@@ -50,7 +52,7 @@ export class CollectionChanges {
     return changed === undefined ? this.saved.get(name) : (changed ?? undefined);
   }
 
-  /** The bytes are those of plain data, and are kept. */
+  /** Buffers a write. `bytes` must encode plain data, and is retained without copying. */
   set(name: string, bytes: Uint8Array): void {
     this.checkWritable();
     this.#changes.set(name, bytes);

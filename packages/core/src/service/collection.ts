@@ -8,15 +8,15 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
 import { OpenValues } from "./open-values.ts";
 import type { PagedState } from "./service.ts";
 
-/** Which entries to go through: all, unless this says otherwise. */
+/** Selects the entries to iterate over. An empty range selects all entries. */
 export interface Range {
   /** Only keys that begin with this text. */
   readonly prefix?: string;
-  /** The first key there may be. */
+  /** Inclusive lower bound of the keys. */
   readonly from?: string;
-  /** Only keys before this one. */
+  /** Exclusive upper bound of the keys. */
   readonly to?: string;
-  /** The last key first. */
+  /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
 }
 
@@ -32,17 +32,20 @@ export interface Collection<Value> {
   has(key: string): boolean;
   /** Throws if the key has more than 1,024 bytes of UTF-8, or the value more than 262,080 bytes of JSON. */
   set(key: string, value: Readonly<Value>): void;
-  /** Whether the key was there. */
+  /** Removes a key, and returns whether the key existed. */
   delete(key: string): boolean;
-  /** Keys with their values, in the order of the keys. What is changed meanwhile counts, if its turn is still to come. */
+  /**
+   * Iterates over keys and values in the order of the keys. Changes during the iteration are visible for keys
+   * that the iteration has not reached yet.
+   */
   entries(range?: Range): IterableIterator<[string, Value]>;
-  /** The same without the values. */
+  /** Like {@link entries}, but yields only the keys. */
   keys(range?: Range): IterableIterator<string>;
 }
 
-/** Says of a service's collection which values it has. */
+/** Declares the type of the values of a collection. */
 export interface CollectionOf<Value> {
-  /** For types alone. */
+  /** Exists only for type inference, and is never set. */
   readonly value?: Value;
 }
 
@@ -52,12 +55,15 @@ export function collection<Value>(): CollectionOf<Value> {
 }
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
-/** What the functions of a service get: its collections by name. */
+/** The first argument of a service's functions: the collections by name. */
 export type Collections<Kinds extends CollectionKinds> = {
   readonly [Name in keyof Kinds]: Collection<Kinds[Name] extends CollectionOf<infer Value> ? Value : never>;
 };
 
-/** A state that consists of collections. A command costs what it touches, and so does a checkpoint. */
+/**
+ * A state that consists of collections. The cost of a command or a checkpoint depends on the entries that
+ * were touched, not on the size of the state.
+ */
 export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
   readonly #changes: CollectionChanges = new CollectionChanges();
@@ -162,7 +168,7 @@ class StoredCollection implements Collection<Json> {
     if (!sameBytes(bytes, before)) this.#values.set(place, bytes);
   }
 
-  /** The name of a key's value among those of all collections. */
+  /** The name of a key's entry in the map that all collections share. */
   #placeOf(key: string): string {
     if (typeof key !== "string")
       throw new PlainDataError(`a key in ${this.#name} is text, not ${typeof key}`);
@@ -177,14 +183,14 @@ class StoredCollection implements Collection<Json> {
   }
 }
 
-/** The first text after all that begin with this one; undefined if there is none. */
+/** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
 function afterPrefix(prefix: string): string | undefined {
   const kept = prefix.replace(/\uffff+$/, "");
   if (kept === "") return undefined;
   return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
 }
 
-/** A change of what was got would be lost: it throws. */
+/** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
 function freeze<Value extends Json | undefined>(value: Value): Value {
   if (typeof value !== "object" || value === null) return value;
   for (const member of Object.values(value)) freeze(member as Json);

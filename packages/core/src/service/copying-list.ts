@@ -1,20 +1,23 @@
 import { checkScalar, type Json, PlainDataError } from "./canonical-json.ts";
 
-/** Where a list stands in a tree under change. */
+/** The operations that a list's methods need from the tree that contains the list. */
 export interface Place {
-  /** Notes how to take back a change. */
+  /** Adds a step to the undo log. */
   record(undo: () => void): void;
-  /** A command's value as the tree keeps it: checked and copied. */
+  /** Validates and copies a value that a command wants to store. */
   own(value: unknown): Json;
-  /** A value of the tree as a command sees it. */
+  /**
+   * Returns a stored value as a command sees it: a proxy for an object or list, otherwise the value itself.
+   */
   show(value: Json | undefined): unknown;
 }
 
 type Edit = (list: Json[], place: Place, args: readonly unknown[]) => unknown;
 
 /**
- * What changes a list in place. As single assignments these would copy every item that they move, and a command that
- * holds an item would hold a stray; so they move the items themselves.
+ * Replacements for the array methods that change a list in place. The built-in methods would assign each
+ * moved item through the proxy, which copies the item, so a command's reference to the item would no longer
+ * point into the state. The replacements move the items without copying.
  */
 const EDITS: ReadonlyMap<string | symbol, Edit> = new Map<string | symbol, Edit>([
   ["push", push],
@@ -28,12 +31,12 @@ const EDITS: ReadonlyMap<string | symbol, Edit> = new Map<string | symbol, Edit>
   ["copyWithin", copyWithin],
 ]);
 
-/** The method of this name, if it changes its list. */
+/** The replacement for the array method `key`; undefined if that method does not change its list. */
 export function editOf(key: string | symbol): Edit | undefined {
   return EDITS.get(key);
 }
 
-/** The list, after noting how it is now. */
+/** Records the list's current items in the undo log, and returns the list. */
 function saved(list: Json[], place: Place): Json[] {
   const before = list.slice();
   place.record(() => {
@@ -63,7 +66,8 @@ function unshift(list: Json[], place: Place, items: readonly unknown[]): number 
 }
 
 function splice(list: Json[], place: Place, args: readonly unknown[]): unknown[] {
-  // Without a count, or without anything, it means something else: the arguments stay as many as they are.
+  // `splice` treats an omitted argument differently from `undefined`, so the number of arguments is
+  // preserved.
   const owned = args.map((arg, index) => (index < 2 ? arg : place.own(arg)));
   const removed: Json[] = Reflect.apply(saved(list, place).splice, list, owned);
   return removed.map((item) => place.show(item));
@@ -75,7 +79,7 @@ function sort(list: Json[], place: Place, [compare]: readonly unknown[]): unknow
 }
 
 function fill(list: Json[], place: Place, [value, ...range]: readonly unknown[]): unknown {
-  // A scalar only: one object would be in many places.
+  // Only scalars are allowed, because an object would be shared between several indexes.
   return place.show(saved(list, place).fill(checkScalar(value), ...(range as number[])));
 }
 

@@ -3,32 +3,34 @@ import { editOf, type Place } from "./copying-list.ts";
 
 type Container = Record<string, Json> | Json[];
 
-/** What all drafts of one tree share. */
+/** The state that all drafts (proxies) of one tree share. */
 interface Tree {
-  /** How to take back each change since the last `change`, oldest first. */
+  /** The undo log of the running command, oldest step first. */
   readonly undo: (() => void)[];
-  /** The one draft of every container that was looked at. */
+  /** The draft of each object or list that was accessed. A container has at most one draft. */
   readonly drafts: WeakMap<object, object>;
   writable: boolean;
 }
 
-/** What lies behind every draft. */
+/** Maps each draft to the container that it wraps. */
 const BEHIND = new WeakMap<object, object>();
 
 /**
- * How commands change the state at feature levels 1 and 2; `transaction.ts` serves later levels. Old logs depend on this exact behaviour.
+ * How commands change the state at feature levels 1 and 2; `transaction.ts` serves later levels. Old logs
+ * depend on this exact behaviour.
  *
- * A tree of plain data that can take changes back. Whoever changes it does so through `draft`, which looks like the tree
- * itself but for four differences, so that equal trees behave alike however they came about: assigning copies, so that
- * nothing is in two places; what is not plain data is refused with a TypeError; objects have no inherited members; keys
- * are listed in sorted order. A change costs what it touches, whatever the size of the tree.
+ * A tree of plain data with an undo log. Commands change the tree through the proxy `draft`. So that equal
+ * trees behave alike regardless of their history, the proxy differs from a plain object in four ways:
+ * assignment copies the value, so no object is in two places; values that are not plain data cause a
+ * TypeError; objects have no inherited members; and keys are listed in sorted order. The cost of a change
+ * does not depend on the size of the tree.
  */
 export class CopyingTree {
   readonly root: Container;
   readonly draft: object;
   readonly #tree: Tree = { undo: [], drafts: new WeakMap(), writable: true };
 
-  /** Throws a TypeError unless this is a list or an object of plain data, which is copied. */
+  /** Copies `root`. Throws a TypeError unless `root` is a list or an object of plain data. */
   constructor(root: unknown) {
     const copy = ownedCopy(root, 0);
     if (typeof copy !== "object" || copy === null) throw new PlainDataError("a state is an object or a list");
@@ -36,7 +38,7 @@ export class CopyingTree {
     this.draft = draftOf(this.root, this.#tree, 0);
   }
 
-  /** Runs what may change the tree. If it throws, all that it changed is taken back. */
+  /** Runs a function that may change the tree. If the function throws, its changes are undone. */
   change<Result>(run: () => Result): Result {
     const { undo } = this.#tree;
     try {
@@ -49,7 +51,7 @@ export class CopyingTree {
     }
   }
 
-  /** Runs what may only read: a change is refused with a TypeError. */
+  /** Runs a function that may only read the tree. An attempted change throws a TypeError. */
   read<Result>(run: () => Result): Result {
     this.#tree.writable = false;
     try {

@@ -4,13 +4,13 @@ import { CustomState, type HeldState, PlainState, type Snapshots } from "./held-
 import type { Service, ServiceId } from "./service.ts";
 import { TypedService } from "./typed-service.ts";
 
-/** Functions by name: each gets the state, and what the client sent along. */
+/** Functions by name. Each function receives the state and the client's arguments. */
 type Functions<State> = Readonly<Record<string, (state: State, args: never) => unknown>>;
 type NoFunctions = Readonly<Record<never, never>>;
 
 /** What the caller passes to a function, besides its state. */
 type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown ? Args : never;
-/** What the caller learns: what the function returned, and null for nothing. */
+/** The result type that a client sees: the function's return type, with null in place of undefined. */
 type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
 type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
 type Name<Functions> = keyof Functions & string;
@@ -49,14 +49,14 @@ export interface ServiceDefinition<
   readonly initial: () => State;
   readonly commands: Commands & Synchronous<Commands>;
   readonly queries?: Queries & Functions<State> & Synchronous<Queries>;
-  /** With `restore`: for a state that is not plain data. It is then taken after every command. */
+  /** Needed, with `restore`, for a state that is not plain data. A snapshot is taken after every command. */
   readonly snapshot?: Snapshots<State>["snapshot"];
   readonly restore?: Snapshots<State>["restore"];
 }
 
 /**
- * A service whose state is in collections: maps from text to plain data, which may be larger than memory. A checkpoint costs what has
- * changed. For everything else see {@link ServiceDefinition}.
+ * A service whose state is in collections: maps from text to plain data, which may be larger than memory. The
+ * cost of a checkpoint depends only on the changes. For everything else see {@link ServiceDefinition}.
  */
 export interface CollectionsDefinition<
   Kinds extends CollectionKinds,
@@ -72,7 +72,7 @@ export interface CollectionsDefinition<
   readonly queries?: Queries & Functions<Collections<Kinds>> & Synchronous<Queries>;
 }
 
-/** Either form, without its types. */
+/** Either form of definition, with the type parameters erased. */
 export type AnyDefinition =
   | ServiceDefinition<object, Functions<object>, Functions<object>>
   | CollectionsDefinition<CollectionKinds, Functions<object>, Functions<object>>;
@@ -85,7 +85,7 @@ export interface DefinedService<Commands, Queries> extends ServiceId {
   command<N extends Name<Commands>>(name: N, ...args: Arguments<Commands[N]>): Uint8Array;
   /** The bytes of a query. Throws a TypeError if the arguments are not plain data. */
   query<N extends Name<Queries>>(name: N, ...args: Arguments<Queries[N]>): Uint8Array;
-  /** A result that enough replicas vouched for, of the command or query of this name. Throws a `DecodeError`. */
+  /** Decodes a verified result of the command or query `name`. Throws a `DecodeError`. */
   decode<N extends Name<Commands & Queries>>(name: N, result: Uint8Array): Answer<(Commands & Queries)[N]>;
 }
 

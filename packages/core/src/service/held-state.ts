@@ -5,9 +5,9 @@ import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
 import { Transaction } from "./transaction.ts";
 
-/** A state that commands change as a whole or not at all. */
+/** A service's state, which each command changes atomically. */
 export interface HeldState<State> {
-  /** What checkpoints save of it. */
+  /** The state as pages, for checkpoints. */
   readonly pages: PagedState;
   /** Whether the cluster has the feature `plainReferences`. Set before the first command. */
   plainReferences: boolean;
@@ -17,15 +17,18 @@ export interface HeldState<State> {
   read<Result>(run: (state: State) => Result): Result;
 }
 
-/** How a state that is not plain data becomes bytes, and is made of them. */
+/** Serialization and deserialization of a state that is not plain data. */
 export interface Snapshots<State> {
-  /** New bytes, the same for equal states however they came about. */
+  /** Returns newly allocated bytes. Equal states must give equal bytes, regardless of their history. */
   readonly snapshot: (state: State) => Uint8Array;
   /** A new state that shares nothing with the bytes. */
   readonly restore: (bytes: Uint8Array) => State;
 }
 
-/** Plain data, snapshot as canonical JSON. A command costs what it touches; a query that changes the state throws. */
+/**
+ * A state of plain data, whose snapshot is canonical JSON. The cost of a command depends on the data that it
+ * touches. A query that tries to change the state throws.
+ */
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
   plainReferences = true;
@@ -63,9 +66,11 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 }
 
 /**
- * A state of any kind. Every command costs a snapshot of the whole state, so that one whose state has no snapshot fails
- * alone. With `plainReferences`, every command and query gets a newly restored state, so neither a query nor a reference that was kept
- * can change the state. Without that feature, the state is restored only after a command throws.
+ * A state of any type, with the service's own serialization. A snapshot of the whole state is taken after
+ * every command, so that a command that leaves an unserializable state fails, instead of a later checkpoint.
+ * With `plainReferences`, every command and query gets a newly restored state, so neither a query nor a
+ * retained reference can change the state. Without that feature, the state is restored only after a command
+ * throws.
  */
 export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
@@ -109,7 +114,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   }
 }
 
-/** New bytes even of a Buffer, whose `slice` is a view. */
+/** Copies bytes. `slice` would not do, because on a Buffer it returns a view. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }

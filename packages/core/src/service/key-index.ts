@@ -1,57 +1,59 @@
 import { encodeJson } from "./canonical-json.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 
-/** Bytes up to which keys share a node. */
+/** Encoded size above which a node is split. */
 const NODE_BYTES_MAX = 1_024;
-/** Keys that a node has at least before it is divided, however long they are. */
+/** A node with fewer keys than this is never split, however long the keys are. */
 const DIVIDED_MIN = 4;
 
-/** Keys in their order; above the lowest level each is the first that a node below may have, with the number of that node. */
+/**
+ * A leaf is a sorted list of keys. A branch lists, for each child, the lower bound of its keys and its id.
+ */
 type Leaf = string[];
 type Branch = [string, number][];
 
-/** What is known of a whole index. */
+/** The metadata of an index. */
 interface Head {
-  /** Keys. */
+  /** Number of keys. */
   readonly size: number;
-  /** The topmost node. */
+  /** Id of the root node. */
   readonly root: number;
   /** Levels above the leaves. */
   readonly height: number;
-  /** The next node has this number. */
+  /** Id of the next node to be created. */
   readonly next: number;
 }
 
 const EMPTY: Head = { size: 0, root: 0, height: 0, next: 1 };
 
-/** A branch on the way to a leaf, and which of its children is next. */
+/** A branch on the path to a leaf, and the index of the child that the path follows. */
 interface Step {
   readonly id: number;
   readonly branch: Branch;
   readonly at: number;
 }
 
-/** A leaf, and how it was found. */
+/** A leaf and the path from the root to the leaf. */
 interface Found {
   readonly steps: readonly Step[];
   readonly id: number;
   readonly leaf: Leaf;
-  /** It has the keys from here on; the first leaf has all before its end. */
+  /** Inclusive lower bound of the leaf's keys; empty for the first leaf. */
   readonly start: string;
-  /** Its keys are before this one; undefined in the last leaf. */
+  /** Exclusive upper bound of the leaf's keys; undefined for the last leaf. */
   readonly end: string | undefined;
 }
 
 /**
- * The keys of one collection in their order, which is that of their UTF-16 code units: a B+ tree whose nodes are values beside those of the
- * collection. A new key changes one node of about a kilobyte. The tree's shape depends on the order of the changes, which is the same at
- * all replicas.
+ * The keys of one collection, sorted by UTF-16 code units. The index is a B+ tree whose nodes are stored in
+ * the same map as the collection's values. A new key usually changes one node of about a kilobyte. The tree's
+ * shape depends on the order of the changes, which is the same at all replicas.
  */
 export class KeyIndex {
   readonly #values: CollectionChanges;
-  /** Before the number of a node. */
+  /** A node is stored under this prefix followed by its id, and the head under the prefix alone. */
   readonly #prefix: string;
-  /** Changes so far, for those who are reading keys meanwhile. */
+  /** Counts changes, so that an iterator can detect a change during the iteration. */
   #version = 0;
 
   constructor(values: CollectionChanges, prefix: string) {
@@ -63,7 +65,7 @@ export class KeyIndex {
     return this.#head.size;
   }
 
-  /** Adds a key that is not there. */
+  /** Adds a key, which must not be in the index yet. */
   add(key: string): void {
     const { steps, id, leaf } = this.#find((first) => first <= key);
     let { size, root, height, next } = this.#head;
@@ -90,7 +92,7 @@ export class KeyIndex {
     this.#change({ size, root, height, next });
   }
 
-  /** Removes a key that is there. */
+  /** Removes a key, which must be in the index. */
   remove(key: string): void {
     const { steps, id, leaf } = this.#find((first) => first <= key);
     const { size, next, ...top } = this.#head;
@@ -108,7 +110,10 @@ export class KeyIndex {
     this.#change({ size: size - 1, next, ...this.#lowered(top) });
   }
 
-  /** Keys from one on and before another, ascending. What is added or removed meanwhile counts, if its turn is still to come. */
+  /**
+   * Yields the keys in `[from, to)` in ascending order. Insertions and removals during the iteration are
+   * visible for keys that the iteration has not reached yet.
+   */
   *ascending(from: string, to?: string): Generator<string> {
     for (let start: string | undefined = from; start !== undefined; ) {
       const first: string = start;
@@ -119,13 +124,13 @@ export class KeyIndex {
         if (to !== undefined && key >= to) return;
         yield key;
         if (version === this.#version) continue;
-        start = `${key}\0`; // The next key that there can be.
+        start = `${key}\0`; // The smallest string after `key`.
         break;
       }
     }
   }
 
-  /** The same, descending. */
+  /** Like {@link ascending}, in descending order. */
   *descending(from: string, to?: string): Generator<string> {
     for (let end = to; end !== ""; ) {
       const last = end;
@@ -151,7 +156,7 @@ export class KeyIndex {
     this.#values.set(this.#prefix, encodeJson(head));
   }
 
-  /** The last leaf that begins where it should. */
+  /** Finds the last leaf whose lower bound satisfies `isBefore`, or else the first leaf. */
   #find(isBefore: (first: string) => boolean): Found {
     const { root, height } = this.#head;
     const steps: Step[] = [];
@@ -172,19 +177,22 @@ export class KeyIndex {
     return { steps, id, leaf: this.#read<Leaf>(id), start, end };
   }
 
-  /** A node, as new data. */
+  /** Reads a node. The result is a copy, which the caller may change. */
   #read<T extends Leaf | Branch>(id: number): T {
     return (this.#values.get(this.#prefix + id) ?? []) as unknown as T;
   }
 
-  /** Returns how many bytes it has. */
+  /** Writes a node and returns its encoded size. */
   #write(id: number, node: Leaf | Branch): number {
     const bytes = encodeJson(node);
     this.#values.set(this.#prefix + id, bytes);
     return bytes.length;
   }
 
-  /** Divides a node that is too large: its second half gets the next number, and the first key there is returned. */
+  /**
+   * Writes a node, and splits it if it is too large. After a split, the second half has the id `next` and its
+   * first key is returned. Returns null if there was no split.
+   */
   #store(id: number, node: Leaf | Branch, next: number): string | null {
     const bytes = this.#write(id, node);
     if (bytes <= NODE_BYTES_MAX || node.length < DIVIDED_MIN) return null;
@@ -195,7 +203,7 @@ export class KeyIndex {
     return typeof first === "string" ? first : first[0];
   }
 
-  /** Without branches at the top that have one child alone. */
+  /** Removes root branches that have a single child, and returns the resulting root and height. */
   #lowered({ root, height }: Pick<Head, "root" | "height">): Pick<Head, "root" | "height"> {
     if (height === 0) return { root, height };
     const branch = this.#read<Branch>(root);
@@ -206,7 +214,7 @@ export class KeyIndex {
   }
 }
 
-/** How many keys come before this one. */
+/** Number of keys in the sorted list `keys` that are less than `key`. */
 function countBefore(keys: readonly string[], key: string): number {
   let [low, high] = [0, keys.length];
   while (low < high) {

@@ -7,17 +7,17 @@ import { MalformedOperation, type Service, type ServiceId } from "./service.ts";
 
 /** Longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1024;
-/** Longest value, in bytes: with what a reply puts around it, it stays below the limit of a result. */
+/** Longest value, in bytes. The margin leaves room for a reply's overhead within the limit of a result. */
 export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
 
 const Tag = { Put: 1, Get: 2, Delete: 3 } as const;
 
-/** Keys in UTF-8: making texts of them would take as long as all the rest. */
+/** A decoded operation. Keys stay in UTF-8, because decoding them would double the cost of an operation. */
 type Operation =
   | { readonly tag: typeof Tag.Put; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly tag: typeof Tag.Get | typeof Tag.Delete; readonly key: Uint8Array };
 
-/** What the built-in service is called. */
+/** Name and version of the built-in service. */
 export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
 
 /** The built-in service: values under keys. A key is any well-formed text, a value any bytes. */
@@ -29,7 +29,7 @@ export class KeyValue implements Service {
     this.state = new PagedMap(options);
   }
 
-  /** Takes a put or a delete. */
+  /** Executes a put or a delete. */
   apply(operation: Uint8Array): Uint8Array {
     const decoded = decodeOperation(operation);
     switch (decoded.tag) {
@@ -42,7 +42,7 @@ export class KeyValue implements Service {
     }
   }
 
-  /** Takes a get. */
+  /** Executes a get. */
   query(question: Uint8Array): Uint8Array {
     const decoded = decodeOperation(question);
     if (decoded.tag !== Tag.Get) throw new MalformedOperation("a question that would change the state");
@@ -55,7 +55,10 @@ export class KeyValue implements Service {
   }
 }
 
-/** Sets a key's value. Throws {@link MalformedOperation} above a limit or on a key with a lone surrogate, as do the others. */
+/**
+ * Encodes a put. Like the other encoders, throws {@link MalformedOperation} if a size limit is exceeded or
+ * the key has a lone surrogate.
+ */
 export function encodePut(key: string, value: Uint8Array): Uint8Array {
   if (value.length > VALUE_BYTES_MAX) {
     throw new MalformedOperation(`a value of ${value.length} bytes, above ${VALUE_BYTES_MAX}`);

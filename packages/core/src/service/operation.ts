@@ -1,4 +1,4 @@
-/** The first byte of every operation: what the executor does with the bytes after it. */
+/** The first byte of an operation, which tells the executor how to handle the remaining bytes. */
 export const OperationKind = {
   /** `Service.apply`: may change the state. */
   Command: 0,
@@ -7,7 +7,7 @@ export const OperationKind = {
 } as const;
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind];
 
-/** The operation that asks for this: its kind and then its body, which only the service understands. */
+/** Encodes an operation: the kind, followed by the body, which only the service interprets. */
 export function encodeOperation(kind: OperationKind, body: Uint8Array): Uint8Array {
   const operation = new Uint8Array(1 + body.length);
   operation[0] = kind;
@@ -15,7 +15,7 @@ export function encodeOperation(kind: OperationKind, body: Uint8Array): Uint8Arr
   return operation;
 }
 
-/** An operation taken apart, its body as a view; null if it is of no kind that there is. */
+/** Splits an operation into its kind and a view of its body. Returns null if the kind is unknown. */
 export function decodeOperation(
   operation: Uint8Array,
 ): { readonly kind: OperationKind; readonly body: Uint8Array } | null {

@@ -5,33 +5,33 @@ import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { Writer } from "../wire/writer.ts";
 import { MalformedOperation, type PagedState } from "./service.ts";
 
-/** A text, or its bytes in UTF-8, which must be those of a text. */
+/** A key as a string or as bytes. The bytes must be valid UTF-8. */
 type Key = string | Uint8Array;
 
-/** Pages of a map that does not say otherwise: 100,000 entries are 400 to a page. */
+/** Default number of pages. With 100,000 entries, a page holds about 400. */
 const PAGES = 256;
 
 interface Copy {
   readonly entries: Entries;
-  /** The page that is being copied: those before it are there. */
+  /** Index of the page that is being copied. All earlier pages have been copied. */
   page: number;
   /** Copies the next entry. */
   readonly steps: Iterator<void>;
 }
 
 /**
- * A map from text to bytes, spread over a fixed number of pages by a hash of the key. Replicas need the same number of
- * pages. The hash is no secret: who picks colliding keys makes one page large, and checkpoints slower, but no worse than
- * a state of one page.
+ * A map from text to bytes, spread over a fixed number of pages by a hash of the key. All replicas must use
+ * the same number of pages. The hash is public: a client that picks colliding keys can make one page large
+ * and checkpoints slower, but no slower than for a state of one page.
  */
 export class PagedMap implements PagedState {
   readonly pageCount: number;
   #pages: Map<string, Uint8Array>[];
   readonly #dirty: Uint8Array;
   #size = 0;
-  /** Where the entries are, once they have moved there. */
+  /** The map that holds the entries after `moveInto`; null before. */
   #entries: Entries | null = null;
-  /** Where they are being copied before that. */
+  /** The progress of the incremental copy (`copyInto`) that precedes `moveInto`. */
   #copy: Copy | null = null;
 
   constructor(options: { readonly pageCount?: number } = {}) {
@@ -68,8 +68,9 @@ export class PagedMap implements PagedState {
   }
 
   /**
-   * Sets a value, and says whether the key had one. The bytes may be kept as they are, unless they are a view of something larger:
-   * copy what changes later. Throws {@link MalformedOperation} for a key with a lone surrogate, which has no bytes.
+   * Sets a value, and returns whether the key existed. The map may retain `value` without copying it, so the
+   * caller must not change it afterwards. Throws {@link MalformedOperation} for a key with a lone surrogate,
+   * which has no encoding in UTF-8.
    */
   put(key: Key, value: Uint8Array): boolean {
     if (!isText(key)) throw new MalformedOperation("a key with half of a surrogate pair");
@@ -120,7 +121,10 @@ export class PagedMap implements PagedState {
     return out.finish();
   }
 
-  /** Throws {@link DecodeError}, and leaves the map as it was, unless these are the pages of a map of as many pages. */
+  /**
+   * Replaces the content. Throws {@link DecodeError}, and leaves the map unchanged, unless `pages` are valid
+   * pages of a map with the same page count.
+   */
   load(pages: readonly Uint8Array[]): void {
     if (pages.length !== this.pageCount) {
       throw new DecodeError(`${pages.length} pages for a map of ${this.pageCount}`);
@@ -135,12 +139,14 @@ export class PagedMap implements PagedState {
   *#copying(entries: Entries): Generator<void> {
     for (const [index, page] of this.#pages.entries()) {
       (this.#copy as Copy).page = index;
-      // What is added to the page meanwhile comes too.
+      // The iterator of a `Map` also visits entries that are added during the copy.
       for (const [key, value] of page) yield void entries.put(encodeUtf8(key), value);
     }
   }
 
-  /** Where a change of this page has to be made as well. */
+  /**
+   * The target of the copy in progress, if the copy has reached this page and so needs the page's changes.
+   */
   #copyOf(index: number): Entries | undefined {
     return this.#copy !== null && index <= this.#copy.page ? this.#copy.entries : undefined;
   }
@@ -156,7 +162,7 @@ export class PagedMap implements PagedState {
     return this.#pages[pageIndex(key, this.pageCount)] as Map<string, Uint8Array>;
   }
 
-  /** What would lie on a page: looks at all entries. */
+  /** Reconstructs a page after `moveInto`, by scanning all entries. */
   #found(entries: Entries, index: number): Map<string, Uint8Array> {
     const page = new Map<string, Uint8Array>();
     for (const entry of entries.entries()) {
@@ -201,7 +207,10 @@ function pageIndex(key: string, pageCount: number): number {
   return ((hash ^ (hash >>> 13)) >>> 0) % pageCount;
 }
 
-/** The order of the texts' UTF-8 bytes, which is that of their code points; `<` would compare halves of pairs. */
+/**
+ * Compares strings by their UTF-8 bytes, which is the order of code points. `<` compares UTF-16 code units,
+ * and so orders surrogate pairs differently.
+ */
 function compareInUtf8(a: string, b: string): number {
   const common = Math.min(a.length, b.length);
   for (let i = 0; i < common; i += 1) {
@@ -212,7 +221,7 @@ function compareInUtf8(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Code units in the order of code points: halves of pairs, which stand for what is above U+FFFF, come last. */
+/** Ranks a code unit in the order of code points: surrogates, which encode points above U+FFFF, come last. */
 function rank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit >= 0xe000 ? unit - 0x800 : unit + 0x2000;

@@ -1,6 +1,6 @@
 import type { Entries } from "../state-tree/state-tree.ts";
 
-/** Which service it is. The same commands lead to the same state only under the same version of its rules. */
+/** Identifies a service. The same commands lead to the same state only under the same version. */
 export interface ServiceId {
   readonly name: string;
   readonly version: string;
@@ -11,7 +11,7 @@ export interface ServiceId {
  * and the same pages at every replica: no clock, no randomness, no IO, no dependence on platform or locale.
  */
 export interface Service {
-  /** Absent if its author does not say: such a service runs only in a cluster whose genesis names none. */
+  /** Optional. A service without an id runs only in a cluster whose genesis names no service. */
   readonly id?: ServiceId;
   /**
    * Executes one operation and returns its result. A throw becomes the same failed outcome at every replica, and must
@@ -29,19 +29,19 @@ export interface PagedState {
   readonly pageCount: number;
   /** The pages changed since the last call, in ascending order. After construction or `load`: every page. */
   takeDirty(): readonly number[];
-  /** A page's bytes: a function of the state alone, never of how it came about. */
+  /** A page's bytes. They must depend only on the current state, not on its history. */
   page(index: number): Uint8Array;
   /** Replaces the whole state. The bytes were proven by a checkpoint certificate. */
   load(pages: readonly Uint8Array[]): void;
   /**
-   * For a state that is a map, and may grow large: from now on its entries lie in this one, those that it has already among them.
-   * They are then hashed, saved and sent to others entry by entry, and change under the service when another state is taken over;
-   * pages are not asked for any more.
+   * For a state that is a map and may grow large: moves all entries into `entries`, which holds the state
+   * from then on. The replica then hashes, saves and transfers the entries itself and no longer asks for
+   * pages. A state transfer replaces the content of `entries` without calling the service.
    */
   moveInto?(entries: Entries): void;
   /**
-   * Before that, while commands are executed: copies so many more entries there, and from then on what changes of them. Returns whether all
-   * are there.
+   * Prepares `moveInto` incrementally while commands execute: copies up to `count` more entries into
+   * `entries`, and mirrors later changes of copied entries. Returns whether all entries are copied.
    */
   copyInto?(entries: Entries, count: number): boolean;
   /**
@@ -51,7 +51,7 @@ export interface PagedState {
   setFeatureLevel?(featureLevel: number): void;
 }
 
-/** The operation or question is not one that the service knows how to read. The client's fault, and the state is as it was. */
+/** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */
 export class MalformedOperation extends Error {
   override readonly name = "MalformedOperation";
 }

@@ -4,22 +4,24 @@ import type { PagedState } from "./service.ts";
 /** Bytes in every page but the last: 64 KiB. */
 const PAGE_BYTES = 65_536;
 
-/** What is cut into pages: a state that has bytes. */
+/** A state that can be serialized as a whole. */
 export interface Snapshotted {
-  /** A function of the state alone. */
+  /** Serializes the state. The bytes must depend only on the current state, not on its history. */
   snapshot(): Uint8Array;
-  /** Replaces the whole state. Throws {@link DecodeError}, and changes nothing, unless these are a state's bytes. */
+  /**
+   * Replaces the whole state. Throws {@link DecodeError}, and changes nothing, if the snapshot is invalid.
+   */
   restore(bytes: Uint8Array): void;
 }
 
 /**
- * A state's snapshot, cut every 64 KiB. A checkpoint costs a snapshot of the whole state, and a change in length makes
- * all pages after it new: a large state belongs in a paged map.
+ * A state's snapshot, cut into pages of 64 KiB. Every checkpoint serializes the whole state, and a change in
+ * length dirties all later pages, so a large state should use a paged map instead.
  */
 export class SnapshotPages implements PagedState {
   readonly #state: Snapshotted;
   #current: Uint8Array | null = null;
-  /** As of the last `takeDirty`; null if every page is new. */
+  /** The snapshot at the last call of `takeDirty`; null if all pages count as dirty. */
   #taken: Uint8Array | null = null;
 
   constructor(state: Snapshotted) {
@@ -35,7 +37,7 @@ export class SnapshotPages implements PagedState {
     this.#current = null;
   }
 
-  /** Exactly the pages whose bytes are not what they were. */
+  /** Returns exactly the pages whose bytes differ from their bytes at the last call. */
   takeDirty(): readonly number[] {
     const bytes = this.#bytes();
     const dirty: number[] = [];

@@ -40,7 +40,7 @@ export class TypedService<State> implements Service {
   apply(operation: Uint8Array): Uint8Array {
     const run = parseCall(operation, this.#parts.commands);
     this.#isProvisional = false;
-    // The result is encoded before the change is final: a result that cannot be told undoes its command.
+    // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
     return this.#held.change((state) => encodeResult(this.#checkResult(run(state))));
   }
 

@@ -7,11 +7,14 @@ interface Place {
   readonly id: number;
   readonly depth: number;
   readonly isBranch: boolean;
-  /** Null for a root: what it says counts. */
+  /** The expected digest. Null for the root, whose content is not checked against a digest. */
   readonly digest: Digest | null;
 }
 
-/** Reads all nodes below a root that are not in `seen`, and gives the numbers of those that are missing or not what their digests say. */
+/**
+ * Walks the tree below `root` and yields the ids of nodes that are missing or do not match their digests.
+ * Nodes in `seen` are skipped, and visited nodes are added to `seen`.
+ */
 export function* findDamage(
   store: Pick<NodeStore, "read">,
   root: number,
@@ -27,7 +30,7 @@ export function* findDamage(
   }
 }
 
-/** What is below a node; null if it is damaged. */
+/** Reads and verifies a node. Returns its children, or null if the node is missing or damaged. */
 function read(store: Pick<NodeStore, "read">, place: Place, hash: Hash): readonly Place[] | null {
   try {
     const bytes = store.read(place.id);

@@ -3,30 +3,33 @@ import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { SavedNodes } from "./node-store.ts";
 
-/** A checkpoint on the disk, as far as it says which nodes are its own. */
+/** A saved checkpoint and the range of node ids that it may use. */
 export interface NodeRange {
   readonly seq: SequenceNumber;
-  /** All nodes that it has have numbers below. */
+  /** All nodes of the checkpoint have ids below `end`. */
   readonly end: number;
 }
 
-/** Nodes that a checkpoint was the first to lack. */
+/** Nodes that earlier checkpoints may contain and that checkpoint `seq` no longer contains. */
 interface Dropped {
   readonly seq: SequenceNumber;
   readonly ids: readonly number[];
 }
 
-/** In place of a sequence number: no checkpoint needs these nodes. */
+/** Marker in place of a sequence number: no checkpoint needs the listed nodes. */
 const NOBODY = 0;
-/** The same: these are loose, the first and the last of each run. */
+/** Marker in place of a sequence number: the list holds the loose nodes, as first and last id of each run. */
 const LOOSE = COUNTER_MAX;
 
-/** The nodes on a disk that the newest checkpoint does not have, and an earlier one does that is kept. For drivers. */
+/**
+ * Tracks nodes on disk that the newest checkpoint no longer contains, until no retained checkpoint needs
+ * them. A driver calls `add` for each saved checkpoint, and deletes the nodes that `take` returns.
+ */
 export class NodeGarbage {
   #dropped: readonly Dropped[] = [];
   #loose: readonly number[] = [];
 
-  /** What {@link encode} gave. */
+  /** Decodes the output of {@link encode}. */
   static decode(bytes: Uint8Array): NodeGarbage {
     const garbage = new NodeGarbage();
     const input = new Reader(bytes);
@@ -41,12 +44,17 @@ export class NodeGarbage {
     return garbage;
   }
 
-  /** Nodes of a state that was being fetched when the newest checkpoint was taken, ascending: it does not have them. */
+  /**
+   * Ascending ids of the nodes of a state that was being fetched when the newest checkpoint was taken. That
+   * checkpoint does not contain these nodes.
+   */
   get loose(): readonly number[] {
     return this.#loose;
   }
 
-  /** `free` are nodes that {@link take} gave, and that may still be there. */
+  /**
+   * Encodes the lists. `free` holds ids that {@link take} returned and whose deletion may not be complete.
+   */
   encode(free: readonly number[] = []): Uint8Array {
     const out = new Writer(1_024);
     const dropped = [...this.#dropped, { seq: NOBODY, ids: free }, { seq: LOOSE, ids: runsOf(this.#loose) }];
@@ -59,8 +67,8 @@ export class NodeGarbage {
   }
 
   /**
-   * A checkpoint is saved. `existing` gives the numbers of all nodes on the disk, ascending: it is asked for only if the checkpoint says all
-   * that it has.
+   * Records a saved checkpoint. `existing` returns the ids of all nodes on disk in ascending order. It is
+   * called only if the checkpoint lists all its nodes in `only`.
    */
   add(
     seq: SequenceNumber,
@@ -85,12 +93,16 @@ export class NodeGarbage {
     this.#loose = this.#loose.filter((id) => id < end);
   }
 
-  /** Takes the nodes off the books that may be deleted: none of these checkpoints has them, and the newest neither. */
+  /**
+   * Removes and returns the ids of the nodes that may be deleted, because neither the newest checkpoint nor
+   * any checkpoint in `kept` contains them.
+   */
   take(kept: readonly NodeRange[]): readonly number[] {
     const free: number[] = [];
     const left: Dropped[] = [];
     for (const { seq, ids } of this.#dropped) {
-      // Numbers are given in order, and a node was there until `seq`: a checkpoint before that has it if it has higher numbers.
+      // Ids are assigned in increasing order, and these nodes were in the tree until `seq`. An earlier
+      // checkpoint therefore contains such a node if the node's id is below the checkpoint's `end`.
       const end = kept.reduce((most, table) => (table.seq < seq ? Math.max(most, table.end) : most), 0);
       for (const id of ids) if (id >= end) free.push(id);
       const needed = ids.filter((id) => id < end);
@@ -109,7 +121,7 @@ function* without(existing: Iterable<number>, only: Float64Array): Generator<num
   }
 }
 
-/** The first and the last of numbers that follow each other, again and again. */
+/** Compresses ascending ids into the first and the last id of each run of consecutive ids. */
 function runsOf(ids: readonly number[]): readonly number[] {
   const runs: number[] = [];
   for (const [at, id] of ids.entries()) {

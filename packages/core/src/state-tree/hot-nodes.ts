@@ -3,27 +3,28 @@ import type { Hash } from "../wire/value.ts";
 import { Branch, decodeRecord, encodeBranch, encodedIn, encodeRecord, type Node, Page } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
 
-/** Bytes of nodes that memory holds although the disk has them: 96 MiB. */
+/** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;
-/** What the runtime needs for a node, beside a page's bytes: for the page, and for a branch with its children. */
+/** Estimated heap overhead of a page beyond its bytes, and below, of a branch with its children. */
 const PAGE_OVERHEAD = 300;
 const BRANCH_OVERHEAD = 3_000;
 
-/** The disk does not give back what was written to it. */
+/** A node on disk is missing, unreadable or does not match its digest. */
 export class DamagedStateError extends Error {
   override readonly name = "DamagedStateError";
 }
 
 /**
- * The nodes of all trees of one replica, where only those that are in use take up memory: the others are on the disk, and are read when
- * they are needed. Whatever comes back is compared with its digest.
+ * The cache of tree nodes, shared by all state trees of one replica. Nodes that were not used recently are
+ * evicted (clock algorithm) and read from disk on demand. A node that is read from disk is verified against
+ * the digest in its parent.
  */
 export class HotNodes {
   readonly hash: Hash;
   readonly #store: NodeStore;
   readonly #bytesMax: number;
   #next: number;
-  /** Nodes that memory holds and the disk has too. */
+  /** The cached nodes that are also on disk, and so may be evicted. */
   readonly #ring: Node[] = [];
   #hand = 0;
   #bytes = 0;
@@ -36,22 +37,28 @@ export class HotNodes {
     this.#next = store.end;
   }
 
-  /** No node has a number from here on. */
+  /** The next node id to be assigned. All existing nodes have lower ids. */
   get end(): number {
     return this.#next;
   }
 
-  /** Throws what was thrown before, if anything was: a service may have caught it, and what it did then counts for nothing. */
+  /**
+   * Rethrows an earlier {@link DamagedStateError}, if there was one. A service may have caught that error,
+   * and the service's results after the error must not be used.
+   */
   check(): void {
     if (this.#damage !== null) throw this.#damage;
   }
 
-  /** Bytes that memory holds although the disk has them. */
+  /** Estimated size of the cached nodes that are also on disk. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** A page's entries. They stay what they are, but do not stay in memory for ever: keep them no longer than a moment. */
+  /**
+   * A page's bytes, loaded into the cache if necessary. Do not retain the result: the bytes stay valid, but a
+   * reference keeps them in memory after eviction.
+   */
   bytesOf(page: Page): Uint8Array {
     page.isUsed = true;
     if (page.bytes !== null) return page.bytes;
@@ -61,7 +68,10 @@ export class HotNodes {
     return bytes;
   }
 
-  /** What a node's digest is over, for somebody who needs it just once: a page's entries, or what a branch says of its children. */
+  /**
+   * The bytes that a node's digest covers: a page's entries, or a branch's summaries of its children. The
+   * node is not added to the cache.
+   */
   peek(node: Node): Uint8Array {
     if (node instanceof Page && node.bytes !== null) return node.bytes;
     if (node instanceof Branch && node.cells !== null) return encodeBranch(node.cells, node.depth);
@@ -71,13 +81,13 @@ export class HotNodes {
     return bytes;
   }
 
-  /** These are needed next: the disk may read those side by side that memory does not hold. */
+  /** Hints that these nodes are needed next, so that the store can read the uncached ones in parallel. */
   prefetch(nodes: readonly Node[]): void {
     const cold = nodes.filter((node) => (node instanceof Page ? node.bytes : node.cells) === null);
     this.#store.prefetch?.(cold.map(({ id }) => id));
   }
 
-  /** What is in the places of a branch. */
+  /** A branch's cells, loaded into the cache if necessary. */
   cellsOf(branch: Branch): Node[] {
     branch.isUsed = true;
     if (branch.cells !== null) return branch.cells;
@@ -87,7 +97,7 @@ export class HotNodes {
     return cells;
   }
 
-  /** The same for somebody who needs them just once: nothing that is in use has to leave memory for them. */
+  /** Like {@link cellsOf}, but does not add the branch to the cache, so no other node is evicted. */
   peekCells(branch: Branch): Node[] {
     if (branch.cells !== null) return branch.cells;
     const { encoded, cells } = this.#open(branch.id, branch.depth);
@@ -95,7 +105,7 @@ export class HotNodes {
     return cells;
   }
 
-  /** The root that has this number. Throws {@link DamagedStateError}. */
+  /** Loads the root with this id. Throws {@link DamagedStateError}. */
   rootAt(id: number): Branch {
     const { encoded, cells } = this.#open(id, 0);
     const root = new Branch(0, cells, null);
@@ -106,12 +116,12 @@ export class HotNodes {
     return root;
   }
 
-  /** Puts a page that has its digest onto the disk. Memory may let it go from then on. */
+  /** Writes a page whose digest is set to the store. The page may be evicted afterwards. */
   save(page: Page): void {
     this.#save(page, page.bytes as Uint8Array);
   }
 
-  /** Gives a branch its digest and puts it onto the disk, after all that is below it. */
+  /** Computes a branch's digest and writes the branch to the store. Its children must be written already. */
   seal(branch: Branch): void {
     const cells = branch.cells as Node[];
     measure(branch, cells);
@@ -120,7 +130,7 @@ export class HotNodes {
     this.#save(branch, record);
   }
 
-  /** Puts a node that was fetched onto the disk, and does not hold it. */
+  /** Writes a node that was fetched from a peer to the store, without caching the node. */
   deposit(node: Node, record: Uint8Array): void {
     this.#write(node, record);
     if (node instanceof Branch) node.cells = null;
@@ -142,11 +152,11 @@ export class HotNodes {
   #hold(node: Node): void {
     this.#ring.push(node);
     this.#bytes += weigh(node);
-    // The one that has just come is needed, whatever the limit is.
+    // The last remaining node is never evicted, whatever the limit is: the caller needs the node just added.
     while (this.#bytes > this.#bytesMax && this.#ring.length > 1) this.#sweep();
   }
 
-  /** Looks at one node: lets it go unless it was used since the last look. */
+  /** One step of the clock algorithm: evicts the node at the hand unless it was used since the last visit. */
   #sweep(): void {
     if (this.#hand >= this.#ring.length - 1) this.#hand = 0;
     const node = this.#ring[this.#hand] as Node;
@@ -192,7 +202,7 @@ export class HotNodes {
   }
 }
 
-/** Sums up what is below a branch. */
+/** Sets a branch's `length` and `pages` to the totals of its children. */
 export function measure(branch: Branch, cells: readonly Node[]): void {
   branch.length = 0;
   branch.pages = 0;

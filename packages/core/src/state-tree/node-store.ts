@@ -1,25 +1,32 @@
 /**
- * Where a state's tree has its nodes, so that memory need not hold them: the driver's. A number is written once, and what it names never
- * changes. What has been written can be read at once, and is durable before the next checkpoint that is saved.
+ * The driver's storage for the nodes of the state tree, which lets the state be larger than memory. Each id
+ * is written once, and its content never changes. A written node is readable at once, and is durable before
+ * the next saved checkpoint.
  */
 export interface NodeStore {
-  /** No node of an earlier life has a number from here on. */
+  /** All nodes written before this process started have ids below `end`. */
   readonly end: number;
-  /** Numbers of the nodes that an earlier life wrote and no checkpoint has, ascending. They stay until they are told to be dropped. */
+  /**
+   * Ascending ids of nodes that were written before this process started and belong to no checkpoint. They
+   * stay on disk until a checkpoint lists them as dropped.
+   */
   readonly left: readonly number[];
-  /** Whether so much waits for the disk that what is not urgent should wait too. */
+  /** Whether the backlog of writes is so large that work that is not urgent should be postponed. */
   readonly isBehind: boolean;
-  /** What was written under this number; undefined if there is nothing. A copy, which the caller may keep. */
+  /** Returns a copy of the node's bytes, which the caller may keep, or undefined if there is no such node. */
   read(id: number): Uint8Array | undefined;
-  /** A hint: these will be read next. */
+  /** Hints that these nodes will be read next. */
   prefetch?(ids: readonly number[]): void;
-  /** The bytes must not change afterwards. `former` is the number of a page that has much in common with this one, if it is still there. */
+  /**
+   * Writes a node. The caller must not change `bytes` afterwards. `former` is the id of a similar page, which
+   * may have been deleted since.
+   */
   write(id: number, bytes: Uint8Array, former?: number): void;
-  /** A hint: what was written so far is of a state that is being fetched, and need not make way for the log. */
+  /** Hints that the writes so far belong to a state transfer, and need not yield to writes of the log. */
   hurry?(): void;
 }
 
-/** For replicas without a disk. */
+/** A node store in memory, for replicas without a disk. */
 export class MemoryNodes implements NodeStore {
   readonly end: number = 1;
   readonly left: readonly number[] = [];
@@ -35,14 +42,17 @@ export class MemoryNodes implements NodeStore {
   }
 }
 
-/** What a checkpoint means for the nodes on the disk. */
+/** The information about a checkpoint that garbage collection of nodes needs. */
 export interface SavedNodes {
-  /** All nodes of the checkpoint have numbers below. */
+  /** All nodes of the checkpoint have ids below `end`. */
   readonly end: number;
-  /** Those that the checkpoint before may have, and this one has not. */
+  /** Ids of nodes that the previous checkpoint may contain and this checkpoint does not. */
   readonly dropped: readonly number[];
-  /** Nodes below `end` that no checkpoint has, ascending: of a state that is being fetched. A restart must know of them. */
+  /**
+   * Ascending ids below `end` of nodes that belong to a state transfer in progress and to no checkpoint. The
+   * list must survive a restart.
+   */
   readonly loose?: readonly number[];
-  /** If it is given: all that this checkpoint has, ascending. No others belong to it. */
+  /** If present, the complete list of this checkpoint's node ids, in ascending order. */
   readonly only?: Float64Array;
 }

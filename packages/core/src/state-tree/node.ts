@@ -4,39 +4,42 @@ import { Leaf } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 
-/** Bits of a path that one branch tells apart. */
+/** Number of bits of a path that one branch consumes. */
 export const BRANCH_BITS = 4;
-/** Places in a branch. */
+/** Number of cells (child positions) in a branch. */
 export const CELLS: number = 2 ** BRANCH_BITS;
-/** Bits of a path: as many as a digest has. */
+/** Length of a path in bits, which is the length of a digest. */
 const PATH_BITS = 256;
-/** Most bytes that one page has: its one entry may be larger than a page should be. */
+/** Hard limit on the size of a page. A page with a single entry may exceed the usual page size. */
 export const PAGE_BYTES_LIMIT = 524_288;
 
 const IS_BRANCH = 8;
 const CHILD_BYTES = 43;
 const ID_BYTES = 6;
-/** Of what a branch says of its children. */
+/** Maximum size of an encoded branch, without the ids of its children. */
 export const BRANCH_BYTES_MAX: number = 1 + CELLS * CHILD_BYTES;
 
-/** What a tree marks the nodes with that it has made since it was last captured. */
+/** A token that marks the nodes that a tree has created since its last capture (snapshot). */
 export type Owner = object;
 
-/** The entries whose paths begin alike. Once it is captured it never changes, but for where its bytes are. */
+/**
+ * A leaf of the state tree: the entries whose paths share a prefix. After a capture the content is immutable,
+ * although the bytes may be evicted from memory and loaded again.
+ */
 export class Page {
-  /** Bits that the paths have in common: at least one. */
+  /** Length in bits of the prefix that the paths share: at least 1. */
   readonly depth: number;
-  /** Who may still change its bytes: null is nobody. See `StateTree`. */
+  /** The token of the tree that may still change the bytes in place, or null. See `StateTree`. */
   readonly owner: Owner | null;
   readonly length: number;
-  /** Null while only the disk has them. To be read by `HotNodes.bytesOf`. */
+  /** Null while the bytes are only on disk. Read them through `HotNodes.bytesOf`. */
   bytes: Uint8Array | null;
   digest: Digest | null = null;
-  /** Its number on the disk; 0 while it is not there. */
+  /** The page's id in the node store; 0 until the page is written. */
   id = 0;
-  /** The number of a page on the disk that has much in common with it, or once was there; 0 if none is known. */
+  /** Id of a similar page that is or was on disk; 0 if none is known. */
   former = 0;
-  /** It was read lately. */
+  /** Whether the page was read recently, which protects it from eviction. */
   isUsed = false;
 
   constructor(fields: Pick<Page, "depth" | "owner" | "length" | "bytes">) {
@@ -48,16 +51,16 @@ export class Page {
 }
 
 /**
- * Tells sixteen continuations of a path apart. A page or a branch for each; a page whose paths have fewer bits in common
- * takes up two, four or eight places that follow each other.
+ * An inner node of the state tree, with one cell for each value of the next four bits of a path. Each cell
+ * holds a page or a branch. A page with a shorter prefix occupies two, four or eight adjacent cells.
  */
 export class Branch {
   /** A multiple of {@link BRANCH_BITS}. */
   readonly depth: number;
   readonly owner: Owner | null;
-  /** Null while only the disk has them. To be read by `HotNodes.cellsOf`. */
+  /** Null while the cells are only on disk. Read them through `HotNodes.cellsOf`. */
   cells: Node[] | null;
-  /** Null while something below it has changed; what follows counts only with it. */
+  /** Null until the branch is sealed. `length` and `pages` are valid only when the digest is set. */
   digest: Digest | null = null;
   /** Bytes of all pages below. */
   length = 0;
@@ -75,18 +78,18 @@ export class Branch {
 
 export type Node = Page | Branch;
 
-/** What a branch says of a node below it: enough to fetch it, and to know it when it has come. */
+/** A branch's description of one child, which suffices to fetch the child and to verify it. */
 export interface ChildSummary {
   readonly cell: number;
   readonly depth: number;
   readonly isBranch: boolean;
   readonly digest: Digest;
-  /** Of all pages in it. */
+  /** Total bytes of the pages in the child's subtree. */
   readonly length: number;
   readonly pages: number;
 }
 
-/** The different nodes in the places of a branch, each with its first place. */
+/** Yields each distinct child of a branch with the index of its first cell. */
 export function* childrenOf(cells: readonly Node[], depth: number): Generator<readonly [number, Node]> {
   for (let cell = 0; cell < CELLS; ) {
     const node = present(cells[cell], "a node in every place");
@@ -95,39 +98,42 @@ export function* childrenOf(cells: readonly Node[], depth: number): Generator<re
   }
 }
 
-/** The same without their places. */
+/** The distinct children of a branch, in the order of their cells. */
 export function distinct(cells: readonly Node[]): Node[] {
   return cells.filter((node, cell) => cell === 0 || node !== cells[cell - 1]);
 }
 
-/** Places that a node with so many common bits takes up in a branch of this depth. */
+/** Number of cells that a node of depth `depth` occupies in a branch of depth `branch`. */
 export function spanOf(branch: number, depth: number): number {
   return CELLS >> (depth - branch);
 }
 
-/** Puts a node into all the places that are its own, in a branch of this depth. */
+/** Stores a node in all cells that it occupies, starting at `cell`, in a branch of depth `branch`. */
 export function place(cells: Node[], branch: number, cell: number, node: Node): void {
   const span = spanOf(branch, node.depth);
   for (let at = cell; at < cell + span; at += 1) cells[at] = node;
 }
 
-/** The bit of a path after so many. */
+/** The bit of a path at index `depth`, counted from the most significant bit. */
 export function bitOf(path: Digest, depth: number): number {
   return (path.charCodeAt(depth >> 3) >> (7 - (depth & 7))) & 1;
 }
 
-/** The place in a branch of this depth that a path leads to. */
+/** Index of the cell that a path selects in a branch of this depth. */
 export function cellOf(path: Digest, depth: number): number {
   const byte = path.charCodeAt(depth >> 3);
   return (depth & BRANCH_BITS) === 0 ? byte >> BRANCH_BITS : byte & (CELLS - 1);
 }
 
-/** What a branch's digest is over. Its children have digests. */
+/** Encodes the bytes that a branch's digest covers. All children must have digests. */
 export function encodeBranch(cells: readonly Node[], depth: number): Uint8Array {
   return writeBranch(distinct(cells), depth).finish();
 }
 
-/** A branch as it is on the disk: what its digest is over, and then its children's numbers there, which are a matter of this replica alone. */
+/**
+ * Encodes a branch for the disk. `encoded` is the part that the digest covers. `record` is that part followed
+ * by the ids of the children, which are local to this replica and therefore not hashed.
+ */
 export function encodeRecord(
   cells: readonly Node[],
   depth: number,
@@ -149,7 +155,10 @@ export function encodedIn(record: Uint8Array): Uint8Array {
   return record.subarray(0, record.length - children * ID_BYTES);
 }
 
-/** The part of a record that the branch's digest is over, and the children as they are on the disk. Throws {@link DecodeError}. */
+/**
+ * Decodes a branch's disk record into the part that the digest covers and stubs for the children. Throws
+ * {@link DecodeError}.
+ */
 export function decodeRecord(
   record: Uint8Array,
   depth: number,
@@ -167,7 +176,7 @@ export function decodeRecord(
   return { encoded, cells };
 }
 
-/** What a branch of this depth says of its children. Throws {@link DecodeError}. */
+/** Decodes the child summaries of a branch of this depth. Throws {@link DecodeError}. */
 export function decodeBranch(bytes: Uint8Array, depth: number): readonly ChildSummary[] {
   const input = new Reader(bytes);
   const children = readBranch(input, depth);
@@ -175,7 +184,7 @@ export function decodeBranch(bytes: Uint8Array, depth: number): readonly ChildSu
   return children;
 }
 
-/** A node of which no more is known than what the branch above it says. */
+/** Creates a node from its summary, without loading its content. */
 export function stubOf({ depth, isBranch, digest, length, pages }: ChildSummary): Node {
   const node = isBranch
     ? new Branch(depth, null, null)

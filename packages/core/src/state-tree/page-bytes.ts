@@ -1,21 +1,21 @@
 import { Leaf } from "../wire/merkle.ts";
 import { DecodeError } from "../wire/reader.ts";
 
-/** Before a key: its length in 16 bits, the value's in 32, lowest byte first. */
+/** Size of an entry's header: the key's length (16 bits) and the value's length (32 bits), little-endian. */
 const HEAD_BYTES = 6;
-/** A page begins with its tag. */
+/** Offset of the first entry, which follows the page's one-byte tag. */
 export const FIRST = 1;
 
 /** A page without entries. */
 export const EMPTY_PAGE: Uint8Array = Uint8Array.of(Leaf.TreePage);
 
-/** What a page holds: one value under one key. Both are views. */
+/** A key and its value. Both are views into the page's bytes. */
 export interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** Where this key's entry begins; if there is none, the complement (`~`) of where it belongs. */
+/** The offset of the key's entry or, if the key is absent, the complement (`~`) of its insertion offset. */
 export function findEntry(page: Uint8Array, key: Uint8Array): number {
   let at = FIRST;
   while (at < page.length) {
@@ -26,7 +26,7 @@ export function findEntry(page: Uint8Array, key: Uint8Array): number {
   return ~at;
 }
 
-/** A view of the value of the entry that begins here. */
+/** A view of the value of the entry at offset `at`. */
 export function valueAt(page: Uint8Array, at: number): Uint8Array {
   return page.subarray(at + HEAD_BYTES + keyLength(page, at), endOf(page, at));
 }
@@ -46,7 +46,7 @@ export function withEntry(page: Uint8Array, found: number, { key, value }: Entry
   return next;
 }
 
-/** A new page without the entry that begins here. */
+/** A copy of the page without the entry at offset `at`. */
 export function withoutEntry(page: Uint8Array, at: number): Uint8Array {
   const rest = endOf(page, at);
   const next = new Uint8Array(page.length - (rest - at));
@@ -60,7 +60,7 @@ export function isIndivisible(page: Uint8Array): boolean {
   return page.length === FIRST || endOf(page, FIRST) === page.length;
 }
 
-/** Two pages with the entries of one: those of which `second` says so go to the second. */
+/** Splits a page in two. Entries whose key satisfies `second` go to the second page. */
 export function divide(
   page: Uint8Array,
   second: (key: Uint8Array) => boolean,
@@ -74,7 +74,7 @@ export function divide(
   return [pageOf(runs[0]), pageOf(runs[1])];
 }
 
-/** A new page with the entries of two, which have no key in common. */
+/** Merges two pages that have no key in common into a new page. */
 export function unite(a: Uint8Array, b: Uint8Array): Uint8Array {
   const runs: Uint8Array[] = [];
   let [i, j] = [FIRST, FIRST];
@@ -95,7 +95,7 @@ export function* entriesOf(page: Uint8Array): Generator<Entry> {
   }
 }
 
-/** Throws {@link DecodeError} unless the bytes are a page in its one spelling. */
+/** Throws {@link DecodeError} unless the bytes are a canonically encoded page. */
 export function checkPage(page: Uint8Array): void {
   if (page[0] !== Leaf.TreePage) throw new DecodeError("no page of a state's tree");
   let last: Uint8Array | null = null;
@@ -121,7 +121,7 @@ function pageOf(runs: readonly Uint8Array[]): Uint8Array {
   return page;
 }
 
-/** How the keys of two entries compare. */
+/** Compares the key at offset `at` of page `a` with the key at offset `next` of page `b`. */
 export function compareEntries(a: Uint8Array, at: number, b: Uint8Array, next: number): number {
   return compareKey(a, at, keyAt(b, next));
 }
@@ -134,13 +134,13 @@ function keyLength(page: Uint8Array, at: number): number {
   return (page[at] as number) | ((page[at + 1] as number) << 8);
 }
 
-/** Where the entry ends that begins here. */
+/** The offset just after the entry at offset `at`. */
 export function endOf(page: Uint8Array, at: number): number {
   const low = (page[at + 2] as number) | ((page[at + 3] as number) << 8) | ((page[at + 4] as number) << 16);
   return at + HEAD_BYTES + keyLength(page, at) + low + (page[at + 5] as number) * 0x100_0000;
 }
 
-/** How the key of the entry that begins here compares with another, byte by byte; the shorter comes first. */
+/** Compares the key of the entry at offset `at` with `key`, in lexicographic order of bytes. */
 function compareKey(page: Uint8Array, at: number, key: Uint8Array): number {
   const length = keyLength(page, at);
   const common = Math.min(length, key.length);

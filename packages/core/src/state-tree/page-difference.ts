@@ -2,7 +2,9 @@ import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { compareEntries, endOf, FIRST } from "./page-bytes.ts";
 
-/** Bytes copied from the other page, and then bytes of its own. */
+/**
+ * One instruction of a delta: copy bytes `[from, to)` of the base, then bytes `[start, end)` of the new page.
+ */
 interface Part {
   readonly from: number;
   to: number;
@@ -12,7 +14,10 @@ interface Part {
 
 const PART_BYTES = 6;
 
-/** A page as what it has of another one, and what it has not; null if that takes more bytes than `bytesMax`. Both have less than 64 KiB. */
+/**
+ * Encodes `page` as a delta against `base`. Returns null if the delta would exceed `bytesMax`. Both pages
+ * must be smaller than 64 KiB.
+ */
 export function differenceOf(base: Uint8Array, page: Uint8Array, bytesMax: number): Uint8Array | null {
   const parts = partsOf(base, page);
   const bytes = parts.reduce((sum, { start, end }) => sum + PART_BYTES + end - start, 0);
@@ -27,7 +32,7 @@ export function differenceOf(base: Uint8Array, page: Uint8Array, bytesMax: numbe
   return out.finish();
 }
 
-/** The page again. Throws `DecodeError` if this is no difference to the other one. */
+/** Rebuilds a page from its base and its delta. Throws `DecodeError` if the delta is truncated. */
 export function withDifference(base: Uint8Array, difference: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [];
   const input = new Reader(difference);
@@ -45,7 +50,7 @@ export function withDifference(base: Uint8Array, difference: Uint8Array): Uint8A
   return page;
 }
 
-/** Entries are in the order of their keys in both. */
+/** Computes the instructions of the delta in one pass, which relies on both pages being sorted by key. */
 function partsOf(base: Uint8Array, page: Uint8Array): readonly Part[] {
   let part: Part = { from: 0, to: FIRST, start: FIRST, end: FIRST };
   const parts = [part];
@@ -72,7 +77,10 @@ function wordsOf({ buffer, byteOffset, length }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, length);
 }
 
-/** Whether `base` has an entry of the page in this place. An entry begins with its lengths, so it has more than four bytes. */
+/**
+ * Whether `base` contains, at offset `at`, the entry `[start, end)` of `page`. The comparison reads four
+ * bytes at a time, which is safe because an entry's header alone is longer than that.
+ */
 function hasAt(
   base: DataView,
   at: number,

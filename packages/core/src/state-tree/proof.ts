@@ -6,15 +6,15 @@ import { Branch, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from ".
 import { checkPage, findEntry, valueAt } from "./page-bytes.ts";
 import { pathOf } from "./path.ts";
 
-/** Shows what a state's tree has under one key, or that it has nothing there. */
+/** A Merkle proof of the value of one key in the state tree, or of the key's absence. */
 export interface EntryProof {
-  /** What the digests of the branches on the way are over, the root first. */
+  /** The encoded branches on the key's path, starting with the root. */
   readonly branches: readonly Uint8Array[];
-  /** The page that has the entry, if there is one. */
+  /** The page at the end of the path. It contains the key's entry if the key exists. */
   readonly page: Uint8Array;
 }
 
-/** The proof for a key of a tree whose nodes have their digests. */
+/** Builds the proof for a key. The tree must be sealed, so that all nodes have digests. */
 export function proofOf(nodes: HotNodes, root: Branch, key: Uint8Array): EntryProof {
   const path = pathOf(key, nodes.hash(key));
   const branches: Uint8Array[] = [];
@@ -28,8 +28,9 @@ export function proofOf(nodes: HotNodes, root: Branch, key: Uint8Array): EntryPr
 }
 
 /**
- * The value under a key in the tree with this digest; undefined if there is none. The key is that of the tree: the first byte says the
- * part of the state. Throws {@link DecodeError} if the proof does not show it.
+ * Verifies a proof against the digest `root` and returns the key's value, or undefined if the key is absent.
+ * `key` is the full key in the tree, whose first byte names the part of the state. Throws {@link DecodeError}
+ * if the proof is invalid.
  */
 export function verifyProof(
   { branches, page }: EntryProof,

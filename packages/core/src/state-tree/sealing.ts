@@ -3,17 +3,20 @@ import { invariant } from "../kernel/invariant.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import { Branch, CELLS, type Node, spanOf } from "./node.ts";
 
-/** What a branch counts for, beside the pages in it. */
+/** The cost in bytes that `advance` charges for sealing a branch, not counting its pages. */
 const BRANCH_BYTES = 1_024;
 
 interface Visit {
   readonly branch: Branch;
   readonly cells: readonly Node[];
-  /** Before it all is sealed. */
+  /** The next cell to visit. The children in earlier cells have been visited. */
   cell: number;
 }
 
-/** Gives digests to the nodes of a tree that have none, and puts them onto the disk, a few at a time: what changed since it was last sealed. */
+/**
+ * Seals a tree incrementally: computes the digests of the nodes that changed since the last sealing, and
+ * writes these nodes to the store, children before parents.
+ */
 export class Sealing {
   readonly #nodes: HotNodes;
   readonly #root: Branch;
@@ -35,13 +38,13 @@ export class Sealing {
     return this.#root.digest;
   }
 
-  /** Goes on for about so many bytes. Returns whether all is done. */
+  /** Seals about `bytes` more bytes of nodes. Returns whether the whole tree is sealed. */
   advance(bytes: number): boolean {
     for (let left = bytes; left > 0 && !this.done; ) left -= this.#step();
     return this.done;
   }
 
-  /** Memory has all of a branch that is not sealed. */
+  /** Starts the visit of a branch. The cells of an unsealed branch are always in memory. */
   #open(branch: Branch): void {
     this.#visits.push({ branch, cells: branch.cells as Node[], cell: 0 });
   }

@@ -20,45 +20,51 @@ import * as pageBytes from "./page-bytes.ts";
 import { pathOf } from "./path.ts";
 
 /**
- * Bytes up to which entries share a page. With what the store puts around it, a page then fits into one of the disk's, which is
- * what it costs to write.
+ * Maximum size of a page with more than one entry. Together with the store's overhead, such a page fits into
+ * one disk page, which is the unit of writing.
  */
 export const PAGE_BYTES_MAX = 4_032;
 
 /** A map from bytes to bytes. */
 export interface Entries {
-  /** A view: copy what outlives the next change. */
+  /** Returns a view of the value. Copy the value if it is needed after the next change. */
   get(key: Uint8Array): Uint8Array | undefined;
   /** Sets a value, and says whether the key had one. The bytes are copied. */
   put(key: Uint8Array, value: Uint8Array): boolean;
   /** Removes a key, and says whether it was there. */
   delete(key: Uint8Array): boolean;
-  /** All of them, in no order that means anything. */
+  /** All entries, in unspecified order. */
   entries(): Iterable<pageBytes.Entry>;
 }
 
-/** A node that a tree does not have any more: its number, or itself while it has none. */
+/** A node that was removed from the tree: its id, or the node itself if it had no id yet. */
 export type Replaced = number | Node;
 
-/** The tree as it was at one time. */
+/** An immutable snapshot of the tree. */
 export interface Capture {
   readonly root: Branch;
-  /** Nodes of the capture before that are not in this one. */
+  /** The nodes of the previous capture that this capture does not contain. */
   readonly replaced: readonly Replaced[];
 }
 
 /**
- * A map whose digest, and whose place on the disk, cost what has changed, and whose place in memory what is in use. An entry's path is
- * its part of the state, which the key's first byte says, and then the digest of its key. Entries whose paths begin alike share a page
- * as long as they fit into it; above the pages are branches, each the digests of up to sixteen nodes. So what the tree looks like is a
- * function of its entries, however they came about, and who wants to make one page large, or one path long, has to find keys whose
- * digests begin alike.
+ * A map stored as a copy-on-write Merkle trie. The cost of hashing and saving depends on the changes, and the
+ * use of memory on the nodes in use, not on the size of the map.
  *
- * Nodes are never changed once they were captured, but replaced on the way from the root to the entry: an old root stays what it was.
+ * An entry's path consists of the part of the state, named by the key's first byte, and the key's digest.
+ * Entries whose paths share a prefix share a page as long as they fit. Each branch above the pages holds the
+ * digests of up to sixteen children. The shape of the tree therefore depends only on its entries, not on the
+ * order of changes. To make a path long, an attacker must find keys whose digests share a prefix.
+ *
+ * A checkpoint first calls `capture`. `Sealing` then hashes the new nodes and writes them through `HotNodes`
+ * to the `NodeStore`. Captured nodes are immutable: a later change copies the nodes from the root to the
+ * entry, so an old root remains a valid snapshot.
  */
 export class StateTree implements Entries {
   readonly #nodes: HotNodes;
-  /** A new one after every capture: nodes with an earlier one are not ours alone any more. */
+  /**
+   * Replaced at every capture. Nodes with an older token are shared with a capture and must not be changed.
+   */
   #owner: Owner = {};
   #root: Branch;
   #replaced: Replaced[] = [];
@@ -71,7 +77,7 @@ export class StateTree implements Entries {
       this.#plant(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE, former: 0 });
   }
 
-  /** Bytes of pages that were made since the last capture: memory must hold them. */
+  /** Total size of the pages created since the last capture. These pages cannot be evicted from memory. */
   get changedBytes(): number {
     return this.#changedBytes;
   }
@@ -115,7 +121,7 @@ export class StateTree implements Entries {
     for (const entry of entriesBelow(this.#nodes, node)) if (entry.key[0] === first) yield entry;
   }
 
-  /** The tree as it is now. Costs nothing: what changes from here on is replaced, not changed. */
+  /** Takes a snapshot in constant time. Later changes copy the captured nodes instead of modifying them. */
   capture(): Capture {
     this.#owner = {};
     this.#changedBytes = 0;
@@ -124,7 +130,7 @@ export class StateTree implements Entries {
     return { root: this.#root, replaced };
   }
 
-  /** Goes on from another tree. What changed since the last capture is forgotten. */
+  /** Replaces the tree by the tree with this root. Changes since the last capture are discarded. */
   adopt(root: Branch): void {
     this.#root = root;
     this.capture();
@@ -134,7 +140,10 @@ export class StateTree implements Entries {
     return pathOf(key, this.#nodes.hash(key));
   }
 
-  /** Whether nothing but these bytes had to change, or not even they. A page that no capture has yet is written over. */
+  /**
+   * Tries to update a value in place, and returns whether that succeeded. It succeeds if the value is
+   * unchanged, or if the length is unchanged and no capture contains the page.
+   */
   #overwrite(page: Page, before: Uint8Array, value: Uint8Array): boolean {
     if (sameBytes(before, value)) return true;
     if (page.owner !== this.#owner || before.length !== value.length) return false;
@@ -148,7 +157,9 @@ export class StateTree implements Entries {
     return node;
   }
 
-  /** Other bytes for a page: as they are, divided if they are too many, or with those of its neighbours if they are few. */
+  /**
+   * Replaces a page's content. Splits the page if it is too large, or merges it with siblings if they fit.
+   */
   #replace(path: Digest, page: Page, bytes: Uint8Array): void {
     const trail = this.#open(path);
     const { depth } = page;
@@ -160,13 +171,13 @@ export class StateTree implements Entries {
     else this.#plant(branch, cell, part);
   }
 
-  /** A node is not in the tree any more. */
+  /** Accounts for a node that was removed from the tree. */
   #release(node: Node): void {
     if (node.owner !== this.#owner) this.#replaced.push(node.id > 0 ? node.id : node);
     else if (node instanceof Page) this.#changedBytes -= node.length;
   }
 
-  /** The branches that a path leads through, to be changed. */
+  /** Makes the branches on a path writable, copying them if necessary, and returns them, root first. */
   #open(path: Digest): Branch[] {
     let branch = this.#own(this.#root);
     this.#root = branch;
@@ -183,14 +194,14 @@ export class StateTree implements Entries {
     }
   }
 
-  /** The branch itself if no capture has it, else a copy. */
+  /** Returns a writable branch: the branch itself if no capture contains it, otherwise a copy. */
   #own(branch: Branch): Branch {
     if (branch.owner === this.#owner) return branch;
     this.#release(branch);
     return new Branch(branch.depth, this.#nodes.cellsOf(branch).slice(), this.#owner);
   }
 
-  /** Puts entries into a page of their own, or into as many as it takes. */
+  /** Stores entries as one page, or splits them recursively by the next bit of their paths until they fit. */
   #plant(branch: Branch, cell: number, part: Part): void {
     const { depth, bytes, former } = part;
     if (fits(bytes)) return place(branch.cells as Node[], branch.depth, cell, this.#page(part));
@@ -203,7 +214,7 @@ export class StateTree implements Entries {
     this.#plant(parent, first + spanOf(parent.depth, depth + 1), { depth: depth + 1, bytes: ones, former });
   }
 
-  /** Puts a page into its place, together with its neighbour as long as both fit into one. */
+  /** Stores a page, after merging it with its sibling repeatedly while the result fits into one page. */
   #settle(trail: readonly Branch[], path: Digest, part: Part): void {
     let { depth, bytes } = part;
     const { former } = part;
@@ -237,7 +248,7 @@ export class StateTree implements Entries {
   }
 }
 
-/** Entries on their way into the tree. */
+/** The content of a page that is about to be inserted into the tree. */
 interface Part {
   readonly depth: number;
   readonly bytes: Uint8Array;
@@ -245,7 +256,7 @@ interface Part {
   readonly former: number;
 }
 
-/** Every page below a node, or this page. */
+/** Yields every page in the subtree of `node`, which may itself be a page. */
 export function* pagesOf(nodes: HotNodes, node: Node): Generator<Page> {
   if (node instanceof Page) return yield node;
   for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) yield* pagesOf(nodes, child);
@@ -256,12 +267,12 @@ function* entriesBelow(nodes: HotNodes, node: Node): Generator<pageBytes.Entry> 
   for (const page of pagesOf(nodes, node)) yield* pageBytes.entriesOf(nodes.peek(page));
 }
 
-/** Whether entries share a page: one alone does, however large it is. */
+/** Whether the bytes may be stored as one page. A single entry always may, whatever its size. */
 function fits(bytes: Uint8Array): boolean {
   return bytes.length <= PAGE_BYTES_MAX || pageBytes.isIndivisible(bytes);
 }
 
-/** Whether it is worth looking at what two pages hold. */
+/** A test by length alone that avoids loading a sibling that cannot be merged. An empty page has length 1. */
 function mayFitTogether(a: number, b: number): boolean {
   return a + b - 1 <= PAGE_BYTES_MAX || a === 1 || b === 1;
 }
