@@ -4,19 +4,20 @@ import type { Request } from "./request.ts";
 import { readIdentity, type SubsystemIdentity, writeIdentity } from "./subsystem-identity.ts";
 import { Writer } from "./writer.ts";
 
-/** First byte of the operation. Those of the service are others. */
+/** First byte of an admission operation. It differs from the first bytes of the service's operations. */
 const ADMIT = 2;
 
 /**
- * `Admit` of hybster.md 10.1: the replica's trusted subsystem has lost its memory, and a new one is to take its place. A request
- * carries it, signed by the replica's host key: nobody else could replace a healthy one.
+ * `Admit` of hybster.md 10.1: asks the cluster to replace a replica's trusted subsystem, which has lost its
+ * memory, by a new one. The operation is sent in a request signed with the replica's host key, so that no
+ * other party can replace a healthy subsystem.
  */
 export class Admission {
   readonly replica: ReplicaId;
-  /** Boot epoch of the identity that it replaces: what was admitted once cannot be admitted again. */
+  /** Boot epoch of the identity to be replaced. It prevents the replay of an earlier admission. */
   readonly predecessor: number;
   readonly subsystem: SubsystemIdentity;
-  /** Whether attestation and proof are good; null while nobody looked. */
+  /** Whether the attestation and the proof of the share key are valid; null until they are verified. */
   valid: boolean | null = null;
 
   constructor(replica: ReplicaId, predecessor: number, subsystem: SubsystemIdentity) {
@@ -26,7 +27,7 @@ export class Admission {
   }
 }
 
-/** The operation that asks for it. */
+/** Encodes an admission as an operation. */
 export function encodeAdmission({ replica, predecessor, subsystem }: Admission): Uint8Array {
   const out = new Writer(512).u8(ADMIT).u16(replica).u48(predecessor);
   writeIdentity(subsystem, out);
@@ -35,7 +36,10 @@ export function encodeAdmission({ replica, predecessor, subsystem }: Admission):
 
 const found = new WeakMap<Request, Admission | null>();
 
-/** What a request asks to be admitted, read once; null if it is any other. An admission is a request of its own. */
+/**
+ * The admission in a request, parsed once and cached; null if the request is not a well-formed admission. An
+ * admission must be the only operation of its request.
+ */
 export function admissionOf(request: Request): Admission | null {
   const [operation] = request.operations;
   if (request.operations.length !== 1 || operation?.[0] !== ADMIT) return null;
@@ -57,7 +61,7 @@ function parse(operation: Uint8Array): Admission | null {
   });
 }
 
-/** One replica as the genesis names it, as far as admissions go. */
+/** The part of a replica's entry in the genesis that admissions need. */
 export interface GenesisMember {
   /** Ed25519 public key of the replica itself, which signs its admissions. */
   readonly hostKey: Digest;

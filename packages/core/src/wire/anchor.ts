@@ -18,8 +18,9 @@ export function pageLeaf(index: number, bytes: Uint8Array, hash: Hash): Digest {
 }
 
 /**
- * A stable checkpoint that says how far each instance was: its certificate, and the orderer's part of the state, page 0,
- * with the path that leads from it to the certified root (dqbft.md 5). View changes carry it as proof of a low watermark.
+ * A stable checkpoint that proves the progress of each instance. An anchor holds the checkpoint's
+ * certificate, the orderer's part of the state (page 0), and the Merkle path from that page to the certified
+ * root (dqbft.md 5). View changes carry an anchor as proof of a low watermark.
  */
 export class Anchor implements Message {
   readonly kind: MessageKind = MessageKind.Anchor;
@@ -36,31 +37,36 @@ export class Anchor implements Message {
     this.path = fields.path;
   }
 
-  /** Slot of the global order after which it was taken: anchors are compared by it (dqbft.md 5). */
+  /** The slot of the global order after which the checkpoint was taken. It orders anchors (dqbft.md 5). */
   get seq(): SequenceNumber {
     return this.proof.seq;
   }
 }
 
-/** The orderer's part, if its path leads to the certified root; else null. The certificate is {@link anchorCheck}'s. */
+/**
+ * Returns the orderer's part if its Merkle path leads to the root in the proof, otherwise null. The
+ * certificate is verified separately, by {@link anchorCheck}.
+ */
 export function openAnchor(anchor: Anchor, hash: Hash): Uint8Array | null {
   const { part, path, pageCount, proof } = anchor;
   const root = rootFromPath(pageLeaf(0, part, hash), { index: 0, count: pageCount }, path, hash);
   return root === proof.root ? part : null;
 }
 
-/** What this reads in an anchor's part of the state. Null if the anchor does not open, or has another part. */
+/**
+ * Decodes the orderer's part with `read`. Returns null if the Merkle path is wrong or the part is malformed.
+ */
 export function readAnchor<T>(anchor: Anchor, hash: Hash, read: (part: Uint8Array) => T): T | null {
   const part = openAnchor(anchor, hash);
   return part === null ? null : unlessMalformed(() => read(part));
 }
 
-/** What must hold for the certificate. */
+/** The check that verifies an anchor's certificate. */
 export function anchorCheck(faults: FaultModel, { proof }: Anchor): Check {
   return checkpointCheck(faults, proof);
 }
 
-/** What must hold for the certificate of a checkpoint. */
+/** The check that verifies a checkpoint's certificate. */
 export function checkpointCheck(faults: FaultModel, proof: CheckpointProof): Check {
   return { type: "certificate", claim: checkpointClaim(faults, proof), aggregate: proof.aggregate };
 }
@@ -89,7 +95,7 @@ export const ANCHOR_MESSAGES: MessageTable = {
   },
 };
 
-/** Of the anchors that view changes show, the one of the newest checkpoint. */
+/** The anchor with the newest checkpoint among these view changes; null if they have no anchor. */
 export function newestAnchor(viewChanges: readonly { readonly anchor: Anchor | null }[]): Anchor | null {
   let newest: Anchor | null = null;
   for (const { anchor } of viewChanges)

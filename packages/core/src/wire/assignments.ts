@@ -1,9 +1,9 @@
 import { list, type PlainField } from "./fields.ts";
 import { AssignRequest } from "./messages.ts";
 
-/** Clients that one proposal moves to other coordinators at most. */
+/** Maximum number of clients that one proposal assigns to other coordinators. */
 export const ASSIGNMENTS_MAX = 64;
-/** Bytes of each on the wire. */
+/** Encoded size of one assignment. */
 export const ASSIGNMENT_BYTES = 104;
 const SIGNATURE_BYTES = 64;
 

@@ -4,7 +4,7 @@ import { Request } from "./request.ts";
 import { type Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** The value of a D-instance as requests, or none if the bytes do not parse: then it is a no-op (dqbft.md 2). */
+/** The requests in a value of a D-instance. A malformed value has no requests and is a no-op (dqbft.md 2). */
 class Batch {
   readonly requests: readonly Request[];
   readonly wellFormed: boolean;
@@ -15,7 +15,7 @@ class Batch {
   }
 }
 
-/** By hash function: every instance asks for it. */
+/** The no-op value, cached per hash function because every instance needs it. */
 const NOOPS = new WeakMap<Hash, Value>();
 
 /** The no-op: a value without commands. */
@@ -28,7 +28,7 @@ export function noop(hash: Hash): Value {
   return value;
 }
 
-/** Requests proposed together. */
+/** Encodes requests as one batch. */
 export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
   let size = 4;
   for (const request of requests) size += 4 + request.bytes.length;
@@ -39,7 +39,7 @@ export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
   return value;
 }
 
-/** The requests in a batch, read once. Bytes that do not parse hold none. */
+/** The requests in a batch, parsed once and cached. A malformed batch has no requests. */
 export function requestsOf(value: Value, hash: Hash): readonly Request[] {
   return read(value, hash).requests;
 }

@@ -3,8 +3,8 @@ import type { Claim } from "./claim.ts";
 import type { SubsystemIdentity } from "./subsystem-identity.ts";
 
 /**
- * What must hold for a message to be authentic beyond its channel. The edge carries the checks out, off the event loop,
- * before the message reaches the core.
+ * A cryptographic check that a message needs in addition to the authentication of its connection. A protocol
+ * lists the checks of a message, and the driver performs them before it delivers the message to the core.
  */
 export type Check = IdentityCheck | CertificateCheck | ShareCheck | ClientCheck | AdmissionCheck | LaterCheck;
 
@@ -23,7 +23,7 @@ export interface CertificateCheck {
   readonly aggregate: Uint8Array;
 }
 
-/** One replica's share over a claim, where it is shown on its own. */
+/** One replica's share over a claim, where a message presents the share alone instead of in an aggregate. */
 export interface ShareCheck {
   readonly type: "share";
   readonly signer: ReplicaId;
@@ -32,8 +32,8 @@ export interface ShareCheck {
 }
 
 /**
- * A client's signature. It never makes the message invalid: the answer is noted in `subject`, for the gate to refuse and
- * for execution to skip (dqbft.md H8, H32).
+ * A client's signature. A bad signature does not invalidate the enclosing message. The result is stored in
+ * `subject`, so that the request can be refused on arrival or skipped at execution (dqbft.md H8, H32).
  */
 export interface ClientCheck {
   readonly type: "client";
@@ -43,7 +43,10 @@ export interface ClientCheck {
   readonly subject: Authenticity;
 }
 
-/** What a new trusted subsystem says of itself: like a client's signature, the answer is noted (hybster.md 10.1). */
+/**
+ * The attestation of a new trusted subsystem. As with a client's signature, the result is stored in `subject`
+ * (hybster.md 10.1).
+ */
 export interface AdmissionCheck {
   readonly type: "admission";
   readonly replica: ReplicaId;
@@ -51,25 +54,28 @@ export interface AdmissionCheck {
   readonly subject: Authenticity;
 }
 
-/** The message is of a configuration that is not known here, so nothing can be said of it yet (dqbft.md H32). */
+/** Marks a message of a configuration that is unknown here, which cannot be verified yet (dqbft.md H32). */
 export interface LaterCheck {
   readonly type: "later";
 }
 
-/** The checks of such a message. */
+/** The list of checks for a message of an unknown configuration. */
 export const LATER: readonly Check[] = [{ type: "later" }];
 
-/** Whether a message is one: it is dropped, which nobody is blamed for, and will come again. */
+/**
+ * Whether the checks belong to a message of an unknown configuration. Such a message is dropped without
+ * blaming its sender, and will be sent again.
+ */
 export function isLater(checks: readonly Check[]): boolean {
   return checks.some(({ type }) => type === "later");
 }
 
-/** What a client signed: a request by its digest, or a wish for another coordinator. */
+/** The content that a client signed: the digest of a request, or a request for another coordinator. */
 export type ClientStatement =
   | { readonly type: "request"; readonly digest: Digest }
   | { readonly type: "assign"; readonly coordinator: ReplicaId; readonly nonce: number };
 
-/** Whether a client's signature was found valid; null while nobody looked. */
+/** Holds the result of verifying a client's signature; `valid` is null until the signature is verified. */
 export interface Authenticity {
   valid: boolean | null;
 }

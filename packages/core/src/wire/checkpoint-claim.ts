@@ -10,23 +10,24 @@ export interface CheckpointSubject {
   readonly root: Digest;
 }
 
-const TAG = 0x434b; // "CK": no vote of an agreement begins so.
+const TAG = 0x434b; // "CK": no vote of an agreement protocol starts with this tag.
 const BYTES = 40;
 
 /**
- * What speaks for a checkpoint, {@link FaultModel.stability} shares of it: `pi` where counters are trusted, and else a quorum's `tau`,
- * so that enough correct replicas hold the state for slots to be forgotten (sbft.md 6, pbft.md 6).
+ * The claim that replicas sign for a checkpoint. A certificate takes {@link FaultModel.stability} shares. The
+ * scheme is `pi` with trusted counters. Otherwise it is `tau`, which takes a quorum, so that enough correct
+ * replicas hold the state before slots are discarded (sbft.md 6, pbft.md 6).
  */
 export function checkpointClaim(
   { kind }: FaultModel,
   { seq, root }: CheckpointSubject,
 ): CheckpointClaim | VoteClaim {
   if (kind === "hybrid") return { type: "checkpoint", seq, root };
-  // It is of no instance; signers ask for one.
+  // A checkpoint belongs to no instance, but a vote claim requires an instance id, so 0 is used.
   return { type: "vote", instance: 0, message: new Writer(BYTES).u16(TAG).u48(seq).digest(root).finish() };
 }
 
-/** The checkpoint that a claim is about; null if about none. */
+/** The checkpoint that a claim is about; null if the claim is not about a checkpoint. */
 export function checkpointOf(claim: Claim): CheckpointSubject | null {
   if (claim.type === "checkpoint") return claim;
   if (claim.type !== "vote" || claim.message.length !== BYTES) return null;

@@ -15,10 +15,13 @@ import {
 } from "./statement.ts";
 import type { Hash } from "./value.ts";
 
-/** What a share or a certificate speaks for; the driver turns it into signed bytes under the cluster's preamble. */
+/**
+ * A statement that a share or a certificate signs. The driver turns a claim into the signed bytes with {@link
+ * statementOf}, which prepends the cluster's preamble.
+ */
 export type Claim = TrustedClaim | HostClaim;
 
-/** What a replica's trusted subsystem certifies in its own name. */
+/** The claims that a replica's trusted subsystem signs. */
 export type TrustedClaim =
   | SlotClaim
   | UniqueClaim
@@ -27,7 +30,7 @@ export type TrustedClaim =
   | StatementClaim
   | VoteClaim;
 
-/** What a replica's host signs. */
+/** The claims that a replica signs with its own keys, outside the trusted subsystem. */
 export type HostClaim = FastClaim | ExecutionClaim | CheckpointClaim | RequestClaim;
 
 /** A message bound to one value of the instance's ordering counter: `T` of linear-hybster.md 1. */
@@ -40,8 +43,8 @@ export interface SlotClaim {
 }
 
 /**
- * The same without a share: nothing but the individual certificate, as TrInX has it (hybster.md 1). It costs no signature that
- * can be combined.
+ * Like {@link SlotClaim}, but yields only the individual certificate, as in TrInX (hybster.md 1). This saves
+ * the cost of a share.
  */
 export interface UniqueClaim {
   readonly type: "unique";
@@ -56,7 +59,7 @@ export interface SuccessionClaim {
   readonly type: "succession";
   readonly instance: InstanceId;
   readonly value: CounterValue;
-  /** The value before. Null in a claim to be certified: the subsystem says it. */
+  /** The counter's previous value. Null in a request to certify, because the subsystem supplies the value. */
   readonly old: CounterValue | null;
   readonly message: Uint8Array;
 }
@@ -105,7 +108,7 @@ export interface CheckpointClaim {
   readonly root: Digest;
 }
 
-/** A request of the replica itself, which is a client of its cluster by its host key. */
+/** A request that the replica itself submits as a client of its cluster, signed with its host key. */
 export interface RequestClaim {
   readonly type: "request";
   readonly digest: Digest;
@@ -114,22 +117,25 @@ export interface RequestClaim {
 /** Which keys make and check a claim's shares: `tau` lives in the trusted subsystem, `pi` and `sigma` with the host. */
 export type Scheme = "tau" | "pi" | "sigma";
 
-/** What one value of an instance's trusted counter is spent on. */
+/** The claims that consume a value of one of an instance's trusted counters. */
 export type CountedClaim = SlotClaim | UniqueClaim | SuccessionClaim | OpeningClaim;
 
-/** Whether a counter moves: such claims are signed strictly in order. */
+/** Whether signing the claim advances a counter. Such claims are signed strictly in order. */
 export function isCounted(claim: Claim): claim is CountedClaim {
   const { type } = claim;
   return type === "slot" || type === "unique" || type === "succession" || type === "opening";
 }
 
-/** The view whose configuration says which keys a claim is certified by; null if it names no view (hybster.md 10.1). */
+/**
+ * The view that a claim names, or null. That view's configuration determines the keys that certify the claim
+ * (hybster.md 10.1).
+ */
 export function viewNamedBy(claim: Claim): View | null {
   if (!isCounted(claim)) return null;
   return claim.type === "opening" ? claim.view : claim.value.view;
 }
 
-/** Whether the trusted subsystem signs it, and not the host. */
+/** Whether the trusted subsystem signs the claim, rather than the host. */
 export function isTrusted(claim: Claim): claim is TrustedClaim {
   const { type } = claim;
   return type !== "execution" && type !== "checkpoint" && type !== "fast" && type !== "request";

@@ -9,7 +9,7 @@ export function requestCheck(request: Request): ClientCheck {
   return { type: "client", client, statement: { type: "request", digest }, signature, subject: request };
 }
 
-/** Adds what must be looked at in a request, and nobody has looked at yet. */
+/** Appends the checks of a request that have not been performed yet. */
 export function addRequestChecks(request: Request, checks: Check[]): void {
   if (request.valid === null) checks.push(requestCheck(request));
   const admission = admissionOf(request);
@@ -18,14 +18,14 @@ export function addRequestChecks(request: Request, checks: Check[]): void {
   checks.push({ type: "admission", replica, subsystem, subject: admission });
 }
 
-/** The same of one alone. */
+/** The checks of a request that have not been performed yet. */
 export function requestChecks(request: Request): readonly Check[] {
   const checks: Check[] = [];
   addRequestChecks(request, checks);
   return checks;
 }
 
-/** The client's signature over its wish for another coordinator. */
+/** The check of the client's signature over its request for another coordinator. */
 export function assignCheck(request: AssignRequest): ClientCheck {
   const { client, coordinator, nonce, signature } = request;
   return {

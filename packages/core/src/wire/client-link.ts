@@ -4,22 +4,28 @@ import { PROTOCOL_VERSION } from "./statement.ts";
 import { Writer } from "./writer.ts";
 
 /**
- * What passes between a client and a replica beside the messages of `client-protocol.ts`: frames of the same form, where TLS
- * has agreed on `destiny-client/2`. Clients and replicas that only know `destiny-client/1` never see them.
+ * Kinds of frames between a client and a replica in addition to those of `client-protocol.ts`. They have the
+ * same format, and are sent only if TLS has negotiated `destiny-client/2`. Clients and replicas that know
+ * only `destiny-client/1` never receive them.
  */
 const Kind = { Heartbeat: 8, Notice: 9 } as const;
 
-/** Sent by a client that has nothing else to say, and sent back. */
+/** An idle client sends this frame, and the replica echoes it. */
 export const HEARTBEAT: Uint8Array = Uint8Array.of(PROTOCOL_VERSION, Kind.Heartbeat);
 
-/** What a replica tells a client before its welcome, and whenever the client signs with a timestamp that has passed. */
+/** A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. */
 export interface Notice {
   readonly client: Digest;
   /** The latest timestamp of the client that has executed, nonces of its assignments included; 0 if there is none. */
   readonly latest: number;
-  /** Whether the client may choose its coordinator by an assignment: not where one replica proposes everything. */
+  /**
+   * Whether the client may choose its coordinator by an assignment. False if one replica proposes all
+   * batches.
+   */
   readonly assigns: boolean;
-  /** Whether the replica has hardly any time left, so that another one near the client would serve it better. */
+  /**
+   * Whether the replica is close to overload, so that another nearby replica would serve the client better.
+   */
   readonly crowded: boolean;
 }
 
@@ -37,7 +43,7 @@ export function encodeNotice({ client, latest, assigns, crowded }: Notice): Uint
     .finish();
 }
 
-/** The notice in a frame, or null if it is another message. Throws DecodeError for one that is spelt wrongly. */
+/** Decodes a notice. Returns null for any other message, and throws DecodeError for a malformed notice. */
 export function decodeNotice(frame: Uint8Array): Notice | null {
   if (frame[0] !== PROTOCOL_VERSION || frame[1] !== Kind.Notice) return null;
   const input = new Reader(frame.subarray(2));

@@ -13,19 +13,22 @@ import { Writer } from "./writer.ts";
 const Kind = { Hello: 1, Welcome: 2, Submit: 3, Assign: 4, Proven: 5, Plain: 6, Refusal: 7 } as const;
 
 const SIGNATURE_BYTES = 64;
-/** Any frame between a client and a replica: 4 MiB. */
+/** Maximum size of a frame between a client and a replica: 4 MiB. */
 export const REPLY_BYTES_MAX = 4_194_304;
 
 /** What a client sends. */
 export type ClientMessage =
-  /** Opens the connection: which cluster is meant, and whose replies should come here. */
+  /**
+   * The first message of a connection. It names the cluster, and the client whose replies go to this
+   * connection.
+   */
   | { readonly type: "hello"; readonly cluster: Digest; readonly client: Digest }
   | { readonly type: "submit"; readonly request: Request }
   | { readonly type: "assign"; readonly assign: AssignRequest };
 
 /** What a replica sends to a client. */
 export type ReplicaMessage =
-  /** Answers a hello: who is there, and who coordinates this client now. */
+  /** The answer to a hello: the id of the answering replica, and the client's current coordinator. */
   { readonly type: "welcome"; readonly replica: ReplicaId; readonly coordinator: ReplicaId } | Reply;
 
 export function encodeClientMessage(message: ClientMessage): Uint8Array {

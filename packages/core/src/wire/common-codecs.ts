@@ -47,10 +47,10 @@ export const VOTE: MessageCodec = {
     }),
 };
 
-/** With one signature for the whole quorum. */
+/** Codec of a certificate that has one aggregate signature for the whole quorum. */
 export const CERTIFICATE: MessageCodec = certificateOf(LIMITS.certificateBytesMax);
 
-/** With a list of its members' signatures. */
+/** Codec of a certificate that lists the signatures of the quorum's members. */
 export const LISTED_CERTIFICATE: MessageCodec = certificateOf(LIMITS.evidenceBytesMax);
 
 function certificateOf(bytesMax: number): MessageCodec {
@@ -99,7 +99,7 @@ export function readHeader(kind: MessageKind, input: Reader): Proposal {
   });
 }
 
-/** Reads the kind of the headers that follow. Throws `DecodeError` if proposals of that kind have none. */
+/** Reads the kind of the headers that follow. Throws `DecodeError` unless it is a kind that has headers. */
 export function readHeaderKind(input: Reader, table: MessageTable): MessageKind {
   const kind = input.u8();
   if (table[kind]?.evidence !== "header") throw new DecodeError("a header of what is no proposal");

@@ -40,7 +40,7 @@ const execProof: MessageCodec = {
     }),
 };
 
-/** Messages that belong to no protocol: replicas send them whichever they run. */
+/** The messages that replicas send regardless of the protocol that they run. */
 export const COMMON_MESSAGES: MessageTable = mergeTables(
   {
     [MessageKind.Pull]: {

@@ -9,7 +9,10 @@ import { Writer } from "./writer.ts";
 
 const REINSTATE_TAG = 0x5249; // "RI"
 
-/** A D-proposal's header, passed on (DQBFT 3.2.4): its certificate speaks for it, its batch is to be had from the sender. */
+/**
+ * Relays the header of a D-proposal (DQBFT 3.2.4). The header's certificate authenticates it, and the batch
+ * can be fetched from the sender.
+ */
 export class HeaderRelay implements Message {
   readonly kind: MessageKind = MessageKind.HeaderRelay;
   readonly instance: InstanceId;
@@ -22,8 +25,9 @@ export class HeaderRelay implements Message {
 }
 
 /**
- * A slot of a D-instance is ordered and not decided at the sender (dqbft.md 4.5). It proves nothing: whoever has not decided
- * that O-slot gets it, with proof, as its instance does; and what f + 1 replicas claim, a correct one does.
+ * Reports that a slot of a D-instance is ordered, but not decided at the sender (dqbft.md 4.5). The message
+ * carries no proof. A receiver that has not decided the ordering O-slot obtains that slot, with its proof,
+ * through the O-instance. If f + 1 replicas report the same slot, at least one of them is correct.
  */
 export class Need implements Message {
   readonly kind: MessageKind = MessageKind.Need;
@@ -39,7 +43,7 @@ export class Need implements Message {
   }
 }
 
-/** The sender wants its D-instance back (DQBFT 3.2.5, dqbft.md 6). */
+/** The sender asks to be the primary of its own D-instance again (DQBFT 3.2.5, dqbft.md 6). */
 export class Rejoin implements Message {
   readonly kind: MessageKind = MessageKind.Rejoin;
   readonly nonce: number;
@@ -49,7 +53,7 @@ export class Rejoin implements Message {
   }
 }
 
-/** "Are you well?", to a replica that wants its D-instance back. */
+/** A health probe, sent to a replica that has sent {@link Rejoin}. */
 export class Challenge implements Message {
   readonly kind: MessageKind = MessageKind.Challenge;
   readonly nonce: number;
@@ -71,12 +75,15 @@ export class Health implements Message {
   }
 }
 
-/** "Give this D-instance back to its home, in this view": signed, so that f + 1 of them can be passed on (dqbft.md 6). */
+/**
+ * A vote to return a D-instance to its home replica in `view`. The vote is signed, so that f + 1 votes can be
+ * forwarded as proof (dqbft.md 6).
+ */
 export class Reinstate implements Message {
   readonly kind: MessageKind = MessageKind.Reinstate;
   readonly instance: InstanceId;
   readonly view: View;
-  /** Who says so; anybody may pass it on. */
+  /** The voter, which may differ from the sender because any replica may forward the vote. */
   readonly signer: ReplicaId;
   readonly certificate: Uint8Array;
 
@@ -99,7 +106,7 @@ export function reinstateCheck(message: Reinstate): Check {
   return { type: "identity", signer, claim: reinstateClaim(message), certificate };
 }
 
-/** By which an instance goes back to its home. */
+/** The messages that return an instance to its home replica. */
 export const REINSTATEMENT_MESSAGES: MessageTable = {
   [MessageKind.Rejoin]: { name: "Rejoin", ...messageOf({ nonce: u48 }, ({ nonce }) => new Rejoin(nonce)) },
   [MessageKind.Challenge]: {

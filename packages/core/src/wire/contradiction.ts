@@ -5,13 +5,13 @@ import { containedOf, type MessageTable } from "./message-table.ts";
 import { type Message, MessageKind, type Proposal } from "./messages.ts";
 
 /**
- * Two proposals that the primary of a view has signed for one slot. Whoever sees both knows that it is faulty, and so does everybody
- * who is shown them (paper 4.2, View Change).
+ * Proof of equivocation: two different proposals that the primary of a view has signed for one slot. Any
+ * replica that receives the proof knows that the primary is faulty (paper 4.2, View Change).
  */
 export class Contradiction implements Message {
   readonly kind: MessageKind = MessageKind.Contradiction;
   readonly instance: InstanceId;
-  /** Headers. */
+  /** The headers of the two proposals. */
   readonly first: Proposal;
   readonly second: Proposal;
 
@@ -27,7 +27,10 @@ export class Contradiction implements Message {
   }
 }
 
-/** What must hold for it to be a proof; null if it is none whoever signed. `checksOf` says the same of a header. */
+/**
+ * The checks that authenticate both headers. Returns null if the headers do not conflict, or if `checksOf`,
+ * which gives the checks of one header, returns null for either.
+ */
 export function contradictionChecks(
   { first, second }: Contradiction,
   checksOf: (header: Proposal) => readonly Check[] | null,

@@ -7,17 +7,17 @@ import { DecodeError, type Reader } from "./reader.ts";
 import { type Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-// Messages are described by their fields: one description both writes and reads. Messages of which there are many for each
-// command have codecs of their own, which are quicker (common-codecs.ts).
+// A message is described by its fields, and one description serves both to encode and to decode. The most
+// frequent messages have handwritten codecs, which are faster (common-codecs.ts).
 
-/** What a part of a message looks like in bytes. */
+/** The codec of one part of a message. */
 export interface Field<T> {
   write(value: T, out: Writer): void;
-  /** Throws `DecodeError` on any second spelling. */
+  /** Throws `DecodeError` on a malformed or non-canonical encoding. */
   read(input: Reader, hash: Hash): T;
 }
 
-/** One that holds nothing whose digest the receiver computes. */
+/** A field that can be decoded without a hash function. */
 export interface PlainField<T> extends Field<T> {
   read(input: Reader): T;
 }
@@ -51,7 +51,7 @@ export const digest: Field<Digest> = {
   read: (input) => input.digest(),
 };
 
-/** Bytes after their length. They are copied, as they outlive the frame. */
+/** Length-prefixed bytes. Decoding copies them, because they outlive the frame. */
 export function bytes(lengthMax: number): Field<Uint8Array> {
   return {
     write: (value, out) => void out.bytes(value),
@@ -79,7 +79,7 @@ export function nullable<T>(field: Field<T>): Field<T | null> {
   };
 }
 
-/** At most so many items, none of which takes fewer bytes than `bytesEach`. */
+/** A list of at most `countMax` items. `bytesEach` is the minimum encoded size of an item. */
 export function list<T>(field: PlainField<T>, countMax: number, bytesEach: number): PlainField<readonly T[]>;
 export function list<T>(field: Field<T>, countMax: number, bytesEach: number): Field<readonly T[]>;
 export function list<T>(field: Field<T>, countMax: number, bytesEach: number): Field<readonly T[]> {
@@ -97,7 +97,7 @@ export function list<T>(field: Field<T>, countMax: number, bytesEach: number): F
   };
 }
 
-/** One of these, by its place among them. */
+/** One of the values in `all`, encoded as its index. */
 export function oneOf<T>(all: readonly T[]): Field<T> {
   return {
     write: (value, out) => void out.u8(all.indexOf(value)),
@@ -112,7 +112,7 @@ export function oneOf<T>(all: readonly T[]): Field<T> {
 /** One number for each instance or replica. */
 export const numbers: PlainField<readonly number[]> = list(u48, REPLICAS_MAX + 1, 6);
 
-/** An object that is made of these fields. */
+/** An object encoded as these fields, which `make` constructs from the decoded fields. */
 export function made<T extends object, Made extends T>(
   fields: Fields<T>,
   make: (fields: T, hash: Hash) => Made,
@@ -130,19 +130,19 @@ export function made<T extends object, Made extends T>(
   };
 }
 
-/** An object that is nothing but these fields. */
+/** A plain object that consists of these fields. */
 export function record<T extends object>(fields: Fields<T>): Field<T> {
   return made(fields, (read) => read);
 }
 
-/** The bytes of this alone. */
+/** Encodes one value into a new array. */
 export function encoded<T>(field: Field<T>, value: T): Uint8Array {
   const out = new Writer();
   field.write(value, out);
   return out.finish();
 }
 
-/** The codec of a message that is written like this. */
+/** The codec of a message that is encoded as this field. */
 export function codecOf<T extends Message>(field: Field<T>): MessageCodec {
   return {
     write: (message, out) => field.write(message as T, out),

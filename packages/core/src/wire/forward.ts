@@ -4,7 +4,10 @@ import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { Request } from "./request.ts";
 
-/** A client's request, on its way from a replica that was asked to the coordinator that has to propose it (dqbft.md 8, help first). */
+/**
+ * A client's request, forwarded by the replica that received it to the coordinator that must propose it
+ * (dqbft.md 8, help first).
+ */
 export class Forward implements Message {
   readonly kind: MessageKind = MessageKind.Forward;
   readonly request: Request;
@@ -14,7 +17,9 @@ export class Forward implements Message {
   }
 }
 
-/** The client's own signature: what a peer adds counts for nothing. */
+/**
+ * The checks of the enclosed request. Only the client's signature authenticates it, not the forwarding peer.
+ */
 export function forwardChecks({ request }: Forward): readonly Check[] {
   return requestChecks(request);
 }

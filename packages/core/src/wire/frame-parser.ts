@@ -4,11 +4,12 @@ import { Writer } from "./writer.ts";
 export const HEADER_BYTES = 4;
 
 /**
- * Cuts a byte stream into frames: a length from 1 to `frameBytesMax`, then so many bytes.
+ * Splits a byte stream into frames: a length from 1 to `frameBytesMax`, followed by that many bytes.
  *
- * A frame that lies whole in one chunk is a view into it and pins that chunk. A larger one is allocated once, when its
- * length is known, and filled; a peer that announces much and sends little costs address space but no memory, since
- * the system backs the zeroed pages of a large allocation only when they are written.
+ * A frame that lies entirely in one chunk is a view into that chunk and keeps the chunk in memory. For any
+ * other frame, a buffer is allocated once its length is known. A peer that announces a large frame and sends
+ * little costs address space but no memory, because the operating system backs the zeroed pages of a large
+ * allocation only when they are written.
  */
 export class FrameParser {
   /** Largest frame accepted from now on. It may be raised from within `onFrame`, as a handshake does. */
@@ -30,7 +31,10 @@ export class FrameParser {
     return this.#body?.length ?? 0;
   }
 
-  /** Hands on all frames that `chunk` completes. False once a length was out of bounds: close the stream. */
+  /**
+   * Passes every frame that `chunk` completes to `onFrame`. Returns false after an invalid length or after
+   * `stop`; the caller must then close the stream.
+   */
   push(chunk: Uint8Array): boolean {
     let at = 0;
     while (at < chunk.length && !this.#stopped) {
@@ -41,13 +45,15 @@ export class FrameParser {
     return !this.#stopped;
   }
 
-  /** Hands on nothing more, not even the rest of a chunk that is being cut. */
+  /** Stops delivering frames, including the remaining frames of the chunk that is being parsed. */
   stop(): void {
     this.#stopped = true;
     this.#body = undefined;
   }
 
-  /** A header that lies whole in the chunk; mostly the frame does too. Returns where to go on. */
+  /**
+   * Parses a header that lies entirely in the chunk, and the body if it does too. Returns the next offset.
+   */
   #cut(chunk: Uint8Array, at: number): number {
     const length = readLength(chunk, at);
     const start = at + HEADER_BYTES;
@@ -60,7 +66,7 @@ export class FrameParser {
     return start + length;
   }
 
-  /** One byte of a header that is spread over chunks: rare enough to go byte by byte. */
+  /** Consumes one byte of a header that spans chunks. This case is rare, so speed does not matter. */
   #gather(chunk: Uint8Array, at: number): number {
     this.#header[this.#headerLength] = chunk[at] ?? 0;
     this.#headerLength += 1;
@@ -103,7 +109,7 @@ export function encodeFrame(body: Uint8Array): Uint8Array {
   return encodeFrames([body]);
 }
 
-/** The same of several, one after the other. */
+/** Encodes several frames, each with its header, into one array. */
 export function encodeFrames(bodies: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const body of bodies) length += HEADER_BYTES + body.length;

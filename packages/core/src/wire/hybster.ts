@@ -9,14 +9,14 @@ import { Reader, unlessMalformed } from "./reader.ts";
 import { TRUSTED_MESSAGES } from "./view-change-codec.ts";
 import { Writer } from "./writer.ts";
 
-/** Bytes before the certificate of one signer: who it is, and how long it is. */
+/** Bytes that precede each signer's certificate: the signer's id and the certificate's length. */
 const SIGNER_BYTES = 6;
 
 /** What a commit certificate of Hybster is made of (hybster.md 4). */
 export interface CommitProof {
   /** The primary's certificate over its proposal. */
   readonly prepare: Uint8Array;
-  /** Those of backups over its digest, in ascending order of signers. */
+  /** The backups' certificates over the proposal's digest, in ascending order of signers. */
   readonly commits: readonly Signed[];
 }
 
@@ -25,7 +25,7 @@ export function commitCertificate(
   { view, seq, digest, extension }: SlotContent,
   { prepare, commits }: CommitProof,
 ): Certificate {
-  // As long as it will be: large clusters keep one of these for every slot.
+  // The buffer gets its exact size, because large clusters keep such a certificate for every slot.
   const size = commits.reduce(
     (sum, { signature }) => sum + SIGNER_BYTES + signature.length,
     8 + prepare.length,
@@ -36,7 +36,7 @@ export function commitCertificate(
   return new Certificate({ kind, view, seq, digest, extension, aggregate: out.finish() });
 }
 
-/** What {@link commitCertificate} put in; null if it is none. */
+/** Decodes the proof in a {@link commitCertificate}; null if the proof is malformed. */
 export function proofOf({ aggregate }: Certificate): CommitProof | null {
   return unlessMalformed(() => {
     const input = new Reader(aggregate);

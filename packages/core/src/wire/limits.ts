@@ -1,4 +1,4 @@
-/** Bounds of everything on the wire: above them a frame is refused before anything is made of it. */
+/** Limits on sizes and counts in messages. A frame that exceeds a limit is rejected during decoding. */
 export const LIMITS = {
   /** One operation of one command: 512 KiB. */
   operationBytesMax: 524_288,

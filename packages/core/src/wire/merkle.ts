@@ -3,16 +3,19 @@ import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** Tags that keep a leaf from being taken for a node, and one kind of leaf for another. */
+/** Tags for domain separation: a leaf cannot be confused with an inner node or with another kind of leaf. */
 export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, TreeBranch: 5 } as const;
 
 /** Deepest tree: 2^32 leaves. */
 export const PATH_MAX = 32;
 
-/** What the digest of a node is over. Used again for each. */
+/** Scratch buffer for the bytes of an inner node, reused for every hash. */
 const NODE: Uint8Array = new Uint8Array(1 + 2 * DIGEST_BYTES);
 
-/** The root over leaf digests in order; a lone node at the end of a level moves up as it is. Of none: of the empty list. */
+/**
+ * The Merkle root of the leaves. An unpaired node at the end of a level moves up unchanged. The root of no
+ * leaves is the hash of no bytes.
+ */
 export function merkleRoot(leaves: readonly Digest[], hash: Hash): Digest {
   if (leaves.length === 0) return hash(new Uint8Array(0));
   let level = leaves;
@@ -20,7 +23,7 @@ export function merkleRoot(leaves: readonly Digest[], hash: Hash): Digest {
   return level[0] as Digest;
 }
 
-/** A tree that is kept to give many paths. */
+/** A Merkle tree that keeps all its levels, so that many paths can be read without hashing again. */
 export class MerkleTree {
   readonly #levels: (readonly Digest[])[];
 
@@ -81,7 +84,7 @@ function parents(level: readonly Digest[], hash: Hash): Digest[] {
   for (let i = 0; i + 1 < level.length; i += 2) {
     const left = level[i] as Digest;
     const right = level[i + 1] as Digest;
-    // Results are often all the same, and then so are the nodes above them.
+    // Results are often identical, and an identical pair of children need not be hashed again.
     const isRepeated = i > 0 && left === level[i - 2] && right === level[i - 1];
     above.push(isRepeated ? (above[above.length - 1] as Digest) : node(left, right, hash));
   }

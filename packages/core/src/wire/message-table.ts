@@ -9,11 +9,14 @@ import type { Writer } from "./writer.ts";
 /** Writes and reads the body of one kind of message. */
 export interface MessageCodec {
   write(message: Message, out: Writer): void;
-  /** Throws `DecodeError` on any second spelling. `table` holds every kind there is, for messages that contain others. */
+  /**
+   * Throws `DecodeError` on a malformed or non-canonical encoding. `table` holds all kinds, for messages that
+   * contain other messages.
+   */
   read(kind: MessageKind, input: Reader, hash: Hash, table: MessageTable): Message;
 }
 
-/** What the checker's oracles and Byzantine replicas take a message for. */
+/** The role of a message in its protocol. The checker's oracles and Byzantine replicas act on these roles. */
 export type MessageRole =
   /** Puts a value into a slot. */
   | "proposal"
@@ -21,42 +24,52 @@ export type MessageRole =
   | "vote"
   /** Proves that enough replicas support something. */
   | "proof"
-  /** A replica gives up a view, or says what is needed to leave it. */
+  /** A replica leaves a view, or supplies information that a view change needs. */
   | "view-change"
   /** The primary opens a view. */
   | "new-view"
-  /** Gives a replica that is behind what it has asked for. */
+  /** Answers a request of a lagging replica. */
   | "answer";
 
-/** A message inside another one, as proof of what that says, and the instance that it is about. */
+/**
+ * A message that another message contains as proof, and the instance that the contained message belongs to.
+ */
 export interface ContainedMessage {
   readonly instance: InstanceId;
   readonly message: Message;
 }
 
-/** All that the product outside a protocol's folder knows of one kind of message. */
+/** The description of one kind of message, for all code outside the folder of its protocol. */
 export interface MessageEntry extends MessageCodec {
-  /** As figures, cost profiles and `destiny inspect` call it. */
+  /** The name that figures, cost profiles and `destiny inspect` use. */
   readonly name: string;
   readonly roles?: readonly MessageRole[];
   /**
-   * Its place in the log. Decided slots are served to peers from it: values before the proofs that decide them. Of `state` the log
-   * keeps the newest record of an instance, under sequence number 0, whatever the watermark is. Absent: it is not served.
+   * The message's role in the log. A decided slot is served to peers as its `value` records followed by its
+   * `proof` records. For `state`, the log keeps the newest record of each instance under sequence number 0,
+   * regardless of the watermark. If absent, the message is not served.
    */
   readonly log?: "value" | "proof" | "state";
-  /** What it is when it accompanies a proposal as proof (dqbft.md 2). Absent: it may not. */
+  /**
+   * The form in which the message may accompany a proposal as evidence (dqbft.md 2). If absent, it may not.
+   */
   readonly evidence?: "header" | "certificate";
-  /** All messages of this kind are equally long in one simulation, which then asks for their size once. */
+  /**
+   * All messages of this kind have the same size within one simulation, so the simulator computes it once.
+   */
   readonly fixedSize?: true;
   /** The name of a kind that costs as much to send and receive, for profiles that do not name this one. */
   readonly costsLike?: string;
-  /** It is answered with far more than it costs to ask: replicas limit how often a peer may send it. */
+  /** The answer costs far more than the request, so replicas limit the rate at which a peer may send it. */
   readonly limited?: true;
-  /** Of votes that go from all to all: how many a replica waits for, its own included. A simulation may count them for it. */
+  /**
+   * For votes that are broadcast to all replicas: the number of votes that a replica waits for, including its
+   * own. The simulator may count the votes on the replica's behalf.
+   */
   readonly votesNeeded?: (faults: FaultModel) => number;
-  /** The view that its sender leaves for; null if the message is another replica's, passed on. */
+  /** The view that the sender is changing to; null if the sender only forwards another replica's message. */
   readonly leavesFor?: (message: Message, sender: ReplicaId) => View | null;
-  /** What it contains as proof. */
+  /** The messages that this message contains as proof. */
   readonly contains?: (message: Message, instance: InstanceId) => readonly ContainedMessage[];
 }
 
@@ -65,7 +78,7 @@ export interface MessageTable {
   readonly [kind: MessageKind]: MessageEntry | undefined;
 }
 
-/** All these tables as one. Two different messages of one kind are a mistake of ours. */
+/** Merges tables. Two different entries for one kind violate an invariant. */
 export function mergeTables(...tables: readonly MessageTable[]): MessageTable {
   const merged: Record<MessageKind, MessageEntry> = {};
   for (const table of tables) {
@@ -80,7 +93,7 @@ export function mergeTables(...tables: readonly MessageTable[]): MessageTable {
   return merged;
 }
 
-/** Those of the messages that are there, as contained in one that is about this instance. */
+/** Pairs each of the messages that is not null with `instance`. */
 export function containedOf(
   instance: InstanceId,
   ...messages: readonly (Message | null)[]

@@ -3,8 +3,9 @@ import type { Authenticity } from "./check.ts";
 import type { Value } from "./value.ts";
 
 /**
- * Says of a message on the wire and in the log what it is: one byte. A number is never used again for something else. Those of
- * protocols that are not listed here stand in their folders: HotStuff has 96 to 111, RCC 112 to 127.
+ * The byte that identifies the type of a message on the wire and in the log. A number is never reused for
+ * another type. Protocols that are not listed here define their kinds in their own folders: HotStuff has 96
+ * to 111, RCC 112 to 127.
  */
 export const MessageKind = {
   /** Linear Hybster: the primary's proposal, counter-certified. */
@@ -19,15 +20,15 @@ export const MessageKind = {
   NewView: 5,
   /** Linear Hybster: a replica found a NewView valid. */
   NewViewAck: 6,
-  /** Linear Hybster, in the log only: where a replica is in its views. */
+  /** Linear Hybster, in the log only: a replica's durable state of view changes. */
   ViewState: 7,
-  /** Asks for what was missed. */
+  /** Asks for the messages of slots that the sender has missed. */
   Pull: 8,
   /** Asks for values by their digests. */
   FetchBodies: 9,
-  /** A value, for who asked for its digest. */
+  /** A value, in answer to FetchBodies. */
   Body: 10,
-  /** Asks for the NewView of a view, with what proves it. */
+  /** Asks for the NewView of a view and the proof that the view is established. */
   FetchNewView: 11,
   ExecSig: 16,
   ExecProof: 17,
@@ -59,14 +60,17 @@ export const MessageKind = {
   PbftViewChangeForward: 38,
   /** PBFT: "I sent Commit for this digest", signed: transferable evidence of a decision. */
   CommitStatement: 39,
-  /** PBFT, in the log only: where a replica is in its views. */
+  /** PBFT, in the log only: a replica's durable state of view changes. */
   PbftViewState: 40,
   PbftStatus: 41,
-  /** PBFT: "this digest is decided here". A claim: enough of them decide (pbft.md 12.5). Also in the log. */
+  /**
+   * PBFT: the sender has decided this digest. One such message proves nothing, but enough matching ones
+   * decide the slot (pbft.md 12.5). Also in the log.
+   */
   PbftDecided: 42,
   /** PBFT: commit statements of enough replicas, as a certificate. */
   PbftEvidence: 43,
-  /** PBFT: in view changes, and in the log. */
+  /** PBFT: a prepared certificate, in view changes and in the log. */
   PbftPrepared: 44,
   /** PBFT: asks for a commit statement. */
   FetchStatement: 45,
@@ -74,17 +78,20 @@ export const MessageKind = {
   SbftShare: 64,
   SbftPrepare: 65,
   SbftCommitShare: 66,
-  /** SBFT: signed by all but c replicas: decided. Transferable. */
+  /** SBFT: the transferable proof of a decision on the fast path, signed by all but c replicas. */
   SbftFast: 67,
-  /** SBFT: a quorum holds a prepare certificate: decided. Transferable. */
+  /** SBFT: the transferable proof of a decision on the slow path: a quorum holds a prepare certificate. */
   SbftSlow: 68,
   SbftViewChange: 69,
   SbftViewChangeForward: 70,
-  /** SBFT, in the log only: where a replica is in its views. */
+  /** SBFT, in the log only: a replica's durable state of view changes. */
   SbftViewState: 71,
-  /** Hybster, 80 to 95: a backup's certificate over a proposal, for all. Proposals and view changes are those of Linear Hybster. */
+  /**
+   * Hybster, 80 to 95: a backup's certificate over a proposal, broadcast to all replicas. Hybster uses the
+   * proposals and view changes of Linear Hybster.
+   */
   HybsterCommit: 80,
-  /** Hybster: a proposal's certificate and those of enough backups: decided. Transferable. */
+  /** Hybster: the transferable proof of a decision: the certificates of the primary and of enough backups. */
   HybsterCertificate: 81,
   /** State transfer, 48 to 55. */
   FetchState: 48,
@@ -95,12 +102,12 @@ export const MessageKind = {
   Roster: 56,
   /** Two proposals that a primary has signed for one slot. */
   Contradiction: 57,
-  /** How much each replica has to remember, as its peers know it. Also in the log. */
+  /** The newest milestone of each replica, for detecting a replica that runs on old data. Also in the log. */
   Milestones: 58,
 } as const;
 export type MessageKind = number;
 
-/** What the core sends and receives: immutable, shared by reference between the replicas of a simulation. */
+/** A message between replicas. Messages are immutable, because simulated replicas share them by reference. */
 export interface Message {
   readonly kind: MessageKind;
 }
@@ -112,13 +119,16 @@ export interface Evidence {
   readonly message: Proposal | Certificate;
 }
 
-/** Carries a value, or only its header when the value is null. */
+/** A proposal of a value for a slot. If `value` is null, the object is only the proposal's header. */
 export class Proposal implements Message {
   readonly kind: MessageKind;
   readonly view: View;
   readonly seq: SequenceNumber;
   readonly digest: Digest;
-  /** Extension `x` that the layer above sets per view; certified with the slot (linear-hybster.md 2). */
+  /**
+   * Extension `x`, the last slot of the view's probation. The layer above sets it per view, and it is
+   * certified with the slot (linear-hybster.md 2).
+   */
   readonly extension: number;
   /** The proposer's individual trusted certificate. Empty in a draft that is not certified yet. */
   readonly certificate: Uint8Array;
@@ -126,9 +136,9 @@ export class Proposal implements Message {
   readonly share: Uint8Array;
   readonly value: Value | null;
   readonly evidence: readonly Evidence[];
-  /** What its protocol signs of it, made when first needed: whoever shares this object shares it. */
+  /** Cache for the claim that the protocol signs for this proposal, shared by all holders of this object. */
   claim: object | null = null;
-  /** As {@link claim}. */
+  /** Cache for the result of {@link header}. */
   #header: Proposal | null = null;
 
   constructor(fields: Omit<Proposal, "header" | "claim">) {
@@ -161,7 +171,7 @@ export class Proposal implements Message {
   }
 }
 
-/** Supports a digest, with the sender's share. */
+/** One replica's vote for a digest, with the replica's share. */
 export class Vote implements Message {
   readonly kind: MessageKind;
   readonly view: View;
@@ -228,7 +238,7 @@ export class ExecSig implements Message {
   }
 }
 
-/** Proof that one correct replica at least executed an entry with these results. */
+/** Proof that at least one correct replica executed an entry with these results. */
 export class ExecProof implements Message {
   readonly kind: MessageKind = MessageKind.ExecProof;
   readonly seq: SequenceNumber;
@@ -272,7 +282,7 @@ export class CheckpointProof implements Message {
   }
 }
 
-/** How far a replica is, sent now and then for all its instances at once (dqbft.md 8). A hint: it proves nothing. */
+/** A replica's progress in all its instances, sent periodically (dqbft.md 8). It is a hint without proof. */
 export class Status implements Message {
   readonly kind: MessageKind = MessageKind.Status;
   /** Last slot of the global order executed. */
@@ -292,13 +302,13 @@ export class Status implements Message {
   }
 }
 
-/** A client's signed wish to be served by another coordinator, on its way to the O-primary (DQBFT 3.2.6). */
+/** A client's signed request for another coordinator, which is forwarded to the O-primary (DQBFT 3.2.6). */
 export class AssignRequest implements Message, Authenticity {
   readonly kind: MessageKind = MessageKind.AssignRequest;
   /** The client's public key. */
   readonly client: Digest;
   readonly coordinator: ReplicaId;
-  /** Increases with every wish of this client. */
+  /** Increases with every such request of this client. */
   readonly nonce: number;
   readonly signature: Uint8Array;
   valid: boolean | null = null;
@@ -311,18 +321,18 @@ export class AssignRequest implements Message, Authenticity {
   }
 }
 
-/** A certificate, share or signature that is not there. */
+/** The empty bytes that stand for an absent certificate, share or signature. */
 export const NOTHING: Uint8Array = new Uint8Array(0);
 const NONE: readonly Evidence[] = [];
 
-/** What a vote or a certificate is about: a slot in one view, and the digest that it gets there. */
+/** The subject of a vote or a certificate: a view, a slot, and the digest proposed for that slot. */
 export interface SlotDigest {
   readonly view: View;
   readonly seq: SequenceNumber;
   readonly digest: Digest;
 }
 
-/** What a proposal is about: with the last slot of its view's probation. */
+/** The subject of a proposal. `extension` is the last slot of the view's probation. */
 export interface SlotContent extends SlotDigest {
   readonly extension: SequenceNumber;
 }

@@ -3,14 +3,19 @@ import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 
 /**
- * The newest milestone of each replica that the sender knows of. A replica sets one whenever it has signed something in a status
- * period; whoever is told of a milestone that it does not remember runs on an older copy of its memory. Also in the log.
+ * The newest milestone of each replica, as far as the sender knows. A replica sets a new milestone after each
+ * status period in which it has signed something. If peers report a later milestone of a replica than the
+ * replica itself remembers, the replica runs on an old copy of its data. The message is also written to the
+ * log.
  */
 export class Milestones implements Message {
   readonly kind: MessageKind = MessageKind.Milestones;
-  /** Whether the sender waits for the same message from its peers: it has just started or, in the log, has lost its data. */
+  /**
+   * Whether the sender is waiting for its peers' milestones. On the wire this means that the sender has just
+   * started; in the log, that the replica has lost its data.
+   */
   readonly asks: boolean;
-  /** By replica. */
+  /** Indexed by replica id. */
   readonly newest: readonly number[];
 
   constructor(asks: boolean, newest: readonly number[]) {

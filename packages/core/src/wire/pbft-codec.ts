@@ -96,14 +96,16 @@ export function newViewContent(message: PbftNewView): Uint8Array {
   return encoded(record(NEW_VIEW_CONTENT), message);
 }
 
-/** The statements that a piece of evidence is made of, one of a signer, in ascending order of signers. */
+/** Encodes commit statements as evidence. The caller passes one per signer, in ascending order of signers. */
 export function encodeStatements(statements: readonly CommitStatement[]): Uint8Array {
   const out = new Writer(4 + statements.length * 76).u32(statements.length);
   for (const { signer, view, signature } of statements) out.u16(signer).u48(view).bytes(signature);
   return out.finish();
 }
 
-/** What {@link encodeStatements} wrote about this slot and digest; null if it is none. */
+/**
+ * Decodes the statements that {@link encodeStatements} put into a certificate; null if they are malformed.
+ */
 export function decodeStatements(evidence: Certificate): readonly CommitStatement[] | null {
   const { seq, digest } = evidence;
   return unlessMalformed(() => {
@@ -118,7 +120,7 @@ export function decodeStatements(evidence: Certificate): readonly CommitStatemen
   });
 }
 
-/** Messages of PBFT and SBFT: of all protocols without trusted subsystems that share their view changes. */
+/** The messages that PBFT and SBFT, the protocols without trusted subsystems, have in common. */
 export const UNTRUSTED_MESSAGES: MessageTable = {
   [MessageKind.PrePrepare]: {
     name: "PrePrepare",

@@ -2,9 +2,12 @@ import type { Digest, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
 import type { Anchor } from "./anchor.ts";
 import { type Message, MessageKind } from "./messages.ts";
 
-/** Slots that one view change speaks of at most: a window, and what its sender's watermark lags behind its anchor. */
+/**
+ * Maximum number of slots in one view change: a window, plus the distance by which the sender's watermark may
+ * lag behind its anchor.
+ */
 export const VIEW_CHANGE_SLOTS_MAX = 1024;
-/** Digests that a replica reports of one slot at most. */
+/** Maximum number of digests that a view change reports for one slot. */
 export const DIGESTS_PER_SLOT_MAX = 16;
 
 /** One replica's signature among others in the same message. */
@@ -14,15 +17,16 @@ export interface Signed {
 }
 
 /**
- * That a value was prepared: pre-prepared by its primary, and prepared by enough others. With signatures it proves that; with
- * MACs it is a claim of whoever sends it, and header and votes are left out. Also a record of the log.
+ * States that a value was prepared: pre-prepared by the primary, and prepared by enough other replicas. With
+ * signatures, the certificate is a proof. With MACs it is only the sender's assertion, and `certificate` and
+ * `votes` are empty. It is also written to the log.
  */
 export class PreparedCertificate implements Message {
   readonly kind: MessageKind = MessageKind.PbftPrepared;
   readonly view: View;
   readonly seq: SequenceNumber;
   readonly digest: Digest;
-  /** Of the pre-prepare's header. */
+  /** The extension in the pre-prepare's header. */
   readonly extension: number;
   /** The primary's signature of the header. */
   readonly certificate: Uint8Array;
@@ -39,26 +43,28 @@ export class PreparedCertificate implements Message {
   }
 }
 
-/** That a replica pre-prepared a digest, and in which view last: an entry of `Q` (pbft.md 7). */
+/** A digest that a replica pre-prepared, and the latest view in which it did: an entry of `Q` (pbft.md 7). */
 export interface PrePrepared {
   readonly seq: SequenceNumber;
   readonly digest: Digest;
   readonly view: View;
 }
 
-/** A replica leaves its view for a higher one, and says what must not be forgotten (pbft.md 7 and 8). */
+/**
+ * A replica asks for a higher view, and reports the slots that the new view must preserve (pbft.md 7 and 8).
+ */
 export class PbftViewChange implements Message {
   readonly kind: MessageKind = MessageKind.PbftViewChange;
-  /** The view that it asks for. */
+  /** The view that the sender asks for. */
   readonly view: View;
   readonly sender: ReplicaId;
-  /** The newest stable checkpoint that it knows; null before the first. */
+  /** The newest stable checkpoint that the sender knows; null before the first. */
   readonly anchor: Anchor | null;
   /** `P`, in ascending order of slots. */
   readonly prepared: readonly PreparedCertificate[];
   /** `Q`, in ascending order of slots, then of digests. Empty with signatures. */
   readonly preprepared: readonly PrePrepared[];
-  /** `c` of dqbft.md 4.2: established view changes, faded by good work. */
+  /** `c` of dqbft.md 4.2: the number of established view changes, which decays as slots are decided. */
   readonly count: number;
   /** Empty with MACs. */
   readonly signature: Uint8Array;
@@ -74,17 +80,17 @@ export class PbftViewChange implements Message {
   }
 }
 
-/** Names a view change by its sender and its bytes. */
+/** Identifies a view change by its sender and its digest. */
 export interface ViewChangeName {
   readonly sender: ReplicaId;
   readonly digest: Digest;
 }
 
-/** To the new primary: this view change was authentic here too. */
+/** Tells the new primary that this replica has also received and authenticated a view change. */
 export class PbftViewChangeAck implements Message {
   readonly kind: MessageKind = MessageKind.PbftViewChangeAck;
   readonly view: View;
-  /** Whose view change. */
+  /** The sender of the acknowledged view change. */
   readonly sender: ReplicaId;
   readonly digest: Digest;
 
@@ -95,7 +101,7 @@ export class PbftViewChangeAck implements Message {
   }
 }
 
-/** A voucher: the forwarder has found this view change authentic (pbft.md 7). */
+/** Forwards another replica's view change. The forwarder vouches for its authenticity (pbft.md 7). */
 export class PbftViewChangeForward implements Message {
   readonly kind: MessageKind = MessageKind.PbftViewChangeForward;
   readonly viewChange: PbftViewChange;
@@ -105,26 +111,29 @@ export class PbftViewChangeForward implements Message {
   }
 }
 
-/** What a new view proposes at one slot, with its primary's signature of that header. */
+/** The digest that a new view proposes for one slot, with the new primary's signature over that header. */
 export interface Selection {
   readonly seq: SequenceNumber;
   readonly digest: Digest;
   readonly certificate: Uint8Array;
 }
 
-/** The new primary opens a view: on which view changes, and what follows from them. Signed, so that it can be passed on. */
+/**
+ * The new primary starts a view. The message names the view changes that it is based on and the proposals
+ * that follow from them. It is signed, so that other replicas can forward it.
+ */
 export class PbftNewView implements Message {
   readonly kind: MessageKind = MessageKind.PbftNewView;
   readonly view: View;
   /** `V`, in ascending order of senders. */
   readonly changes: readonly ViewChangeName[];
-  /** The highest one in `V`. */
+  /** The newest anchor among the view changes in `V`. */
   readonly anchor: Anchor | null;
-  /** `X`: every slot from the anchor's low up to the highest prepared one. */
+  /** `X`: one selection for each slot above the anchor's low watermark, up to the highest prepared slot. */
   readonly selections: readonly Selection[];
   /** `nvCount` of dqbft.md 4.2. */
   readonly count: number;
-  /** Of every header of the view. */
+  /** The extension that every header of this view carries: the last slot of the view's probation. */
   readonly extension: number;
   readonly signature: Uint8Array;
 
@@ -139,7 +148,10 @@ export class PbftNewView implements Message {
   }
 }
 
-/** "I sent Commit for this digest", signed: some of them are transferable evidence of a decision (dqbft.md 2, H30). */
+/**
+ * A replica's signed statement that it sent Commit for this digest. Enough statements are transferable
+ * evidence of a decision (dqbft.md 2, H30).
+ */
 export class CommitStatement implements Message {
   readonly kind: MessageKind = MessageKind.CommitStatement;
   readonly view: View;
@@ -167,7 +179,10 @@ export class FetchStatement implements Message {
   }
 }
 
-/** Asks for the view changes of a view that a NewView rests on and that are not here: `vcHave` of pbft.md 2, turned round. */
+/**
+ * Asks for view changes that a NewView names and that the sender lacks: the complement of `vcHave` of pbft.md
+ * 2.
+ */
 export class PbftStatus implements Message {
   readonly kind: MessageKind = MessageKind.PbftStatus;
   readonly view: View;
@@ -179,12 +194,12 @@ export class PbftStatus implements Message {
   }
 }
 
-/** In the log only: where a replica is in its views. */
+/** A replica's durable state of view changes. It is written to the log and never sent. */
 export class PbftViewState implements Message {
   readonly kind: MessageKind = MessageKind.PbftViewState;
-  /** Its own view change for the view that it is in or on its way to. */
+  /** The replica's own view change for the view that it is in or is changing to. */
   readonly viewChange: PbftViewChange;
-  /** Of the last view that it entered; null for view 0. */
+  /** The NewView of the last view that the replica entered; null for view 0. */
   readonly newView: PbftNewView | null;
 
   constructor(viewChange: PbftViewChange, newView: PbftNewView | null) {

@@ -1,4 +1,4 @@
-/** Bytes of one buffer of the pool: what a single array can keep in memory. */
+/** Size of one buffer of the pool. One retained array keeps this many bytes in memory. */
 const POOL_BYTES = 16_384;
 /** Longer arrays have a buffer of their own. */
 const POOLED_BYTES_MAX = 4_096;
@@ -7,8 +7,9 @@ let pool: ArrayBuffer = new ArrayBuffer(POOL_BYTES);
 let used = 0;
 
 /**
- * Zeroed bytes that share their buffer with others, for what is sent, signed or written and then dropped: V8 allocates outside its heap
- * for every buffer above 64 bytes. No byte is handed out twice. Copy what is kept for long.
+ * Allocates zeroed bytes from a shared buffer, for short-lived data that is sent, signed or written. The pool
+ * avoids the allocation outside the heap that V8 makes for every buffer above 64 bytes. No byte is handed out
+ * twice. Copy data that is kept for long, because it keeps the whole shared buffer in memory.
  */
 export function pooledBytes(length: number): Uint8Array {
   if (length > POOLED_BYTES_MAX) return new Uint8Array(length);

@@ -1,11 +1,14 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 
-/** Bytes from a peer, a client or a disk that are not what they should be. Counted at the edge, never let through. */
+/**
+ * Bytes from a peer, a client or a disk are malformed. The code that received the bytes must catch this
+ * error.
+ */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
 }
 
-/** What `decode` returns, or null if it finds that the bytes are not what they should be. */
+/** Returns the result of `decode`, or null if `decode` throws a {@link DecodeError}. */
 export function unlessMalformed<T>(decode: () => T): T | null {
   try {
     return decode();
@@ -21,7 +24,8 @@ export class Reader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    // A subclass may hand out views where a copy is asked for (Buffer's slice): from here on it is a plain array.
+    // Subclasses are converted to a plain Uint8Array, because Buffer's `slice` returns a view instead of a
+    // copy.
     const plain = bytes.constructor === Uint8Array;
     this.#bytes = plain ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
@@ -48,7 +52,7 @@ export class Reader {
     return this.#little(at) + this.#little(at + 2) * 0x1_0000 + this.#little(at + 4) * 0x1_0000_0000;
   }
 
-  /** 0 or 1; any other byte is a second spelling and refused. */
+  /** Reads 0 or 1. Any other byte is rejected as non-canonical. */
   flag(): boolean {
     const byte = this.u8();
     if (byte > 1) throw new DecodeError("a flag is 0 or 1");
@@ -59,13 +63,13 @@ export class Reader {
     return toDigest(this.raw(DIGEST_BYTES));
   }
 
-  /** A view of the next `length` bytes: it pins the whole frame, so copy what outlives it. */
+  /** A view of the next `length` bytes. The view keeps the whole frame in memory, so copy long-lived data. */
   raw(length: number): Uint8Array {
     const at = this.#claim(length);
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** A view of bytes that their 32-bit length precedes. */
+  /** Reads a 32-bit length and returns a view of that many bytes. */
   bytes(lengthMax: number): Uint8Array {
     const length = this.u32();
     if (length > lengthMax)
@@ -73,7 +77,10 @@ export class Reader {
     return this.raw(length);
   }
 
-  /** An item count that announces `count` items of at least `bytesEach`: more than the frame can hold is refused. */
+  /**
+   * Reads the number of items of a list. Rejects a number above `countMax`, or a number of items of at least
+   * `bytesEach` bytes that the remaining input cannot hold.
+   */
   count(countMax: number, bytesEach: number): number {
     const count = this.u32();
     if (count > countMax || count * bytesEach > this.remaining)
@@ -81,12 +88,12 @@ export class Reader {
     return count;
   }
 
-  /** Ends the reading: trailing bytes are a second spelling and refused. */
+  /** Checks that all input was consumed. Trailing bytes are rejected as non-canonical. */
   end(): void {
     if (this.remaining !== 0) throw new DecodeError(`${this.remaining} bytes after the end`);
   }
 
-  /** 16 bits, the lower byte first. A view for that would cost more than most messages take to read. */
+  /** Reads 16 bits, little-endian. Creating a DataView would take longer than reading most messages. */
   #little(at: number): number {
     return (this.#bytes[at] as number) | ((this.#bytes[at + 1] as number) << 8);
   }
@@ -104,7 +111,8 @@ export function toDigest(bytes: Uint8Array): Digest {
   if (bytes.length !== DIGEST_BYTES) throw new DecodeError("a digest has 32 bytes");
   const codes = new Array<number>(DIGEST_BYTES);
   for (let i = 0; i < DIGEST_BYTES; i += 1) codes[i] = bytes[i] as number;
-  // All at once: put together one by one, a text has a part for each character, and takes twelve times the memory.
+  // One call creates a flat string. Appending characters would create a rope with one part per character,
+  // which takes twelve times the memory.
   return String.fromCharCode(...codes);
 }
 

@@ -5,9 +5,9 @@ import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 import { Writer } from "./writer.ts";
 
 /**
- * What passes between a client that speaks only HTTP and the gateway that relays for it: a message of the clients' protocol, and
- * the replica that it is for or from. An empty message from the client opens the link to that replica. One from the gateway that
- * {@link encodeBroken} made says why the link broke.
+ * The unit of exchange between an HTTP client and the gateway that relays for it: a message of the client
+ * protocol, and the replica that is its recipient or sender. An empty message from the client opens the link
+ * to that replica. A message from the gateway that {@link encodeBroken} made reports why the link broke.
  */
 export interface Relayed {
   readonly replica: ReplicaId;
@@ -17,18 +17,20 @@ export interface Relayed {
 /** Bytes before the message. */
 export const RELAYED_OVERHEAD_BYTES = 2;
 
-/** The bytes with their frame. */
+/** Encodes a relayed message as a frame, including the length prefix. */
 export function encodeRelayed({ replica, message }: Relayed): Uint8Array {
   return encodeFrame(new Writer(message.length + RELAYED_OVERHEAD_BYTES).u16(replica).raw(message).finish());
 }
 
-/** The content of one frame. Throws `DecodeError` if it names no replica. */
+/** Decodes the body of a frame. Throws `DecodeError` if the body is too short for a replica id. */
 export function decodeRelayed(frame: Uint8Array): Relayed {
   const replica = new Reader(frame).u16();
   return { replica, message: frame.subarray(RELAYED_OVERHEAD_BYTES) };
 }
 
-/** No message of the clients' protocol starts with it: that would be its version. */
+/**
+ * First byte of a report of a broken link. Messages of the client protocol start with the version, never 0.
+ */
 const BROKEN = 0;
 
 export function encodeBroken(reason: string): Uint8Array {
@@ -36,7 +38,7 @@ export function encodeBroken(reason: string): Uint8Array {
   return new Writer(text.length + 1).u8(BROKEN).raw(text).finish();
 }
 
-/** The reason, or undefined if it is a message. Throws `DecodeError`. */
+/** The reason in a report of a broken link; undefined for an ordinary message. Throws `DecodeError`. */
 export function decodeBroken(message: Uint8Array): string | undefined {
   return message[0] === BROKEN ? decodeUtf8(message.subarray(1)) : undefined;
 }

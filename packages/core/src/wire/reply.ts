@@ -14,7 +14,7 @@ export type Outcome =
   | {
       readonly ok: false;
       readonly code: OutcomeCode;
-      /** What the service said when it threw, if it did. */
+      /** The text of the error that the service threw, if there is one. */
       readonly text?: string | undefined;
     };
 
@@ -34,19 +34,21 @@ export interface ProvenReply {
   readonly type: "proven";
   readonly client: Digest;
   readonly timestamp: number;
-  /** Where the request's batch stands in the global order. */
+  /** The position of the request's batch in the global order: slot `seq`, entry `entry`. */
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** Which of the entry's answered requests this is, of how many. */
+  /** The position of this request among the `count` answered requests of the entry. */
   readonly index: number;
   readonly count: number;
   readonly path: readonly Digest[];
-  /** Aggregate over the root that results and path lead to. */
+  /** The certificate over the Merkle root that is computed from `results` and `path`. */
   readonly aggregate: Uint8Array;
   readonly results: readonly Uint8Array[];
 }
 
-/** Results as one replica says they are: a client believes the oneCorrect-th equal one. */
+/**
+ * One replica's results, without proof. A client accepts them after f + 1 (`oneCorrect`) matching replies.
+ */
 export interface PlainReply {
   readonly type: "plain";
   readonly client: Digest;
@@ -56,7 +58,7 @@ export interface PlainReply {
   readonly results: readonly Uint8Array[];
 }
 
-/** Why a request was not taken. */
+/** The reasons for which a replica refuses a request. */
 export const RefusalCode = {
   BadSignature: 1,
   /** The genesis does not let this client submit. */
@@ -65,15 +67,18 @@ export const RefusalCode = {
   NotCoordinator: 3,
   /** Another request with this timestamp has executed, or this one has and its reply is forgotten. */
   TimestampUsed: 4,
-  /** This one has not executed, and a later request of this client has, so it never will. */
+  /** The request has not executed and never will, because a later request of this client has executed. */
   Superseded: 5,
-  /** Too many requests of this client, or of all, are waiting. */
+  /** Too many requests are pending, from this client or in total. */
   Busy: 6,
   /** Above a limit, or not a request at all. */
   Malformed: 7,
   /** The client table is full (only where anyone may submit, below feature level 3). */
   TooManyClients: 8,
-  /** The client's coordinator cannot serve it where its instance is now; others that cannot are in `away` (dqbft.md H25). */
+  /**
+   * The client's coordinator cannot serve the client in the current view of the coordinator's instance.
+   * `away` lists other coordinators that cannot serve clients (dqbft.md H25).
+   */
   NoHome: 9,
   /** The request will not execute from now on, and the replica no longer knows whether it has. It must not be signed again. */
   Expired: 10,
@@ -82,15 +87,15 @@ export const RefusalCode = {
 } as const;
 export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode];
 
-/** A request not taken. A hint of one replica: it proves nothing. */
+/** One replica's refusal of a request. It is a hint without proof. */
 export interface Refusal {
   readonly type: "refusal";
   readonly client: Digest;
   readonly timestamp: number;
   readonly code: RefusalCode;
-  /** Who coordinates the client, for `NotCoordinator`. */
+  /** The client's coordinator, for `NotCoordinator`. */
   readonly coordinator: ReplicaId;
-  /** Coordinators that serve nobody now, for `NoHome` alone. */
+  /** The coordinators that currently serve no clients. Only for `NoHome`. */
   readonly away?: readonly ReplicaId[];
 }
 
@@ -114,7 +119,7 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   return text === "" ? { ok: false, code } : { ok: false, code, text };
 }
 
-/** Empty if it is not UTF-8: no correct replica sends that. */
+/** Decodes the text of an error. Invalid UTF-8, which no correct replica sends, gives an empty text. */
 function textIn(bytes: Uint8Array): string {
   try {
     return decodeUtf8(bytes);
@@ -140,7 +145,7 @@ export function requestLeaf(
   results: readonly Uint8Array[],
   hash: Hash,
 ): Digest {
-  // Most results of a bundle of writes are the same few bytes.
+  // Most results in a bundle of writes are identical, so a repeated result reuses the previous leaf.
   let last: { readonly result: Uint8Array; readonly leaf: Digest } | null = null;
   const leaves = results.map((result) => {
     if (last === null || !sameBytes(last.result, result)) last = { result, leaf: resultLeaf(result, hash) };
@@ -161,7 +166,10 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** The result root that a proven reply claims; null if its path does not fit. Its aggregate must be checked against it. */
+/**
+ * Computes the Merkle root from a reply's results and path; null if the path has the wrong shape. The caller
+ * must verify the reply's aggregate against this root.
+ */
 export function rootOfReply(reply: ProvenReply, hash: Hash): Digest | null {
   return rootFromPath(requestLeaf(reply, reply.results, hash), reply, reply.path, hash);
 }

@@ -11,19 +11,22 @@ const HEADER_BYTES = 32 + 6 + 4;
 
 /** Commands that one client signed at once: executed together, answered together, exactly once. */
 export class Request implements Authenticity {
-  /** The client's Ed25519 public key: a client is its key. */
+  /** The client's Ed25519 public key, which is also its id. */
   readonly client: Digest;
   /** Increases with every request of this client (DQBFT 3.2.6). */
   readonly timestamp: number;
   /** One operation per command, in the order in which they execute. */
   readonly operations: readonly Uint8Array[];
   readonly signature: Uint8Array;
-  /** What the signature covers: the SHA-256 of everything before it. */
+  /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
   readonly digest: Digest;
   /** Exactly as signed and sent. */
   readonly bytes: Uint8Array;
   valid: boolean | null = null;
-  /** What executing it came to the last time, where replicas share this object: hashed once for all that see the same. */
+  /**
+   * The results of the last execution and their Merkle leaf. Simulated replicas share this object, so equal
+   * results are hashed only once.
+   */
   outcome: { readonly results: readonly Uint8Array[]; readonly leaf: Digest } | null = null;
 
   private constructor(fields: {

@@ -8,7 +8,7 @@ import { readIdentity, type SubsystemIdentity, writeIdentity } from "./subsystem
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** Identities of one replica that are remembered, the newest. */
+/** Number of identities that are remembered per replica. Older identities are dropped. */
 const IDENTITIES_MAX = 4;
 
 /** An identity that was admitted, and the first configuration that has it. */
@@ -16,24 +16,24 @@ export interface Admitted extends SubsystemIdentity {
   readonly configuration: Configuration;
 }
 
-/** What is known of a replica that was admitted again. */
+/** The record of a replica whose trusted subsystem has been replaced at least once. */
 export interface Member {
   readonly replica: ReplicaId;
-  /** How often it was. */
+  /** Number of admissions of this replica since genesis. */
   readonly admissions: number;
-  /** Slot of the global order at which it last was. */
+  /** The slot of the global order of the latest admission. */
   readonly seq: SequenceNumber;
-  /** Oldest first. */
+  /** The remembered identities, oldest first. */
   readonly identities: readonly Admitted[];
 }
 
 /**
- * The key tables of all configurations, as what distinguishes them from the genesis (hybster.md 10.1). Immutable; the same at
- * every correct replica after the same slot.
+ * The keys of all configurations, stored as differences from the genesis (hybster.md 10.1). A roster is
+ * immutable, and equal at all correct replicas after the same slot.
  */
 export class Roster implements Message {
   readonly kind: MessageKind = MessageKind.Roster;
-  /** The newest one: each admission makes one more. */
+  /** The newest configuration. Each admission increments it. */
   readonly configuration: Configuration;
   /** In the order of the replicas. */
   readonly members: readonly Member[];
@@ -47,7 +47,10 @@ export class Roster implements Message {
     return this.members.find((member) => member.replica === replica) ?? null;
   }
 
-  /** The identity of a replica in a configuration: null if it is that of the genesis, undefined if nobody remembers it. */
+  /**
+   * A replica's identity in a configuration. Returns null if the identity is that of the genesis, and
+   * undefined if the configuration is not known yet or the identity is no longer remembered.
+   */
   identity(replica: ReplicaId, configuration: Configuration): Admitted | null | undefined {
     if (configuration > this.configuration) return undefined;
     const member = this.of(replica);
@@ -69,7 +72,7 @@ export class Roster implements Message {
     return hash(out.finish());
   }
 
-  /** One configuration more, in which this identity takes the place of the replica's former one. */
+  /** Returns the roster of the next configuration, in which `subsystem` replaces the replica's identity. */
   admit(replica: ReplicaId, subsystem: SubsystemIdentity, seq: SequenceNumber): Roster {
     const before = this.of(replica);
     const configuration = this.configuration + 1;
@@ -86,10 +89,10 @@ export class Roster implements Message {
   }
 }
 
-/** The roster of a cluster in which nobody was admitted again. */
+/** The roster of a cluster before its first admission. */
 export const GENESIS_ROSTER: Roster = new Roster(0, []);
 
-/** As a page of the replicated state. */
+/** Encodes the roster as a page of the replicated state. */
 export function encodeRoster(roster: Roster): Uint8Array {
   const out = new Writer(16);
   writeRoster(roster, out);

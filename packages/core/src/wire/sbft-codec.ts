@@ -39,7 +39,7 @@ export const SBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {
       }),
     roles: ["vote"],
   },
-  // It decides nothing, and is no evidence of a decision.
+  // A prepare certificate does not decide a slot, so it is not evidence of a decision.
   [MessageKind.SbftPrepare]: { name: "SbftPrepare", ...CERTIFICATE, roles: ["proof"], fixedSize: true },
   [MessageKind.SbftCommitShare]: { name: "SbftCommitShare", ...VOTE, roles: ["vote"], fixedSize: true },
   [MessageKind.SbftFast]: { name: "SbftFast", ...DECISION },

@@ -26,9 +26,9 @@ export class SbftShare implements Message {
   readonly view: View;
   readonly seq: SequenceNumber;
   readonly digest: Digest;
-  /** Of scheme sigma. */
+  /** The share for the fast path (scheme sigma). */
   readonly fast: Uint8Array;
-  /** Of scheme tau. */
+  /** The share for the slow path (scheme tau). */
   readonly share: Uint8Array;
 
   constructor(fields: Omit<SbftShare, "kind">) {
@@ -40,7 +40,7 @@ export class SbftShare implements Message {
   }
 }
 
-/** A prepare certificate, as a view change shows it. */
+/** A prepare certificate, as reported in a view change. */
 export interface SlowReport {
   readonly view: View;
   readonly digest: Digest;
@@ -48,7 +48,7 @@ export interface SlowReport {
   readonly aggregate: Uint8Array;
 }
 
-/** What a replica voted for last, as a view change shows it. */
+/** A replica's latest vote in a slot, as reported in a view change. */
 export interface FastReport {
   readonly view: View;
   readonly digest: Digest;
@@ -56,28 +56,34 @@ export interface FastReport {
   readonly share: Uint8Array;
 }
 
-/** What a view change says of one slot: one of the two at least. */
+/** A view change's report about one slot. At least one of `slow` and `fast` is set. */
 export interface SlotReport {
   readonly seq: SequenceNumber;
   readonly slow: SlowReport | null;
   readonly fast: FastReport | null;
 }
 
-/** A replica leaves its view for a higher one, and says what must not be forgotten (sbft.md 7). A draft until it is signed. */
+/**
+ * A replica asks for a higher view, and reports the slots that the new view must preserve (sbft.md 7). The
+ * message is called a draft until it is signed.
+ */
 export class SbftViewChange implements Message {
   readonly kind: MessageKind = MessageKind.SbftViewChange;
-  /** The view that it asks for. */
+  /** The view that the sender asks for. */
   readonly view: View;
   readonly sender: ReplicaId;
-  /** The newest stable checkpoint that it knows; null before the first. */
+  /** The newest stable checkpoint that the sender knows; null before the first. */
   readonly anchor: Anchor | null;
   /** In ascending order of slots. */
   readonly slots: readonly SlotReport[];
-  /** `c` of dqbft.md 4.2: established view changes, faded by good work. */
+  /** `c` of dqbft.md 4.2: the number of established view changes, which decays as slots are decided. */
   readonly count: number;
   /** Empty in a draft. */
   readonly signature: Uint8Array;
-  /** Of all but the signature: what the signature covers, and the name by which a NewView calls it. */
+  /**
+   * Digest of the message without its signature. The sender signs it, and a NewView refers to the message by
+   * it.
+   */
   readonly digest: Digest;
 
   private constructor(fields: Omit<SbftViewChange, "kind" | "signed">) {
@@ -100,7 +106,7 @@ export class SbftViewChange implements Message {
   }
 }
 
-/** A view change of another replica, passed on: its signature speaks for it. */
+/** Forwards another replica's view change, which its own signature authenticates. */
 export class SbftViewChangeForward implements Message {
   readonly kind: MessageKind = MessageKind.SbftViewChangeForward;
   readonly viewChange: SbftViewChange;
@@ -110,12 +116,12 @@ export class SbftViewChangeForward implements Message {
   }
 }
 
-/** In the log only: where a replica is in its views. */
+/** A replica's durable state of view changes. It is written to the log and never sent. */
 export class SbftViewState implements Message {
   readonly kind: MessageKind = MessageKind.SbftViewState;
-  /** Its own view change for the view that it is in or on its way to. */
+  /** The replica's own view change for the view that it is in or is changing to. */
   readonly viewChange: SbftViewChange;
-  /** Of the last view that it entered; null for view 0. */
+  /** The NewView of the last view that the replica entered; null for view 0. */
   readonly newView: PbftNewView | null;
 
   constructor(viewChange: SbftViewChange, newView: PbftNewView | null) {

@@ -13,7 +13,7 @@ export const NODES_BYTES_MAX = 1_048_576;
 export const PIECES_MAX = 1024;
 /** Page digests that one answer holds: a subtree of this many leaves. A power of two. */
 export const DIGESTS_MAX = 1024;
-/** Pages that a state may have to be transferable, so that its shape fits into a frame. */
+/** Maximum number of pages of a transferable state, so that the list of their lengths fits into a frame. */
 export const PAGES_MAX = 524_288;
 const SHAPE_BYTES_MAX = 4 + 4 * PAGES_MAX;
 
@@ -28,7 +28,7 @@ export interface Piece {
 export class FetchState implements Message {
   readonly kind: MessageKind = MessageKind.FetchState;
   readonly seq: SequenceNumber;
-  /** Comes back with the answer. */
+  /** The requester's id for this request, which the answer repeats. */
   readonly ticket: number;
   /** The first page whose digest is asked for: a multiple of {@link DIGESTS_MAX}. */
   readonly first: number;
@@ -42,18 +42,18 @@ export class FetchState implements Message {
   }
 }
 
-/** Where a node of a state's tree is: how many bits of a path lead to it, and these. */
+/** The position of a node in the state tree: the first `depth` bits of a path. */
 export interface NodePlace {
   readonly depth: number;
-  /** As many bytes as the bits take, the last filled up with zeroes; a character each, as in a digest. */
+  /** The bits, padded with zeroes to whole bytes, with one character per byte as in a digest. */
   readonly path: string;
 }
 
-/** Asks for nodes of the replicated state after `seq`, where that is a tree. They come as {@link StatePages}. */
+/** Asks for nodes of the state tree after slot `seq`. The answer is a {@link StatePages}. */
 export class FetchNodes implements Message {
   readonly kind: MessageKind = MessageKind.FetchNodes;
   readonly seq: SequenceNumber;
-  /** Comes back with the answer. */
+  /** The requester's id for this request, which the answer repeats. */
   readonly ticket: number;
   readonly places: readonly NodePlace[];
 
@@ -65,8 +65,9 @@ export class FetchNodes implements Message {
 }
 
 /**
- * The pieces that were asked for, in that order. They prove nothing: the receiver knows their pages' digests. Those that were received are views
- * of the frame: who keeps one keeps all.
+ * The requested pieces, in the order of the request. They carry no proof, because the receiver already knows
+ * the digests of their pages. Decoded pieces are views into the frame, so retaining one piece keeps the whole
+ * frame in memory.
  */
 export class StatePages implements Message {
   readonly kind: MessageKind = MessageKind.StatePages;
@@ -81,7 +82,10 @@ export class StatePages implements Message {
   }
 }
 
-/** Digests of consecutive pages, with the path from their subtree to the certified root. None: the state is not here. */
+/**
+ * Digests of consecutive pages, with the Merkle path from their subtree to the certified root. An empty list
+ * of digests means that the sender does not have this state.
+ */
 export class StateDigests implements Message {
   readonly kind: MessageKind = MessageKind.StateDigests;
   readonly seq: SequenceNumber;
@@ -89,7 +93,7 @@ export class StateDigests implements Message {
   readonly first: number;
   readonly digests: readonly Digest[];
   readonly path: readonly Digest[];
-  /** The page that says how many pages there are and how long: with the first digests only. */
+  /** The page that lists the number and the lengths of the pages. It is sent only with the first digests. */
   readonly shape: Uint8Array;
 
   constructor(fields: Omit<StateDigests, "kind">) {

@@ -4,7 +4,9 @@ import { Writer } from "./writer.ts";
 /** Version of everything that is signed and sent. */
 export const PROTOCOL_VERSION = 1;
 
-/** What makes signatures of one cluster and configuration useless in another. */
+/**
+ * The prefix of every signed statement. It makes a signature invalid in other clusters and configurations.
+ */
 export interface Preamble {
   /** SHA-256 of the genesis. */
   readonly cluster: Digest;
@@ -12,7 +14,10 @@ export interface Preamble {
   readonly configuration: number;
 }
 
-/** First field of everything that is signed: no statement of one purpose is a statement of another. */
+/**
+ * The tag for domain separation in every signed statement: a signature for one purpose is invalid for
+ * another.
+ */
 export const Purpose = {
   /** An independent trusted certificate or share (linear-hybster.md 1). */
   Independent: 1,
@@ -36,7 +41,7 @@ export const Purpose = {
   Fast: 13,
   /** A client's signature over its request. */
   Request: 20,
-  /** A client's signature over its wish to change coordinators. */
+  /** A client's signature over its request for another coordinator. */
   Assign: 21,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
@@ -65,8 +70,8 @@ function begin(preamble: Preamble, purpose: Purpose): Writer {
 }
 
 /**
- * `T` of linear-hybster.md 1: what every share over one slot signs, the same bytes for all signers. `message` is the
- * SHA-256 that the trusted subsystem computed itself.
+ * `T` of linear-hybster.md 1: the bytes that every share for one slot signs, identical for all signers.
+ * `message` is the SHA-256 that the trusted subsystem computed itself.
  */
 export function independentStatement(
   preamble: Preamble,
@@ -104,12 +109,12 @@ export function continuingStatement(
     .finish();
 }
 
-/** A trusted MAC's statement: authentic, and without a counter. */
+/** The statement of a trusted MAC, which authenticates a message without using a counter. */
 export function trustedMacStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
   return begin(preamble, Purpose.TrustedMac).u16(instance).digest(message).finish();
 }
 
-/** What a share signs that is bound to no counter. */
+/** The statement of a vote that is not bound to a counter. */
 export function voteStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
   return begin(preamble, Purpose.Vote).u16(instance).digest(message).finish();
 }

@@ -3,23 +3,26 @@ import type { Writer } from "./writer.ts";
 
 const KEY_BYTES_MAX = 512;
 
-/** A trusted subsystem as it describes itself to the cluster that is to admit it. */
+/** The identity and public keys that a new trusted subsystem presents to the cluster for admission. */
 export interface SubsystemIdentity {
-  /** Drawn at random with the keys: replica and boot epoch are an identity, which is never revived (hybster.md 10.1). */
+  /**
+   * Chosen at random together with the keys. Replica id and boot epoch form an identity, which is never
+   * reused (hybster.md 10.1).
+   */
   readonly bootEpoch: number;
-  /** How well it is kept apart, as its own protocol says it. */
+  /** The level of the subsystem's isolation from its host, as the subsystem itself reports it. */
   readonly tier: number;
-  /** Of its individual certificates. */
+  /** The public key that verifies the subsystem's individual certificates. */
   readonly identityKey: Uint8Array;
-  /** Of its shares, in the encoding of the cluster's scheme. */
+  /** The public key that verifies the subsystem's shares, in the encoding of the cluster's scheme. */
   readonly shareKey: Uint8Array;
-  /** That it has the secret of its share key, where shares are added up; else empty. */
+  /** Proof of possession of the secret share key. Empty unless the scheme aggregates shares. */
   readonly shareProof: Uint8Array;
-  /** By the identity key over all of the above. */
+  /** A signature by the identity key over all fields above. */
   readonly attestation: Uint8Array;
 }
 
-/** Writes it as part of an admission or of a table. */
+/** Writes an identity as part of an admission or of a roster. */
 export function writeIdentity(identity: SubsystemIdentity, out: Writer): void {
   const { bootEpoch, tier, identityKey, shareKey, shareProof, attestation } = identity;
   out.u48(bootEpoch).u8(tier).bytes(identityKey).bytes(shareKey).bytes(shareProof).bytes(attestation);

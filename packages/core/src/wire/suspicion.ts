@@ -10,17 +10,17 @@ import { Writer } from "./writer.ts";
 const TAG = 0x434d; // "CM"
 
 /**
- * A replica waits in vain for the primary of this view of an instance (dqbft.md 8). Signed, so that enough of them can be
- * shown to others (H24). It names its view, and is void in all later ones.
+ * A replica's suspicion that the primary of one view of an instance is faulty (dqbft.md 8). A complaint is
+ * signed, so that enough complaints can be forwarded as proof (H24). It has no effect in later views.
  *
- * Deviation: it also says how far its signer was. What can be shown to others can be kept and shown much later: once the
- * instance has worked well for long enough since, it is void too.
+ * Deviation: a complaint also states its signer's progress. A signed message can be stored and replayed much
+ * later, so a complaint expires once the instance has made enough progress since.
  */
 export class Complaint implements Message {
   readonly kind: MessageKind = MessageKind.Complaint;
   readonly instance: InstanceId;
   readonly view: View;
-  /** Decided prefix of the instance where it was signed. */
+  /** The signer's decided prefix of the instance at the time of signing. */
   readonly decided: SequenceNumber;
   readonly signer: ReplicaId;
   readonly signature: Uint8Array;
@@ -41,7 +41,7 @@ export function complaintClaim(about: Pick<Complaint, "instance" | "view" | "dec
   return { type: "statement", instance: ROOT, message };
 }
 
-/** What must hold for a complaint to be authentic; null if no such replica or instance is there to make or get one. */
+/** The checks that authenticate a complaint; null if its signer or its instance does not exist. */
 export function complaintChecks(
   complaint: Complaint,
   bounds: { readonly n: number; readonly instances: number },

@@ -3,17 +3,23 @@ import { DecodeError } from "./reader.ts";
 
 /** Most code units that one call of `String.fromCharCode` gets as arguments. */
 const CHUNK = 4096;
-/** Up to this many bytes, appending characters beats an array of code units, five times for a key of a dozen. */
+/**
+ * Up to this many bytes, appending characters is faster than filling an array of code units (five times as
+ * fast for a key of twelve bytes).
+ */
 const SHORT = 48;
-/** With `u`, a surrogate that is half of a pair is no match: only a lone one is. */
+/** With the flag `u`, the pattern matches only lone surrogates, not the halves of a valid pair. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Whether the text has a spelling in UTF-8: none of its surrogates is alone. */
+/** Whether the text can be encoded in UTF-8, which means that it has no lone surrogates. */
 export function isWellFormed(text: string): boolean {
   return !LONE_SURROGATE.test(text);
 }
 
-/** The text in UTF-8. It must be well-formed: replacing what is not would make two texts one. */
+/**
+ * Encodes well-formed text in UTF-8. Lone surrogates are not replaced, because two different texts would then
+ * get the same bytes.
+ */
 export function encodeUtf8(text: string): Uint8Array {
   const ascii = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i += 1) {
@@ -47,12 +53,12 @@ function writePoint(point: number, out: Uint8Array, at: number): number {
   return at + length;
 }
 
-/** Throws {@link DecodeError} unless the bytes spell a text. */
+/** Throws {@link DecodeError} unless the bytes are valid UTF-8. */
 export function checkUtf8(bytes: Uint8Array): void {
   for (let i = 0; i < bytes.length; i += 1) if ((bytes[i] as number) > 0x7f) return void decodeLong(bytes);
 }
 
-/** The text that these bytes spell. Throws {@link DecodeError} on anything but UTF-8 in its one spelling. */
+/** Decodes UTF-8. Throws {@link DecodeError} on invalid input, including overlong encodings. */
 export function decodeUtf8(bytes: Uint8Array): string {
   if (bytes.length > SHORT) return decodeLong(bytes);
   let text = "";

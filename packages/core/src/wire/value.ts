@@ -1,16 +1,16 @@
 import type { Digest } from "../kernel/ids.ts";
 
-/** SHA-256 of bytes, as the core wants it. The core has no cryptography of its own: the driver lends it. */
+/** Computes SHA-256. The core contains no cryptography, so the driver supplies this function. */
 export type Hash = (bytes: Uint8Array) => Digest;
 
 /**
- * Anything an agreement agrees on: bytes and their digest. What they mean is for the layer above, which may keep its
- * reading of them in `meaning`, made once.
+ * A value that an agreement protocol decides: opaque bytes and their digest. The layer above interprets the
+ * bytes, and may cache the parsed form in `meaning`.
  */
 export class Value {
   readonly bytes: Uint8Array;
   readonly digest: Digest;
-  /** The layer above's reading of the bytes; null before the first. */
+  /** The parsed form, cached by the layer above; null until the bytes are first parsed. */
   meaning: object | null = null;
 
   private constructor(bytes: Uint8Array, digest: Digest) {

@@ -23,7 +23,10 @@ import {
 } from "./view-change.ts";
 import { Writer } from "./writer.ts";
 
-/** Headers in one ViewChange or NewView: a window of the largest size that a trusted subsystem re-issues. */
+/**
+ * Maximum number of headers in one ViewChange or NewView. It equals the largest window for which a trusted
+ * subsystem can issue certificates again.
+ */
 const HEADERS_MAX = 512;
 const KEPT_MAX = 1024;
 /** Kinds of commit certificates that establish a view. */
@@ -32,8 +35,9 @@ const COMMITS: readonly MessageKind[] = [MessageKind.Commit, MessageKind.Hybster
 const STEPS = list(COUNTER_STEP, CHAIN_MAX, 54);
 
 /**
- * Headers and anchors that a message names more than once, written once: the f + 1 ViewChanges of a NewView list mostly the
- * same. In the order in which they are first named, and all different: there is one spelling.
+ * Deduplicates the headers or anchors of a message, because the f + 1 ViewChanges of a NewView list mostly
+ * the same ones. Each item is written once and referenced by index. The items are distinct and in order of
+ * first reference, which makes the encoding canonical.
  */
 class PoolWriter<T> {
   readonly items = new Writer();
@@ -86,7 +90,7 @@ class PoolReader<T> {
   }
 }
 
-/** Writes what names pooled items; the pools go out before it. */
+/** Writes a message body that refers to pooled items by index. `finish` emits the pools before the body. */
 class Packer {
   readonly out = new Writer(1024);
   readonly #headers = new PoolWriter<Proposal>(writeHeader);
@@ -318,7 +322,9 @@ export const TRUSTED_MESSAGES: MessageTable = {
   [MessageKind.ViewState]: { name: "ViewState", ...packed(packState, unpackState), log: "state" },
 };
 
-/** How a replica gets values and views that it has missed, in every agreement. */
+/**
+ * The messages by which a replica fetches values and views that it has missed, in every agreement protocol.
+ */
 export const CATCH_UP_MESSAGES: MessageTable = {
   [MessageKind.FetchBodies]: {
     name: "FetchBodies",

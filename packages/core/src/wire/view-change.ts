@@ -9,41 +9,48 @@ import { Writer } from "./writer.ts";
 
 /** Digest of the NewView of view 0, which is implicit and empty. */
 export const FIRST_VIEW_DIGEST: Digest = "\0".repeat(32);
-/** Steps of a counter since its base: one for every view that failed in a row. */
+/** Maximum number of counter steps since the base view. Each consecutive failed view adds one step. */
 export const CHAIN_MAX = 1024;
 /** Digests in one {@link FetchBodies}. */
 export const BODIES_MAX = 64;
 
 /**
- * One step of a replica's ordering counter: its continuing certificate at `[to|0]`, which reveals the value before. The
- * steps since the base leave no room for an act that the replica does not show (hybster.md 6.2).
+ * One step of a replica's ordering counter: its continuing certificate at `[to|0]`, which reveals the
+ * previous value. The steps since the base view form a chain without gaps, so the replica cannot hide a
+ * message that it has certified (hybster.md 6.2).
  */
 export interface CounterStep {
   readonly to: View;
-  /** Of the content of the ViewChange that was certified. */
+  /** Digest of the content of the ViewChange that this step certified. */
   readonly digest: Digest;
   readonly old: CounterValue;
   readonly certificate: Uint8Array;
 }
 
-/** What a {@link ViewChange} says, before it is certified. */
+/** The content of a {@link ViewChange}, without its certificates. */
 export interface ViewChangeContent {
   readonly sender: ReplicaId;
-  /** The view that it leaves for. */
+  /** The view that the sender is changing to. */
   readonly to: View;
-  /** The last view whose NewView it accepted. */
+  /** The base view: the last view whose NewView the sender accepted. */
   readonly base: View;
-  /** Of the NewView of the base; {@link FIRST_VIEW_DIGEST} for view 0. */
+  /** Digest of the base view's NewView; {@link FIRST_VIEW_DIGEST} for view 0. */
   readonly baseDigest: Digest;
-  /** Last slot that it certified in its base; 0 if none. */
+  /** The last slot that the sender certified in the base view; 0 if none. */
   readonly oLast: SequenceNumber;
-  /** Newest stable checkpoint that it knows; null if there is none. */
+  /** The newest stable checkpoint that the sender knows; null if there is none. */
   readonly anchor: Anchor | null;
-  /** Headers of its base above the checkpoint, up to the last slot certified or covered by the base's NewView. */
+  /**
+   * The base view's headers above the checkpoint, up to the last slot that the sender certified or that the
+   * base view's NewView covers.
+   */
   readonly prepares: readonly Proposal[];
 }
 
-/** A replica leaves for a view, and shows all that it certified since its base (hybster.md 6.1). A draft until certified. */
+/**
+ * A replica asks for view `to`, and discloses everything that it has certified since its base view
+ * (hybster.md 6.1). The message is called a draft until it is certified.
+ */
 export class ViewChange implements Message, ViewChangeContent {
   readonly kind: MessageKind = MessageKind.ViewChange;
   readonly sender: ReplicaId;
@@ -53,13 +60,16 @@ export class ViewChange implements Message, ViewChangeContent {
   readonly oLast: SequenceNumber;
   readonly anchor: Anchor | null;
   readonly prepares: readonly Proposal[];
-  /** The steps of the counter since the base, but for the last, which certifies this message. */
+  /** The counter's steps since the base view, except the last step, which certifies this message. */
   readonly chain: readonly CounterStep[];
-  /** What the counter was before; of no meaning in a draft. */
+  /** The counter's value before this message was certified; meaningless in a draft. */
   readonly old: CounterValue;
   /** Empty in a draft. */
   readonly certificate: Uint8Array;
-  /** Of the content: what the certificate speaks of. Chain and certificate speak for themselves. */
+  /**
+   * Digest of the content, which the certificate covers. The chain and the certificate are verified
+   * separately.
+   */
   readonly digest: Digest;
 
   private constructor(fields: Omit<ViewChange, "kind" | "certified" | "link">) {
@@ -88,25 +98,30 @@ export class ViewChange implements Message, ViewChangeContent {
     return new ViewChange({ ...this, old, certificate });
   }
 
-  /** The step of the counter that this message is. */
+  /** The counter step that certified this message. */
   get link(): CounterStep {
     const { to, digest, old, certificate } = this;
     return { to, digest, old, certificate };
   }
 }
 
-/** A new primary opens its view: what f + 1 replicas showed, and what follows from it (hybster.md 6.4). */
+/**
+ * The new primary starts its view. The message holds the ViewChanges of f + 1 replicas and the proposals that
+ * follow from them (hybster.md 6.4).
+ */
 export class NewView implements Message {
   readonly kind: MessageKind = MessageKind.NewView;
   readonly view: View;
   readonly viewChanges: readonly ViewChange[];
-  /** The newest anchor among them. */
+  /** The newest anchor among the ViewChanges. */
   readonly anchor: Anchor | null;
-  /** Headers of this view: what is re-proposed above the anchor, without gaps. */
+  /** The headers that this view proposes again, for consecutive slots above the anchor. */
   readonly prepares: readonly Proposal[];
   /** `nvCount` of dqbft.md 4.2. */
   readonly count: number;
-  /** The primary's, on its counter of NewViews: there is one NewView per view. Empty in a draft. */
+  /**
+   * The primary's certificate on its NewView counter, which allows one NewView per view. Empty in a draft.
+   */
   readonly certificate: Uint8Array;
   readonly digest: Digest;
 
@@ -130,7 +145,10 @@ export class NewView implements Message {
   }
 }
 
-/** A replica found a NewView valid and made it its base: f + 1 of them establish it (hybster.md 6.2, 6.5). */
+/**
+ * A replica has validated a NewView and made that view its base. f + 1 acknowledgements establish the view
+ * (hybster.md 6.2, 6.5).
+ */
 export class NewViewAck implements Message {
   readonly kind: MessageKind = MessageKind.NewViewAck;
   readonly view: View;
@@ -146,27 +164,31 @@ export class NewViewAck implements Message {
   }
 }
 
-/** A NewView that is valid here, with what establishes it, as far as that is known. */
+/**
+ * A NewView that this replica has validated, with the evidence collected so far that its view is established.
+ */
 export interface KeptNewView {
   readonly newView: NewView;
   readonly acks: readonly NewViewAck[];
-  /** A commit certificate of its view, which alone establishes it. */
+  /** A commit certificate of the view, which suffices to establish the view without acknowledgements. */
   readonly commit: Certificate | null;
 }
 
-/** All that a restart must know of a replica's views. In its own log only. */
+/**
+ * The state of view changes that a replica needs after a restart. It is written to the log and never sent.
+ */
 export class ViewState implements Message {
   readonly kind: MessageKind = MessageKind.ViewState;
-  /** The view it is in, or on its way to. */
+  /** The view that the replica is in or is changing to. */
   readonly view: View;
   readonly base: View;
-  /** NewView of the base, and those that its validity rests on. */
+  /** The base view's NewView, and the earlier NewViews that are needed to validate it. */
   readonly kept: readonly KeptNewView[];
   /** Steps of the counter since the base. */
   readonly chain: readonly CounterStep[];
-  /** The last ViewChange of its own: a draft as long as it may not have been certified. */
+  /** The replica's latest own ViewChange. It is stored as a draft until it is known to be certified. */
   readonly own: ViewChange | null;
-  /** The ViewChanges that it opens {@link view} with, once it has chosen. */
+  /** The ViewChanges that the replica, as primary, has chosen for the NewView of {@link view}. */
   readonly opening: readonly ViewChange[];
 
   constructor(fields: Omit<ViewState, "kind">) {
@@ -189,7 +211,7 @@ export class FetchBodies implements Message {
   }
 }
 
-/** A value for who asked for it by its digest. */
+/** A value, in answer to {@link FetchBodies}. */
 export class Body implements Message {
   readonly kind: MessageKind = MessageKind.Body;
   readonly value: Value;
@@ -199,7 +221,7 @@ export class Body implements Message {
   }
 }
 
-/** Asks for the NewView of a view, and for what establishes it. */
+/** Asks for the NewView of a view and the evidence that the view is established. */
 export class FetchNewView implements Message {
   readonly kind: MessageKind = MessageKind.FetchNewView;
   readonly view: View;

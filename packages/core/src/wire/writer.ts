@@ -2,12 +2,12 @@ import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import { pooledBytes } from "./pooled-bytes.ts";
 
-/** Writes little-endian fields into a buffer that grows. Values out of range are our own fault: an invariant. */
+/** Writes little-endian fields into a growing buffer. A value out of range violates an invariant. */
 export class Writer {
   #bytes: Uint8Array;
   #length = 0;
 
-  /** `room`: so many new bytes, or these. */
+  /** `room` is the initial capacity in bytes, or an existing buffer to write into. */
   constructor(room: number | Uint8Array = 256) {
     this.#bytes = typeof room === "number" ? new Uint8Array(room) : room;
   }
@@ -21,12 +21,12 @@ export class Writer {
     return this.#length;
   }
 
-  /** What was written. The buffer is handed over: write nothing more. */
+  /** Returns the written bytes without copying them. Do not write afterwards. */
   finish(): Uint8Array {
     return this.#length === this.#bytes.length ? this.#bytes : this.#bytes.subarray(0, this.#length);
   }
 
-  /** Makes room for so many more bytes at once. */
+  /** Ensures capacity for `count` more bytes, with at most one allocation. */
   reserve(count: number): this {
     const needed = this.#length + count;
     if (needed > this.#bytes.length) this.#grow(needed);
@@ -68,21 +68,24 @@ export class Writer {
     return this;
   }
 
-  /** Bytes whose length the reader knows. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): this {
     const at = this.#claim(bytes.length);
     this.#bytes.set(bytes, at);
     return this;
   }
 
-  /** Bytes after their 32-bit length. */
+  /** Writes bytes with a 32-bit length prefix. */
   bytes(bytes: Uint8Array): this {
     return this.u32(bytes.length).raw(bytes);
   }
 
-  /** The lowest bytes of a whole number, lowest first. A view for that would cost more than most messages take to write. */
+  /**
+   * Writes the lowest `count` bytes of an integer, little-endian. Creating a DataView would take longer than
+   * writing most messages.
+   */
   #little(value: number, count: number): void {
-    const at = this.#claim(count); // First: claiming may replace the buffer.
+    const at = this.#claim(count); // Must come first, because `#claim` may replace the buffer.
     for (let i = 0; i < count; i += 1) this.#bytes[at + i] = value >>> (8 * i);
   }
 
