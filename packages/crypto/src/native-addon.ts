@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 
-/** What native/addon.c exports, or why it does not load: most often it was not built. */
+/** Returns the exports of native/addon.c, or the load error. Usually an error means an unbuilt addon. */
 export function loadAddon<Addon>(): Addon | Error {
   try {
     return createRequire(import.meta.url)("../native/build/Release/destiny_bls.node") as Addon;

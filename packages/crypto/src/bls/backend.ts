@@ -18,7 +18,7 @@ export const Domain = {
 } as const;
 export type Domain = (typeof Domain)[keyof typeof Domain];
 
-/** What {@link Check.points} are. The numbers are those of native/bls.h. */
+/** Says how to interpret {@link Check.points}. The numbers match native/bls.h. */
 export const CheckKind = {
   /** A certificate's signature, compressed. */
   Certificate: 0,
@@ -40,7 +40,10 @@ export interface Check {
   readonly points: Uint8Array;
   /** For combinations, the signer of each share, below 65536; else empty. */
   readonly signers: readonly number[];
-  /** A key from {@link BlsBackend.parseKey} or {@link BlsBackend.sumKeys}. Equal objects share a Miller loop. */
+  /**
+   * A key from {@link BlsBackend.parseKey} or {@link BlsBackend.sumKeys}. Checks with the same key object
+   * share a Miller loop.
+   */
   readonly key: Uint8Array;
 }
 
@@ -48,13 +51,14 @@ export interface Check {
 export interface BlsBackend {
   readonly name: "native" | "js";
   /**
-   * The compressed signature of each check that holds, off the event loop, all in one pairing equation weighted with 64
-   * random bits each. Infinity, points outside the subgroup and non-canonical bytes do not hold.
+   * Verifies all checks off the event loop in one pairing equation, with a random 64-bit weight per check.
+   * Returns the compressed signature for each valid check and undefined for each other. Infinity, points
+   * outside the subgroup and non-canonical encodings are invalid.
    */
   check(checks: readonly Check[]): Promise<(Uint8Array | undefined)[]>;
   /** A share per statement, off the event loop. `secret` is one that {@link publicKey} accepts. */
   sign(secret: Uint8Array, domain: Domain, statements: readonly Uint8Array[]): Promise<Uint8Array[]>;
-  /** One share, at once. */
+  /** Signs one statement synchronously. */
   signSync(secret: Uint8Array, domain: Domain, statement: Uint8Array): Uint8Array;
   /** The public key in its form in files; undefined unless the secret is 32 bytes between 1 and r − 1. */
   publicKey(secret: Uint8Array): Uint8Array | undefined;
@@ -62,6 +66,6 @@ export interface BlsBackend {
   parseKey(key: Uint8Array): Uint8Array | undefined;
   /** The sum of parsed keys; undefined if it is infinity. */
   sumKeys(keys: readonly Uint8Array[]): Uint8Array | undefined;
-  /** Ends its threads. */
+  /** Stops the back end's threads. */
   close(): Promise<void>;
 }

@@ -4,7 +4,7 @@ import type { BlsBackend, Check } from "./backend.ts";
 
 /** Most work in one batch, in units of about one verification: it bounds how long a batch keeps its thread. */
 const BATCH_COST_MAX = 64;
-/** Most batches in flight: libuv has four threads, and files want theirs too. */
+/** Maximum concurrent batches (lanes). libuv has four threads, and file I/O needs one of them. */
 const LANES_MAX = 3;
 
 interface Waiting {
@@ -15,9 +15,10 @@ interface Waiting {
 }
 
 /**
- * Gathers checks into batches. What is asked within one turn of the event loop, or while all lanes are busy, goes out
- * together: an idle queue adds no delay, a busy one shares the final exponentiation among many. First come, first
- * served. One queue serves all schemes of a process; how much waits in it is the callers' to bound.
+ * Gathers BLS checks into batches, in FIFO order. Checks that are requested in the same tick, or while all
+ * lanes are busy, form a batch. An idle queue thus adds no delay, and a busy queue shares one final
+ * exponentiation among many checks. One queue serves all schemes of a process. Callers must bound the length
+ * of the queue.
  */
 export class CheckQueue {
   readonly #backend: BlsBackend;
@@ -36,7 +37,7 @@ export class CheckQueue {
     return this.#waiting.length;
   }
 
-  /** The check's signature, compressed, if it holds. */
+  /** Resolves to the compressed signature if the check passes, and otherwise to undefined. */
   check(check: Check): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ check, cost: costOf(check), resolve, reject });
@@ -86,7 +87,7 @@ function costOf({ points }: Check): number {
   return 1 + points.length / SHARE_BYTES / 8;
 }
 
-/** One thread is left to the event loop. */
+/** Leaves one core to the event loop, if there are several. */
 function defaultLanes(): number {
   return Math.min(LANES_MAX, Math.max(1, availableParallelism() - 1));
 }

@@ -87,7 +87,7 @@ function hashToCurve(domain: Domain, statement: Uint8Array): Signature {
 }
 
 function decodeKey(point: Uint8Array): Key {
-  // Parsed before, so that only the coordinates are read: no check of the subgroup again.
+  // The key was validated when it was parsed, so the subgroup check is skipped.
   const half = KEY_POINT_BYTES / 4;
   const [x1, x0, y1, y0] = [0, 1, 2, 3].map((i) => toScalar(point.subarray(i * half, (i + 1) * half)));
   const field = bls.fields.Fp2;
@@ -132,7 +132,7 @@ function holds(claims: readonly Weighted[]): boolean {
   return Fp12.eql(bls.pairingBatch(pairs), Fp12.ONE);
 }
 
-/** The items whose claims are false, by halving. */
+/** Finds the invalid items of a batch by bisection. */
 function findFalse(claims: readonly Weighted[]): number[] {
   if (claims.length === 0 || holds(claims)) return [];
   if (claims.length === 1) return claims.map(({ item }) => item);

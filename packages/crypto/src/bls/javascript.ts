@@ -2,7 +2,7 @@ import { Thread } from "../threads/thread.ts";
 import type { BlsBackend, Check, Domain } from "./backend.ts";
 import { checkAll, parseKeyBytes, publicKeyOf, signStatement, sumKeyPoints } from "./curve.ts";
 
-/** What the thread is asked: to check, or to sign. */
+/** A job for the worker thread: signs if `signing` is present, and otherwise runs `checks`. */
 export interface Job {
   readonly checks: readonly Check[];
   readonly signing?: {
@@ -12,7 +12,7 @@ export interface Job {
   };
 }
 
-/** Pure JavaScript in the calling thread: for tests and tools. Its promises resolve after the work, not beside it. */
+/** The JavaScript back end for tests and tools. Even its asynchronous methods block the calling thread. */
 export function openInline(): BlsBackend {
   return {
     name: "js",

@@ -3,9 +3,9 @@ import { SHARE_BYTES } from "../certificates/scheme.ts";
 import { loadAddon } from "../native-addon.ts";
 import { type BlsBackend, type Check, CheckKind, type Domain, SIGNATURE_BYTES } from "./backend.ts";
 
-/** What native/addon.c exports: typed arrays in, bytes out; it throws TypeError for batches that do not fit together. */
+/** The exports of native/addon.c. The functions throw `TypeError` for inconsistent batches. */
 interface Addon {
-  /** The nine columns of a batch. */
+  /** Verifies a batch of checks, passed as one array per field. */
   check(
     kinds: Uint8Array,
     messages: Uint8Array,
@@ -28,7 +28,7 @@ const WEIGHT_BYTES = 8;
 const RESULT_BYTES = 1 + SIGNATURE_BYTES;
 const tags = new Map<Domain, Uint8Array>();
 
-/** The addon's back end, or why there is none. */
+/** Returns the native back end, or the error that prevented loading the addon. */
 export function openNative(): BlsBackend | Error {
   const addon = loadAddon<Addon>();
   return addon instanceof Error ? addon : backendOf(addon);
@@ -78,7 +78,7 @@ async function check(addon: Addon, checks: readonly Check[]): Promise<(Uint8Arra
   return cut(results, RESULT_BYTES).map((result) => (result[0] === 1 ? result.subarray(1) : undefined));
 }
 
-/** The domain's tag after its length, as the addon takes it before every message. */
+/** The length-prefixed domain tag, which the addon expects before every message. */
 function tagOf(domain: Domain): Uint8Array {
   let tag = tags.get(domain);
   if (tag === undefined) {
@@ -88,7 +88,7 @@ function tagOf(domain: Domain): Uint8Array {
   return tag;
 }
 
-/** The parts joined, and where every item of `partsEach` parts ends. */
+/** Concatenates the parts. Also returns the end offset of each item, which has `partsEach` parts. */
 function pack(parts: readonly Uint8Array[], partsEach = 1): [Uint8Array, Uint32Array] {
   const ends = new Uint32Array(parts.length / partsEach);
   let end = 0;

@@ -3,12 +3,13 @@ import type { BlsBackend } from "./backend.ts";
 import { openJavaScript } from "./javascript.ts";
 import { openNative } from "./native.ts";
 
-/** Where the choice of a back end is told, once each time one is opened. */
+/** Receives the warning that the slow JavaScript back end is in use. */
 export type Log = (line: string) => void;
 
 /**
- * The native back end, or the pure JavaScript one if the addon was not built; `choice` (the environment variable
- * DESTINY_BLS: "native" or "js") demands one. Throws {@link ConfigurationError} if that is not to be had.
+ * Opens the native back end, or the pure JavaScript one if the addon was not built. `choice`, by default the
+ * environment variable DESTINY_BLS, forces "native" or "js". Throws {@link ConfigurationError} if the choice
+ * is unknown or unavailable.
  */
 export function openBls(log: Log, choice: string | undefined = process.env["DESTINY_BLS"]): BlsBackend {
   if (choice !== undefined && choice !== "" && choice !== "native" && choice !== "js") {

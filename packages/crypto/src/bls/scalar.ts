@@ -22,12 +22,12 @@ export function randomScalar(random: RandomBytes): bigint {
   return (toScalar(random(48)) % (ORDER - 1n)) + 1n;
 }
 
-/** The polynomial, lowest coefficient first, at `x`. */
+/** Evaluates a polynomial, given with the lowest coefficient first, at `x` modulo the group order. */
 export function evaluate(polynomial: readonly bigint[], x: bigint): bigint {
   return polynomial.reduceRight((sum, coefficient) => (sum * x + coefficient) % ORDER, 0n);
 }
 
-/** Coefficients by which the values at signer + 1 add up to the value at 0. Signers are distinct. */
+/** Lagrange coefficients for interpolating at 0 from the points x = signer + 1. Signers must be distinct. */
 export function lagrange(signers: readonly number[]): bigint[] {
   return signers.map((signer) => {
     let numerator = 1n;
@@ -46,7 +46,7 @@ function modulo(value: bigint): bigint {
   return rest < 0n ? rest + ORDER : rest;
 }
 
-/** By the extended Euclidean algorithm. */
+/** The inverse modulo the group order, by the extended Euclidean algorithm. */
 function inverse(value: bigint): bigint {
   invariant(value !== 0n, "distinct signers");
   let [a, b, x, y] = [value, ORDER, 1n, 0n];

@@ -4,20 +4,23 @@ import type { CheckQueue } from "../bls/check-queue.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
 import { type CertificateScheme, type Claim, type Combined, SHARE_BYTES, type Share } from "./scheme.ts";
 
-/** Most sets of signers whose key sum is kept, the least recently used dropped first: 192 bytes each and its bitmap. */
+/** Capacity of the LRU cache of aggregate public keys. An entry takes 192 bytes plus the bitmap. */
 const SUMS_MAX = 1024;
 
-/** What makes one kind of BLS certificate: a signature, after the bitmap of its signers if the kind has one. */
+/**
+ * The parameters in which threshold signatures and multi-signatures differ. A certificate is the signer
+ * bitmap, if the kind has one, followed by one signature.
+ */
 interface BlsKind {
   readonly kind: "threshold" | "multisig";
   readonly domain: Domain;
   readonly threshold: number;
-  /** What each signer's shares verify against, parsed. */
+  /** The parsed public key of each signer. */
   readonly keys: readonly Uint8Array[];
   readonly bitmapBytes: number;
   /** How shares become a signature. */
   readonly combination: CheckKind;
-  /** What the signature of a certificate with this bitmap verifies against; undefined for a bad bitmap. */
+  /** Returns the public key for a certificate with this bitmap; undefined if the bitmap is invalid. */
   readonly keyOf: (bitmap: Uint8Array) => Uint8Array | undefined;
 }
 
@@ -37,7 +40,7 @@ export function multisigScheme(
   { threshold, keys }: Pick<BlsKind, "threshold" | "keys">,
 ): CertificateScheme {
   const sums = new Map<string, Uint8Array>();
-  /** The sum of the signers' keys, the same object for the same set while it is kept. */
+  /** Returns the sum of the signers' keys. While the sum is cached, equal bitmaps give the same object. */
   const keyOf = (bitmap: Uint8Array): Uint8Array | undefined => {
     const name = Buffer.from(bitmap).toString("latin1");
     const signers = decodeBitmap(bitmap, keys.length);
@@ -75,8 +78,8 @@ class BlsScheme implements CertificateScheme {
   }
 
   /**
-   * Combines without looking at single shares, and looks at all of them only if the result does not verify: one bad share
-   * costs one batch more, and then its signer is known.
+   * Combines the first `threshold` shares without verifying them singly. Only if the result is invalid,
+   * verifies every share to identify the culprits and tries again with the valid shares.
    */
   async combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined> {
     const signers = new Set(shares.map(({ signer }) => signer));
@@ -95,7 +98,8 @@ class BlsScheme implements CertificateScheme {
     const good = shares.filter((_, i) => verdicts[i] === true).slice(0, this.threshold);
     if (good.length < this.threshold) return { culprits };
     const certificate = await this.#attempt(statement, good);
-    // Good shares do not combine only if their signers' keys add up to nothing, which takes all of them to arrange.
+    // Valid shares fail to combine only if their signers' keys sum to zero, which requires all these signers
+    // to collude.
     if (certificate === undefined) return { culprits: [...culprits, ...good.map(({ signer }) => signer)] };
     return { certificate, culprits };
   }

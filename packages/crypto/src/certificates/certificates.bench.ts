@@ -29,7 +29,7 @@ const SIZES: readonly (readonly [number, number])[] = [
   [49, 25],
   [97, 49],
 ];
-/** Jobs in flight together, where a column says batched. */
+/** Number of concurrent jobs in the "batched" columns. */
 const BATCH = 32;
 
 interface Group {
@@ -71,7 +71,7 @@ function sharesOf({ scheme, signers }: Group, statement: Uint8Array): Share[] {
   });
 }
 
-/** Tenth percentile of the time that one job takes where `run` does `each`. */
+/** Tenth percentile of the time per job, in microseconds. One call of `run` performs `each` jobs. */
 async function time(rounds: number, each: number, run: (round: number) => Promise<unknown>): Promise<number> {
   const micros: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
@@ -145,7 +145,7 @@ async function longestTurn(work: Promise<unknown>): Promise<number> {
   return Math.round(longest);
 }
 
-/** Under a key that is known, which has a table, and one that is new. */
+/** Measures Ed25519 verification with a precomputed table for the key ("known") and without ("new"). */
 async function signatures(): Promise<Row[]> {
   const unprepared = openEd25519(sodiumPrimitives() ?? nodePrimitives());
   return [...(await verifications(openEd25519(), "known")), ...(await verifications(unprepared, "new"))];

@@ -53,7 +53,7 @@ export function shareKeysOf(scheme: SchemeKeys): readonly string[] {
   }
 }
 
-/** What a trusted dealer hands out: `secrets[i]`, 32 bytes in hex, goes to signer i alone. */
+/** The output of a trusted dealer. `secrets[i]`, 32 bytes in hex, must be given to signer i only. */
 export interface Dealt {
   readonly keys: ThresholdKeys;
   readonly secrets: readonly string[];
@@ -132,13 +132,16 @@ function openList({ keys, threshold }: ListKeys): ListScheme {
   return new ListScheme({ threshold, keys: points });
 }
 
-/** The public half of a signer's secret, in the encoding of its scheme; undefined if the secret is none. */
+/** Returns the public key of a signer's secret in the scheme's encoding; undefined for an invalid secret. */
 export function shareKeyOf(backend: BlsBackend, kind: SchemeKind, secret: string): Uint8Array | undefined {
   const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
   return kind === "list" ? openEd25519().publicKeyFromSeed(bytes) : backend.publicKey(bytes);
 }
 
-/** Proof that a signer has the secret of its key: what a group must see before it adds its shares up; empty in other kinds. */
+/**
+ * Returns the proof of possession for a signer's key. Multi-signatures need this proof to prevent rogue-key
+ * attacks. For other schemes the result is empty.
+ */
 export function possessionProofOf(backend: BlsBackend, kind: SchemeKind, secret: string): Uint8Array {
   if (kind !== "multisig") return new Uint8Array(0);
   const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
@@ -146,8 +149,8 @@ export function possessionProofOf(backend: BlsBackend, kind: SchemeKind, secret:
 }
 
 /**
- * A secret for a signer that takes the place of another, 32 bytes in hex. Throws {@link ConfigurationError} for a threshold
- * scheme: only its dealer could make one.
+ * Generates the secret of a replacement signer, 32 bytes in hex. Throws {@link ConfigurationError} for a
+ * threshold scheme, where only the dealer can make secrets.
  */
 export function drawShareSecret(backend: BlsBackend, kind: SchemeKind, random: RandomBytes): string {
   if (kind === "list") return generateListKey(random).secret;
@@ -157,7 +160,10 @@ export function drawShareSecret(backend: BlsBackend, kind: SchemeKind, random: R
   );
 }
 
-/** Whether a signer may take another's place in a scheme of this kind under this key. Never throws for bad bytes. */
+/**
+ * Whether a replacement signer's key is valid for this kind of scheme, including the proof of possession of a
+ * multi-signature key. Always false for threshold schemes. Never throws for malformed bytes.
+ */
 export async function isAdmissibleKey(
   { backend, queue }: { readonly backend: BlsBackend; readonly queue: CheckQueue },
   kind: SchemeKind,
@@ -170,7 +176,10 @@ export async function isAdmissibleKey(
   return (await queue.check(possession(shareKey, shareProof, key))) !== undefined;
 }
 
-/** The same scheme with other keys of some signers, each of them admissible. Not for threshold schemes. */
+/**
+ * Opens the scheme with the keys of some signers replaced. Each new key must have passed
+ * {@link isAdmissibleKey}. Threshold schemes are not supported.
+ */
 export function replaceKeys(
   { backend, queue }: { readonly backend: BlsBackend; readonly queue: CheckQueue },
   keys: SchemeKeys,
@@ -187,7 +196,7 @@ export function replaceKeys(
   return multisigScheme(backend, queue, { threshold, keys: members });
 }
 
-/** The private half for one signer of a scheme of this kind. Throws {@link ConfigurationError} for a bad secret. */
+/** Opens a share signer for a secret. Throws {@link ConfigurationError} if the secret is invalid. */
 export function openShareSigner(backend: BlsBackend, kind: SchemeKind, secret: string): ShareSigner {
   const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
   if (kind === "list") {

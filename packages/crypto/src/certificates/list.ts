@@ -3,7 +3,7 @@ import { SignatureVerifier } from "../signatures/verifier.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
 import type { CertificateScheme, Claim, Combined, Share } from "./scheme.ts";
 
-/** Most signers of a list: their certificates grow with the threshold, and stay within a kilobyte or so. */
+/** Maximum group size for list certificates, which grow by 64 bytes with each required signer. */
 export const LIST_SIGNERS_MAX = 32;
 const NOBODY: Uint8Array = new Uint8Array(0);
 
@@ -70,7 +70,7 @@ export class ListScheme implements CertificateScheme {
     return shares.map(({ own }) => own === true || verdicts.shift() === true);
   }
 
-  /** In the order of the signers: one set of signatures has one spelling. */
+  /** Encodes the shares sorted by signer, so that a set of signatures has exactly one encoding. */
   #join(shares: readonly Share[]): Uint8Array {
     const ordered = [...shares].sort((a, b) => a.signer - b.signer);
     const certificate = new Uint8Array(this.certificateBytes);

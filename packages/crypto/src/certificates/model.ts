@@ -12,7 +12,7 @@ import {
 
 const CERTIFICATE_BYTES = 48;
 
-/** What a {@link ModelScheme} is made of. */
+/** Options of a {@link ModelScheme}. */
 export interface ModelOptions {
   /** The sizes to model: bytes of shares and certificates are those of the real scheme. */
   readonly kind: "threshold" | "multisig";
@@ -20,7 +20,7 @@ export interface ModelOptions {
   readonly threshold: number;
   /** Two schemes of equal seed accept one another's shares. */
   readonly seed: string;
-  /** What each signer signs with, where that is not always the same. */
+  /** The secret of each signer. Derived from `seed` if absent. */
   readonly secrets?: readonly string[];
 }
 
@@ -55,14 +55,14 @@ export class ModelScheme implements CertificateScheme {
       secrets ?? Array.from({ length: n }, (_, i) => hash("sha256", `signer ${i} ${seed}`, "hex"));
   }
 
-  /** What signer `signer` signs with; for {@link modelShare}. */
+  /** Returns a signer's secret, for use with {@link modelShare}. */
   secret(signer: number): string {
     const secret = this.#secrets[signer];
     invariant(secret !== undefined, "a signer of the group");
     return secret;
   }
 
-  /** The private half of one signer. */
+  /** Returns the share signer that uses this signer's secret. */
   signer(signer: number): ShareSigner {
     const secret = this.secret(signer);
     return {
@@ -71,19 +71,19 @@ export class ModelScheme implements CertificateScheme {
     };
   }
 
-  /** {@link verify} of one claim, at once. */
+  /** Synchronous form of {@link verify}, for one claim. */
   verifySync(statement: Uint8Array, certificate: Uint8Array): boolean {
     if (certificate.length !== this.certificateBytes) return false;
     return equal(certificate, this.#certificate(statement, certificate.subarray(0, this.#bitmapBytes)));
   }
 
-  /** {@link verifyShare}, at once. */
+  /** Synchronous form of {@link verifyShare}. */
   verifyShareSync(statement: Uint8Array, signer: number, share: Uint8Array): boolean {
     const secret = this.#secrets[signer];
     return secret !== undefined && equal(share, modelShare(secret, statement));
   }
 
-  /** {@link combine}, at once. */
+  /** Synchronous form of {@link combine}. */
   combineSync(statement: Uint8Array, shares: readonly Share[]): Combined {
     const signers = new Set(shares.map(({ signer }) => signer));
     invariant(

@@ -1,4 +1,4 @@
-/** A statement and what is said to prove it. */
+/** A statement and an unverified certificate for that statement. */
 export interface Claim {
   readonly statement: Uint8Array;
   readonly certificate: Uint8Array;
@@ -8,13 +8,13 @@ export interface Claim {
 export interface Share {
   readonly signer: number;
   readonly share: Uint8Array;
-  /** Made here, and so known to be good. */
+  /** True if this replica made the share, so that verification may be skipped. */
   readonly own?: boolean;
 }
 
 /**
- * What combining gave. `culprits` are the signers whose share is bad; with enough good ones beside them there is a
- * certificate as well.
+ * The result of combining shares. `culprits` are the signers of invalid shares. The certificate is present if
+ * enough valid shares remain.
  */
 export type Combined =
   | { readonly certificate: Uint8Array; readonly culprits?: readonly number[] }
@@ -33,22 +33,23 @@ export interface CertificateScheme {
   readonly threshold: number;
   /** Exact length of every certificate. */
   readonly certificateBytes: number;
-  /** An answer per claim, off the event loop and in one batch. Never throws for bad bytes. */
+  /** Returns one verdict per claim. Never throws for malformed bytes. */
   verify(claims: readonly Claim[]): Promise<boolean[]>;
   /**
-   * Optimistic: combines, verifies the one result, and looks for culprits only if that fails. Takes shares of at least
-   * `threshold` distinct signers below n; breaking that is the caller's bug.
+   * Combines shares into a certificate. BLS schemes verify only the combined result, and check single shares
+   * only if that result is invalid. The caller must pass shares of at least `threshold` distinct signers, all
+   * with an index below n.
    */
   combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined>;
   /** Whether this signer's share is over this statement. Never throws for bad bytes. */
   verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean>;
 }
 
-/** One signer's private half. Deterministic: a statement has one share. */
+/** Makes shares with one signer's secret key. Deterministic: a statement always gets the same share. */
 export interface ShareSigner {
   /** A share per statement, off the event loop. */
   sign(statements: readonly Uint8Array[]): Promise<Uint8Array[]>;
-  /** The share of one statement, at once. */
+  /** Signs one statement synchronously. */
   signSync(statement: Uint8Array): Uint8Array;
 }
 

@@ -5,12 +5,12 @@ import { readText } from "./read-text.ts";
 /** The deepest nesting of lists and objects that is read. Code that walks a value recursively needs such a limit. */
 const DEPTH_MAX = 64;
 
-/** What a JSON file holds. Throws as {@link readText}, and for what is not JSON with the line and the cause. */
+/** Reads and parses a JSON file. Throws like {@link readText}; a syntax error names its line and cause. */
 export function readJson(path: string, remedy: string, mebibytesMax?: number): unknown {
   return parseJson(readText(path, remedy, mebibytesMax), path);
 }
 
-/** What a text says in JSON. The message of the `ConfigurationError` never quotes the text, which may hold secrets. */
+/** Parses JSON. The message of the `ConfigurationError` never quotes the text, which may hold secrets. */
 export function parseJson(text: string, name: string): unknown {
   const tooDeep = offsetBeyondDepth(text);
   if (tooDeep !== undefined) {
@@ -58,7 +58,7 @@ function faultIn(text: string): string {
   if (first === undefined) return "check its first and last lines";
   const code = printParseErrorCode(first.error);
   const before = text.slice(0, first.offset).trimEnd();
-  // What is missing or too much at the end of a line is found on the next one.
+  // The parser reports a missing or trailing comma at the next token, so name the previous token's line.
   if (code === "CommaExpected") return `line ${lastLineOf(before)} ${SAYS[code]}`;
   if (before.endsWith(",") && /[}\]]/.test(text.charAt(first.offset))) {
     return `line ${lastLineOf(before)} has a comma after the last item: remove it`;

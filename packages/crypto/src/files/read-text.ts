@@ -7,7 +7,7 @@ const MEBIBYTE = 1_048_576;
 const MEBIBYTES_MAX = 64;
 const CHUNK_BYTES = 65_536;
 const LINE_FEED = 0x0a;
-/** What zip archives begin with, and so do workbooks of spreadsheet programs. */
+/** The magic number of zip archives, which include spreadsheet workbooks. */
 const ZIP = Buffer.from("PK\u0003\u0004");
 
 /**
@@ -22,7 +22,7 @@ export function readText(path: string, remedy: string, mebibytesMax: number = ME
   );
 }
 
-/** Whether there is such a file or folder. Throws {@link ConfigurationError} if this user may not know. */
+/** Whether the path exists. Throws {@link ConfigurationError} if the path cannot be examined. */
 export function isThere(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -62,7 +62,7 @@ function readUpTo(path: string, bytesMax: number): Uint8Array | null {
   }
 }
 
-/** Nothing has that name; nor can anything, if a file stands where a folder would have to. */
+/** Whether the error means that the path does not exist, including when a parent of the path is a file. */
 function isMissing(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "ENOENT" || code === "ENOTDIR";
@@ -88,7 +88,10 @@ function decodeText(bytes: Uint8Array, name: string): string {
   );
 }
 
-/** The byte-order mark tells, or a first letter with a zero byte beside it: what we read begins with ASCII. */
+/**
+ * Detects the encoding from the byte-order mark, or else from a zero byte in the first character. The second
+ * test assumes that the file begins with an ASCII character.
+ */
 function encodingOf([first = 1, second = 1]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";

@@ -2,11 +2,11 @@ import { closeSync, fdatasync, fsyncSync, openSync, write, writeSync } from "nod
 import { promisify } from "node:util";
 
 /**
- * Space for small records is filled in writes of this size. Linux keeps a write as one piece of its page cache, and looks at every block of
- * that piece whenever one of them is written or synced.
+ * Size of the writes that preallocate space for small records. Linux keeps each write as one unit of the page
+ * cache, and scans every block of that unit whenever one block is written or synced.
  */
 export const FILL_BYTES = 65_536;
-/** Zeroes between two syncs: other syncs of the same disk wait for no more. */
+/** Bytes of zeroes written between two syncs. Bounds the delay for other syncs on the same disk. */
 const SYNC_BYTES = 1_048_576;
 const ZEROES: Uint8Array = new Uint8Array(FILL_BYTES);
 const writeTo = promisify(write);

@@ -19,7 +19,10 @@ export function sha256(bytes: Uint8Array): Uint8Array {
   return hash("sha256", bytes, "buffer");
 }
 
-/** SHA-256 of the parts one after the other, as the core compares digests. Lengths are the caller's to make unambiguous. */
+/**
+ * SHA-256 of the concatenated parts, as the core's `Digest` type. No lengths are hashed, so the caller must
+ * make the concatenation unambiguous.
+ */
 export function digestOf(...parts: Uint8Array[]): Digest {
   let length = 0;
   for (const part of parts) {
@@ -30,7 +33,10 @@ export function digestOf(...parts: Uint8Array[]): Digest {
   return digestOfJoined(length);
 }
 
-/** OpenSSL looks its algorithm up and allocates for every call, which takes longer than hashing a key. */
+/**
+ * Hashes the first `length` bytes of the shared buffer. Prefers the addon, because OpenSSL's algorithm lookup
+ * and allocation on every call take longer than hashing a short input.
+ */
 function digestOfJoined(length: number): Digest {
   addon ??= loadAddon<Addon>();
   return addon instanceof Error

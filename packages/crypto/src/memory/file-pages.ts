@@ -1,15 +1,15 @@
 import { loadAddon } from "../native-addon.ts";
 
 interface Addon {
-  /** The path's bytes. */
+  /** `path` is encoded as UTF-8. */
   releaseFilePages(path: Uint8Array): number;
   prefetchFilePages(fd: number, offset: number, length: number): void;
 }
 
 /**
- * Lets go of the pages of a file that this process has mapped for reading only: they stay in the system's cache, and no
- * longer count as this process's memory. Returns the bytes of address space that it covered; 0 where the addon was not
- * built, or on a system other than Linux, where nothing is done. The path must be the real one.
+ * Removes the pages of a read-only file mapping from this process's resident memory. The pages stay in the
+ * system's page cache. `path` must be the file's real path. Returns the bytes of address space covered. Does
+ * nothing and returns 0 without the addon or on a system other than Linux.
  */
 export function releaseFilePages(path: string): number {
   addon ??= loadAddon<Addon>();

@@ -15,13 +15,13 @@ export interface Signed {
   readonly signature: Uint8Array;
 }
 
-/** A private key, and what it signs. Deterministic (RFC 8032). */
+/** An Ed25519 key pair. Signing is deterministic (RFC 8032). */
 export interface Ed25519Key {
   readonly publicKey: Uint8Array;
   sign(message: Uint8Array): Uint8Array;
 }
 
-/** Ed25519 over one library; whichever it is, the same signatures are good. */
+/** Ed25519 on top of one library. All libraries accept exactly the same signatures. */
 export interface Ed25519 {
   readonly library: "sodium" | "node";
   /** The key pair of a seed of 32 bytes. */
@@ -31,7 +31,10 @@ export interface Ed25519 {
   verify(signed: Signed): boolean;
 }
 
-/** y-coordinates, little-endian and without the sign bit, of the points of order 1, 2, 4 and 8, in every spelling. */
+/**
+ * The y-coordinates of the points of order 1, 2, 4 and 8, little-endian and without the sign bit, including
+ * non-canonical encodings.
+ */
 const SMALL_ORDER: ReadonlySet<string> = new Set(
   [
     "0000000000000000000000000000000000000000000000000000000000000000",
@@ -45,8 +48,9 @@ const SMALL_ORDER: ReadonlySet<string> = new Set(
 );
 
 /**
- * Whether 32 bytes are the one spelling of a y below p, and not that of a point of small order: under such a key, or
- * with such an R, one signature fits many messages. The same for keys and for the R of signatures, for all libraries.
+ * Whether 32 bytes encode a canonical y-coordinate (below p) that is not that of a small-order point. With a
+ * small-order key or R, one signature can be valid for many messages. The check applies to public keys and to
+ * the R of signatures, with every library.
  */
 export function isSoundPoint(bytes: Uint8Array): boolean {
   return bytes.length === PUBLIC_KEY_BYTES && beginsWithSoundPoint(bytes);
@@ -54,7 +58,7 @@ export function isSoundPoint(bytes: Uint8Array): boolean {
 
 function beginsWithSoundPoint(bytes: Uint8Array): boolean {
   if (!isBelowPrime(bytes)) return false;
-  // Only small orders start like this, so that others cost no copy.
+  // Fast path without a copy: the first byte rules out all small-order points.
   const first = bytes[0] ?? 0;
   if (first > 1 && first !== 0x26 && first !== 0xc7 && first < 0xec) return true;
   const unsigned = Uint8Array.from(bytes.subarray(0, PUBLIC_KEY_BYTES));
@@ -62,7 +66,7 @@ function beginsWithSoundPoint(bytes: Uint8Array): boolean {
   return !SMALL_ORDER.has(Buffer.from(unsigned.buffer).toString("latin1"));
 }
 
-/** One for the whole process: tables of keys are shared. */
+/** Shared by the whole process, so that all users share the precomputed key tables. */
 let fastest: Primitives | undefined;
 
 /** Ed25519 over the given library; the fastest that is installed if none is given. */

@@ -7,32 +7,32 @@ interface Addon {
   /** A table of multiples of the key, or undefined if it is no point of the curve. */
   prepareKey(publicKey: Uint8Array): Uint8Array | undefined;
   verifyPrepared(table: Uint8Array, hash: Uint8Array, signature: Uint8Array): boolean;
-  /** The same without vector instructions. */
+  /** Like `verifyPrepared`, without vector instructions. */
   verifyPreparedScalar: Addon["verifyPrepared"];
 }
 
 interface PreparedKey {
   readonly table: Uint8Array;
-  /** Whether it was used since unused ones were dropped. */
+  /** Whether the table was used since the last eviction of unused tables. */
   used: boolean;
 }
 
-/** A key is prepared at its eighth use: a table takes as long to make as seven verifications with it save. */
+/** A key gets a table at its eighth use: building a table costs as much as seven verifications save. */
 const USES_BEFORE = 8;
-/** Keys whose uses are counted. With more, counting begins anew. */
+/** Maximum number of keys whose uses are counted. At this limit all counts are reset. */
 const COUNTED_MAX = 4_096;
 /** Tables of 48 KiB each, 24 MiB in all. Further keys are verified without one until others are dropped. */
 const PREPARED_MAX = 512;
-/** After so many verifications, the tables that none of them used are dropped. */
+/** Number of verifications between two evictions of unused tables. */
 const DROP_EVERY = 65_536;
 const POINT_BYTES = 32;
-/** Statements are shorter. A longer message is left to the library. */
+/** Longest message verified with a table. Statements are shorter; longer messages go to the library. */
 const MESSAGE_BYTES_MAX = 448;
 
 /**
- * The same signatures are good. Those of keys that come again and again are verified in a third of the time or less, with tables of
- * multiples of the key (native/ed25519.c); where the addon was not built, all go to `primitives`. Without `vectors` it
- * computes as on a processor that has no AVX-512 IFMA.
+ * Wraps `primitives` so that signatures of frequently used keys are verified with precomputed multiples of
+ * the key (native/ed25519.c), in a third of the time or less. The verdicts do not change. Returns
+ * `primitives` itself if the addon was not built. `vectors: false` disables AVX-512 IFMA.
  */
 export function withPreparedKeys(
   primitives: Primitives,

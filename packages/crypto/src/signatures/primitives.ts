@@ -12,7 +12,7 @@ export interface Primitives {
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean;
 }
 
-/** What this project calls of sodium-native, which comes without types. */
+/** The functions of sodium-native that are used here. The package has no type declarations. */
 interface Sodium {
   crypto_sign_seed_keypair(publicKey: Uint8Array, secretKey: Uint8Array, seed: Uint8Array): void;
   crypto_sign_detached(signature: Uint8Array, message: Uint8Array, secretKey: Uint8Array): void;
@@ -21,11 +21,11 @@ interface Sodium {
 
 /** Public keys that node:crypto holds parsed, the oldest dropped first. */
 const PARSED_MAX = 1024;
-/** What precedes the 32 bytes of an Ed25519 key in DER (RFC 8410). */
+/** The DER prefixes before the 32 bytes of an Ed25519 key (RFC 8410). */
 const PRIVATE_PREFIX: Uint8Array = Buffer.from("302e020100300506032b657004220420", "hex");
 const PUBLIC_PREFIX: Uint8Array = Buffer.from("302a300506032b6570032100", "hex");
 
-/** libsodium's, or undefined where the package has no binary for this platform: the faster by about two. */
+/** Ed25519 by libsodium, about twice as fast as OpenSSL; undefined if this platform has no binary. */
 export function sodiumPrimitives(): Primitives | undefined {
   try {
     return fromSodium(createRequire(import.meta.url)("sodium-native") as Sodium);
@@ -34,7 +34,7 @@ export function sodiumPrimitives(): Primitives | undefined {
   }
 }
 
-/** OpenSSL's. */
+/** Ed25519 by OpenSSL, through `node:crypto`. */
 export function nodePrimitives(): Primitives {
   const parsed = new BoundedMap<string, KeyObject>(PARSED_MAX);
   return {
@@ -67,7 +67,8 @@ function fromSodium(sodium: Sodium): Primitives {
     publicKey: (seed) => keyPair(seed).publicKey,
     signer(seed) {
       const { secretKey } = keyPair(seed);
-      // An array that native code has seen has a buffer outside the heap. A copy of 64 bytes has none.
+      // An array passed to native code gets an off-heap buffer. Reuse one such array and return copies, which
+      // at 64 bytes stay on the heap.
       const signature = new Uint8Array(64);
       return (message) => {
         sodium.crypto_sign_detached(signature, message, secretKey);

@@ -2,16 +2,19 @@ import { availableParallelism } from "node:os";
 import { Thread } from "../threads/thread.ts";
 import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Signed } from "./ed25519.ts";
 
-/** For so long signatures are verified before the event loop turns, in milliseconds. */
+/** Time spent verifying signatures before yielding to the event loop, in milliseconds. */
 const SLICE_MILLIS = 2;
-/** So many are not worth the way to the thread. */
+/** Up to this many signatures are verified inline, because the round trip to the thread costs more. */
 const FEW = 8;
 /** Most signatures sent to the thread at once, 10 ms of its time. */
 const BATCH_MAX = 256;
-/** Batches in the thread: the second waits there while the first is at work. */
+/** Maximum batches in the thread: one being verified and one queued. */
 const BATCHES_MAX = 2;
 
-/** Signatures on their way to the thread: key, signature and message of each, and where each ends. */
+/**
+ * A batch for the worker thread. `bytes` holds the key, signature and message of each item, and `ends` holds
+ * the end offset of each item.
+ */
 export interface PackedSigned {
   readonly bytes: Uint8Array;
   readonly ends: Uint32Array;
@@ -23,9 +26,9 @@ interface Waiting {
 }
 
 /**
- * Verifies signatures without keeping the event loop for long: a few at once, more in slices of 2 ms; where there
- * are cores to spare, more than a few go to a thread. First come, first served. How much waits is the callers' to
- * bound.
+ * Verifies signatures without blocking the event loop for long. Signatures are taken from a FIFO queue and
+ * verified inline in slices of 2 ms, or in a worker thread if one is enabled and more than a few wait.
+ * Callers must bound the length of the queue.
  */
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
@@ -34,15 +37,15 @@ export class SignatureVerifier {
   #scheduled = false;
 
   /**
-   * `threaded`: whether to use a thread. It spares the event loop nearly all the work on a signature, and nobody else anything, so it
-   * is worthwhile from three cores: the event loop and BLS have theirs.
+   * `threaded` enables the worker thread. The thread relieves the event loop but saves no CPU time, so the
+   * default requires three cores: one each for the event loop, BLS and this thread.
    */
   constructor(ed25519: Ed25519 = openEd25519(), threaded: boolean = availableParallelism() > 2) {
     this.#ed25519 = ed25519;
     this.#thread = threaded ? new Thread("signatures/verifier-worker") : undefined;
   }
 
-  /** An answer per item. Never throws for bad bytes. */
+  /** Returns one verdict per item. Never throws for malformed bytes. */
   verifyMany(items: readonly Signed[]): Promise<boolean[]> {
     return new Promise((resolve) => {
       const verdicts = new Array<boolean>(items.length).fill(false);
@@ -58,7 +61,7 @@ export class SignatureVerifier {
     });
   }
 
-  /** The same of one. */
+  /** Like {@link verifyMany}, for one signature. */
   verify(signed: Signed): Promise<boolean> {
     return new Promise((resolve) => this.#ask(signed, resolve));
   }
@@ -99,7 +102,7 @@ export class SignatureVerifier {
       const verdicts = await thread.ask(pack(batch));
       for (const [i, { resolve }] of batch.entries()) resolve(verdicts[i] === 1);
     } catch {
-      // The thread has ended: this one verifies instead.
+      // The worker thread has ended, so verify on the calling thread.
       for (const { signed, resolve } of batch) resolve(this.#ed25519.verify(signed));
     }
   }

@@ -1,13 +1,13 @@
 import { Worker } from "node:worker_threads";
 import { invariant } from "@destiny/core/kernel/invariant";
 
-/** What a thread is asked: it must answer with the same number. */
+/** A request to a worker thread. The answer carries the same `id`. */
 export interface Asked<Job> {
   readonly id: number;
   readonly job: Job;
 }
 
-/** What a thread answers. */
+/** A worker thread's answer to the request with this `id`. */
 export interface Answered<Result> {
   readonly id: number;
   readonly result: Result;
@@ -30,14 +30,14 @@ export class Thread<Job, Result> {
   #ended: Error | undefined;
 
   /**
-   * `entry` is the thread's module below src, without its ending. Node 20 runs no TypeScript in threads, so that the
-   * thread is the built file, from the sources, too.
+   * `entry` is the path of the thread's module below src, without extension. The compiled file in dist is
+   * loaded even when the caller runs from source, because Node 20 cannot run TypeScript in threads.
    */
   constructor(entry: string) {
     this.#file = new URL(`../../dist/${entry}.js`, import.meta.url);
   }
 
-  /** Jobs in the thread and on the way to it. */
+  /** Number of jobs that were sent and are not answered yet. */
   get busy(): number {
     return this.#waiting.size;
   }

@@ -1,6 +1,6 @@
 /** How often the clock is read while the process runs. */
 const BEAT_MILLIS = 250;
-/** No reading for longer than this: the process stood still. */
+/** A longer gap between two clock readings means that the process was suspended or blocked. */
 const STILL_MILLIS = 1_000;
 
 let beat: NodeJS.Timeout | undefined;
@@ -8,8 +8,9 @@ let lastMillis = 0;
 let stillMillis = 0;
 
 /**
- * A monotonic clock that stands still while this process does: stopped by a signal, paused in its container, suspended with its
- * machine, or blocked for more than a second. Deadlines for others are measured by it: they cannot be late while we do not listen.
+ * A monotonic clock that excludes time in which this process did not run: stopped by a signal, paused in its
+ * container, suspended with its machine, or blocked for more than a second. Deadlines for peers use this
+ * clock, so that a local pause does not make a peer appear late.
  */
 export function runningMillis(): number {
   const now = performance.now();
@@ -23,7 +24,7 @@ export function runningMillis(): number {
   return now - stillMillis;
 }
 
-/** Calls back once, after this process has been running for so long, and after input that has already arrived. */
+/** A one-shot timer on {@link runningMillis}. Pending input is handled before the callback runs. */
 export class Countdown {
   readonly #endMillis: number;
   readonly #callback: () => void;
@@ -36,7 +37,7 @@ export class Countdown {
     this.#wait(millis);
   }
 
-  /** It will not call back any more. */
+  /** Cancels the callback. */
   stop(): void {
     clearTimeout(this.#timer);
     clearImmediate(this.#immediate);

@@ -4,7 +4,7 @@ import { type Ed25519, type Ed25519Key, openEd25519 } from "../signatures/ed2551
 import { encodeDescription } from "./protocol.ts";
 import type { Attestation, SubsystemDescription } from "./subsystem.ts";
 
-/** What an attestation signs: a purpose of its own, the nonce and the description. */
+/** The bytes that an attestation signs: a dedicated purpose tag, the nonce and the description. */
 function attestationStatement(description: SubsystemDescription, nonce: Uint8Array): Uint8Array {
   const { cluster, configuration } = description.preamble;
   const out = new Writer().u8(PROTOCOL_VERSION).u8(Purpose.Attestation).digest(cluster).u32(configuration);
@@ -32,7 +32,7 @@ export interface IdentitySigner {
   sign(bytes: Uint8Array): Uint8Array;
 }
 
-/** The identity that a seed of 32 bytes in hex makes. */
+/** Derives the identity key pair from a seed of 32 bytes in hex. */
 export function openIdentity(seed: string): Ed25519Key {
   return openEd25519().keyFromSeed(Buffer.from(seed, "hex"));
 }

@@ -34,7 +34,7 @@ const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** How to reach a signer. */
 export interface ConnectOptions {
-  /** Ends the attempts when it aborts; after five seconds if absent. */
+  /** Aborting this signal ends the connection attempts. Defaults to a timeout of five seconds. */
   readonly patience?: AbortSignal;
 }
 
@@ -53,7 +53,7 @@ interface Asked {
   readonly request: CertifyRequest;
 }
 
-/** A frame that was sent and what to do with its answer, or with its absence. */
+/** The callbacks for a frame that awaits its answer. */
 interface Sent {
   answer(payload: Uint8Array): void;
   reject(reason: SignerUnavailable): void;
@@ -146,7 +146,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
         const answer = (payload: Uint8Array): void => resolve(decodeKept(payload));
         this.#send(encodeKeep({ run, released, records: fitting }), { answer, reject });
       });
-      last.catch(() => {}); // One rejects for all.
+      last.catch(() => {}); // If any frame fails, the last one rejects too.
     }
     await last;
   }
@@ -167,7 +167,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
     this.#fail(new SignerUnavailable("the connection was closed"));
   }
 
-  /** What the signer would refuse whatever its counters say never leaves: much of it could not even be written. */
+  /** Queues a request. An invalid request is refused locally, because it may not even be encodable. */
   #ask(asked: Asked): void {
     const refusal = objection(asked.request, this.description.instances);
     if (refusal !== undefined) return settle(asked, { ok: false, refusal });
@@ -176,7 +176,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
     this.#unansweredBytes += bytesOf(asked);
   }
 
-  /** All that is asked while the event loop takes what has come leaves in one write: the signer wakes up once for it. */
+  /** Sends all frames of this event loop iteration in one write, so that the signer wakes up only once. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -189,7 +189,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
     });
   }
 
-  /** Makes frames of all that was asked, as few as it fits into. */
+  /** Packs the queued requests into as few frames as possible. */
   #flush(): void {
     const asked = this.#asked;
     this.#asked = [];
@@ -255,7 +255,10 @@ function bytesOf({ request }: Asked): number {
   return REQUEST_BYTES + request.message.length;
 }
 
-/** Records, as many at a time as fit into one frame. An empty list is a frame too: it releases others. */
+/**
+ * Splits records into lists that each fit into one frame. No records give one empty list, because an empty
+ * frame still releases earlier records.
+ */
 function* inFrames(records: readonly KeptRecord[]): Generator<readonly KeptRecord[]> {
   let first = 0;
   let bytes = 0;
@@ -291,7 +294,7 @@ function firstPayload(socket: Socket, cutter: FrameCutter, patience: AbortSignal
     };
     const lost = (reason: unknown): void => {
       settle();
-      socket.on("error", () => {}); // Destroyed by the caller; what it says now is nobody's concern.
+      socket.on("error", () => {}); // The caller destroys the socket; ignore further errors.
       reject(reason);
     };
     const closed = (): void => lost(new SignerUnavailable("closed before its hello"));

@@ -44,7 +44,10 @@ export class CounterHistory {
     for (let i = 0; i < length; i += 1) yield this.#entries[(first + i) % length] as CounterEntry;
   }
 
-  /** Newest first, since values only grow: ends at the first entry below `value`. */
+  /**
+   * Finds an entry at `value` that satisfies `fits`. Searches from the newest entry and stops at the first
+   * entry below `value`, because values never decrease.
+   */
   #recent(value: CounterValue, fits: (entry: CounterEntry) => boolean): CounterEntry | undefined {
     const length = this.#entries.length;
     for (let back = 1; back <= length; back += 1) {

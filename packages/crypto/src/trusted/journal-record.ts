@@ -19,24 +19,24 @@ const FORMAT = 2;
 const FORMATS_READ: readonly number[] = [1, FORMAT];
 /** Last byte of every record: while it is zero, the record was never completely written. */
 const MARKER = 0xd5;
-/** The same of the slots that follow the head of a kept record, and hold its bytes. */
+/** Last byte of each content slot. Content slots follow the head of a kept record and hold its bytes. */
 const CONTENT_MARKER = 0xd6;
 const CONTENT_BYTES = RECORD_BYTES - 1;
 const KINDS = ["independent", "continuing"] as const;
-/** In the place of a counter entry's kind. */
+/** The value of the kind byte that marks the head of a kept record. */
 const KEPT = 0x80;
 
 /** First sector of a journal file. */
 export interface JournalHeader {
-  /** Grows by one with every file that takes the journal's place. */
+  /** Incremented each time a new file replaces the journal. */
   readonly epoch: number;
-  /** Whose journal it is: a digest over the signer's identity. */
+  /** A digest of the identity of the signer that owns the journal. */
   readonly owner: Digest;
-  /** How many records the file was born with: all of them were durable before it had its name. */
+  /** Number of slots in the initial snapshot. All were durable before the file was renamed into place. */
   readonly snapshot: number;
 }
 
-/** Where a record stands: its bytes at another place, or in another file, are not that record. */
+/** The position of a record. The record stores it, so that a copy at another position is rejected. */
 export interface RecordPlace {
   readonly epoch: number;
   readonly index: number;
@@ -51,8 +51,8 @@ export interface KeptHead extends Omit<KeptRecord, "bytes"> {
 }
 
 /**
- * What lies in a slot of the file. `incomplete` is a prefix of a record, `content` a part of a kept one; bytes that are
- * nothing of that are corrupt.
+ * The decoded state of one slot of the file. `incomplete` is a partly written record, `kept` is the head of a
+ * kept record, and `content` is a later slot of a kept record.
  */
 export type Slot =
   | { readonly state: "blank" | "incomplete" | "corrupt" | "content" }
@@ -106,7 +106,7 @@ export function encodeKept(place: RecordPlace, record: KeptRecord): Uint8Array {
   return sealed(slots);
 }
 
-/** The bytes behind a head, given the slots that follow it; or why they are not what was written. */
+/** Reassembles a kept record's bytes from the slots after its head, or says why that is impossible. */
 export function decodeContent(head: KeptHead, slots: Uint8Array): Uint8Array | "incomplete" | "corrupt" {
   const count = contentSlots(head.length);
   const bytes = new Uint8Array(count * CONTENT_BYTES);
@@ -125,7 +125,7 @@ function contentSlots(length: number): number {
   return Math.ceil(length / CONTENT_BYTES);
 }
 
-/** zlib starts afresh when it is given no bytes. */
+/** CRC-32, with 0 for empty input, for which zlib may reset its state instead of computing. */
 function checksumOf(bytes: Uint8Array): number {
   return bytes.length === 0 ? 0 : crc32(bytes);
 }
@@ -137,7 +137,7 @@ function sealed(slots: Uint8Array): Uint8Array {
   return slots;
 }
 
-/** What lies in a slot that should hold the record of `place`. */
+/** Decodes one slot. A record that names another epoch or index than `place` is corrupt. */
 export function decodeRecord(slot: Uint8Array, place: Omit<RecordPlace, "group">): Slot {
   const marker = slot[RECORD_BYTES - 1];
   if (marker === 0) return { state: slot.every((byte) => byte === 0) ? "blank" : "incomplete" };
@@ -170,7 +170,7 @@ function readRecord(input: Reader, place: Omit<RecordPlace, "group">): Slot {
 
 const CRC_BYTES = 4;
 
-/** The bytes followed by their CRC-32, which finds accidents and stops nobody. */
+/** Appends a CRC-32, which detects accidental corruption but not tampering. */
 export function withChecksum(bytes: Uint8Array): Uint8Array {
   return Writer.pooled(bytes.length + CRC_BYTES)
     .raw(bytes)
@@ -178,7 +178,7 @@ export function withChecksum(bytes: Uint8Array): Uint8Array {
     .finish();
 }
 
-/** The bytes before the CRC-32 at the end of `sealed`; throws `DecodeError` if it is another one's. */
+/** Verifies and strips the trailing CRC-32. Throws `DecodeError` on a mismatch. */
 export function checked(sealed: Uint8Array): Uint8Array {
   const length = sealed.length - CRC_BYTES;
   const view = new DataView(sealed.buffer, sealed.byteOffset, sealed.length);

@@ -18,7 +18,7 @@ import type { JournalMark } from "./rollback-anchor.ts";
 const ADVICE =
   "This signer must not sign again: move its folder away and start the replica, to be admitted under a new identity";
 
-/** What a journal file says. */
+/** The decoded contents of a journal file. */
 export interface ScannedJournal {
   readonly header: JournalHeader;
   /** In the order in which they were written. */
@@ -28,9 +28,9 @@ export interface ScannedJournal {
 }
 
 /**
- * Reads a journal file as a crash left it. What may be missing is the last group of records, if its write never
- * ended: nothing was released for it, so it is dropped from its first gap on. Everything else that is not as written,
- * and everything that the anchor knows to have been there, is refused with a `ConfigurationError`.
+ * Decodes a journal file after a possible crash. Only the last group of records may be incomplete: no
+ * certificate was released for that group, so its records from the first gap on are dropped. Throws
+ * `ConfigurationError` for any other damage, and if the journal ends before the anchor's `mark`.
  */
 export function scanJournal(file: Uint8Array, owner: Digest, mark: JournalMark): ScannedJournal {
   const header = headerOf(file, owner);
@@ -57,7 +57,7 @@ function headerOf(file: Uint8Array, owner: Digest): JournalHeader {
   }
 }
 
-/** One record in its place, and the slots that it takes; or that it is not whole. */
+/** The result of reading one record: its content if it is complete, and the number of slots it takes. */
 interface Found {
   readonly slots: number;
   readonly entry?: CounterEntry;
@@ -65,7 +65,7 @@ interface Found {
   readonly isWhole: boolean;
 }
 
-/** All up to the first gap, and how many slots that is. */
+/** Reads all records before the first gap, and counts their slots. */
 function contentsOf(
   file: Uint8Array,
   header: JournalHeader,
@@ -83,7 +83,7 @@ function contentsOf(
     gap += found.slots;
     found = recordAt(file, gap, slotAt(gap));
   }
-  // Of a kept record that is cut, any slot may be: what must hold begins after it.
+  // Skip the slots of an incomplete kept record, since any of them may be torn. Check all later slots.
   for (let index = gap + found.slots; index < count; index += 1) refuseLoss(slotAt(index), index, gap);
   return { entries, kept, slots: gap };
 }
@@ -100,7 +100,7 @@ function recordAt(file: Uint8Array, index: number, slot: Slot): Found {
     : { slots, kept: { run, position, bytes }, isWhole: true };
 }
 
-/** Refuses what lies after the first gap, unless it is what a write that never ended leaves behind. */
+/** Throws unless an interrupted write of the last group explains this slot at or after the first gap. */
 function refuseLoss(slot: Slot, index: number, gap: number): void {
   if (slot.state === "corrupt") throw refused(`record ${index} is damaged`);
   if (slot.state === "incomplete" && index > gap) throw refused(`record ${index} is cut, after a gap`);

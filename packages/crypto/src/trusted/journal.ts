@@ -20,14 +20,14 @@ import { FileAnchor, type JournalMark, type RollbackAnchor } from "./rollback-an
 import { SpareFile } from "./spare-file.ts";
 import type { ThreshSignState } from "./threshsign.ts";
 
-/** Slots that a file has beside its summary, unless told otherwise: 8 MiB. */
+/** Default number of slots in a journal file beyond its initial snapshot: 8 MiB. */
 const RECORDS_PER_FILE = 65_536;
 
 const JOURNAL_FILE = "journal";
 const SPARE_FILE = "journal.spare";
 const ANCHOR_FILE = "anchor";
 
-/** What the journal keeps: it fills it at the start, and asks it for a summary when a file is full. */
+/** The journaled state. The journal replays entries into it at start, and exports it for each new file. */
 export interface Journaled {
   replay(entry: CounterEntry): void;
   exportState(): ThreshSignState;
@@ -39,16 +39,17 @@ export interface JournalOptions {
   readonly directory: string;
   /** Digest over the identity whose counters these are. */
   readonly owner: Digest;
-  /** The second place; the file `anchor` in the same directory if absent. */
+  /** The rollback anchor. Defaults to the file `anchor` in the signer's directory. */
   readonly anchor?: RollbackAnchor;
   /** {@link RECORDS_PER_FILE} if absent. */
   readonly recordsPerFile?: number;
 }
 
 /**
- * The durable memory of a trusted subsystem: an append-only file of fixed-size records. Space is reserved and zeroed
- * beforehand, so that making a group durable costs one `fdatasync` and no metadata. A full file, and every start, gives
- * way to a new one with a summary and the next epoch, which the anchor then remembers.
+ * The durable state of a trusted subsystem: an append-only file of fixed-size records. Space is preallocated
+ * and zeroed, so that committing a group costs one `fdatasync` and no metadata update. At every start, and
+ * when the file is full, a new file replaces the old one. The new file begins with a snapshot of the state
+ * (the summary) and has the next epoch, which is then recorded in the anchor.
  */
 export class Journal {
   readonly #directory: string;
@@ -57,7 +58,7 @@ export class Journal {
   readonly #recordsPerFile: number;
   readonly #counters: Journaled;
   readonly #kept: KeptRecords;
-  /** What is durable, and what the anchor knows. */
+  /** The last durable position of the journal, as recorded in the anchor. */
   #mark: JournalMark = { epoch: 0, records: 0 };
   #epoch = 0;
   #file = -1;
@@ -95,7 +96,8 @@ export class Journal {
   static open(options: JournalOptions, counters: Journaled, kept: KeptRecords = new KeptRecords()): Journal {
     const anchor = options.anchor ?? FileAnchor.open(join(options.directory, ANCHOR_FILE));
     const journal = new Journal(options, anchor, counters, kept);
-    // First of all: whoever held the anchor releases nothing from here on, so what we read now is all there is.
+    // Claim the anchor before reading. The previous holder can then release no more certificates, so the
+    // journal read below covers every released certificate.
     anchor.claim();
     journal.#mark = anchor.read();
     const found = scanJournal(readJournal(options.directory), options.owner, journal.#mark);
@@ -119,18 +121,19 @@ export class Journal {
   }
 
   /**
-   * Resolves when all entries are durable and the anchor knows of them, and so are the host's records, none of which is
-   * lost if an entry is there: they come first in the file. One call at a time, with all that came since the call before,
-   * which `counters` and `kept` have too. If it rejects, nothing may ever be released for it: the process must end, since no
-   * one can tell what the disk kept.
+   * Appends the host's records and the entries, syncs the file, and updates the anchor. The records are
+   * written first, so an entry never survives a crash without them. Calls must not overlap, and each must
+   * pass all that was added to `counters` and `kept` since the previous call. After a rejection the state of
+   * the disk is unknown: the process must exit without releasing the group's certificates.
    */
   async commit(entries: readonly CounterEntry[], kept: readonly KeptRecord[] = []): Promise<void> {
     if (entries.length + kept.length === 0) return;
     const slots = entries.length + slotsOf(kept);
-    if (this.#records + slots > this.#capacity) return this.#startFile(); // Its summary has them.
+    if (this.#records + slots > this.#capacity) return this.#startFile(); // The snapshot covers this group.
     this.#append(entries, kept, slots);
     if (this.#records > this.#capacity / 2) this.#spare ??= this.#nextFile();
-    // Here and now: who waits, waits for this, and two changes of threads take as long as many a disk.
+    // Sync on this thread: all callers wait for this sync anyway, and two thread switches can take as long as
+    // the sync itself.
     fdatasyncSync(this.#file);
     this.#mark = { epoch: this.#epoch, records: this.#records };
     this.#anchor.note(this.#mark);
@@ -150,7 +153,7 @@ export class Journal {
   }
 
   #startFile(): void {
-    this.#anchor.note(this.#mark); // Throws if the directory has another holder: its journal must stay in place.
+    this.#anchor.note(this.#mark); // Throws if another process now owns the anchor and the journal.
     const { entries } = this.#counters.exportState();
     const kept = this.#kept.all;
     const snapshot = entries.length + slotsOf(kept);
@@ -178,7 +181,7 @@ export class Journal {
       writeAll(taken, summary, 0);
       return putInPlace(this.#directory, spare.path, taken);
     }
-    // Too small, too late, or on a disk that was full: the next one is made anew.
+    // The spare file is missing, too small, not ready, or could not be written: create the file now.
     spare?.close();
     this.#spare = null;
     this.#capacity = snapshot + this.#recordsPerFile;

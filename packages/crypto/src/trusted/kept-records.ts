@@ -1,21 +1,21 @@
 /**
- * A piece of the host's log in the host's own encoding. The signer makes it durable together with the counters that its
- * host asks for next, and gives it back after a crash. It never looks inside.
+ * A record of the host's log, opaque to the signer. The signer makes the record durable together with the
+ * counter entries that the host requests next, and returns the record after a crash.
  */
 export interface KeptRecord {
-  /** Which run of the host wrote it: one more than the run before. */
+  /** The run of the host that wrote the record. Runs are numbered consecutively. */
   readonly run: number;
-  /** Its place in that run's log: one more than the record before. */
+  /** The record's position in that run's log. Positions are consecutive. */
   readonly position: number;
   readonly bytes: Uint8Array;
 }
 
-/** Records of a host's log that follow each other, and what of its log its own disk has. */
+/** A request to keep consecutive records of the host's log, and to release those on the host's own disk. */
 export interface KeepFrame {
   readonly records: readonly KeptRecord[];
-  /** The run that speaks: records of others are released. */
+  /** The host's current run. Records of other runs are released. */
   readonly run: number;
-  /** And those of this one up to here. */
+  /** Records of the current run up to and including this position are released. */
   readonly released: number;
 }
 
@@ -41,8 +41,9 @@ export class KeptRecords {
   }
 
   /**
-   * Forgets records of other runs, and those of this one up to `position`: the host's own disk has them. The newest of all
-   * stays, for it says how far that disk was: an old copy of it shows.
+   * Drops the records of other runs, and those of `run` up to `position`, because the host's own disk has
+   * them. The newest record is always retained: it shows how far the host's log had come, so that a rollback
+   * of the host's disk can be detected.
    */
   release(run: number, position: number): void {
     const isNeeded = (record: KeptRecord): boolean => record.run === run && record.position > position;

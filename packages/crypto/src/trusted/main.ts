@@ -6,12 +6,12 @@ import { openSigner } from "./signer.ts";
 import { bearSigner, type SignerBirth } from "./signer-directory.ts";
 import { prepareSocketPath } from "./socket-path.ts";
 
-/** What the parent waits for on standard output. */
+/** Written to standard output to tell the parent process that the signer is listening. */
 const READY = "ready\n";
 
 async function main(): Promise<void> {
   const { directory, socket, parented, birth } = settings();
-  // One signer at a time reads and writes the journal: the one that has the socket.
+  // The socket acts as the journal's lock, so wait for any previous signer before opening the journal.
   await prepareSocketPath(socket, log);
   if (birth !== undefined) await bear(directory, birth);
   const signer = openSigner(directory, { log, onFailure: die });
@@ -22,14 +22,15 @@ async function main(): Promise<void> {
     stopping = true;
     server.close(() => signer.close()).then(() => process.exit(0), die);
   };
-  // A terminal and a service manager signal all processes of a replica at once. A child ends after its parent, by its input.
+  // Terminals and service managers signal all processes of a replica at once. A child signer ignores these
+  // signals and stops when its standard input closes, so that it outlives its parent.
   for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, parented ? () => {} : stop);
   if (parented) process.stdin.on("end", stop).on("close", stop).on("error", stop).resume();
   process.stdout.on("error", () => {}); // The parent need not listen.
   process.stdout.write(READY);
 }
 
-/** Secrets are drawn in this process, and known to no other. */
+/** Creates a new identity if the directory is empty. The secrets are generated in this process. */
 async function bear(directory: string, birth: SignerBirth): Promise<void> {
   const backend = openBls(log);
   try {
@@ -50,9 +51,9 @@ function settings(): {
     options: {
       dir: { type: "string" },
       socket: { type: "string" },
-      // For who starts us as a child: its end of our standard input closes when it dies, however it dies.
+      // For a parent process: the pipe to standard input closes however the parent ends.
       "exit-with-stdin": { type: "boolean", default: false },
-      // What to be, in JSON, if the directory is empty.
+      // A `SignerBirth` in JSON, used to create a new signer if the directory is empty.
       birth: { type: "string" },
     },
   });
@@ -73,7 +74,7 @@ function die(cause: unknown): never {
   process.exit(1);
 }
 
-/** A defect of the program shows where it is; what the operator or the system did says enough by itself. */
+/** Formats an error: only the message for configuration and system errors, the stack trace for bugs. */
 function describe(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const isTheirs = cause instanceof ConfigurationError || "syscall" in cause;

@@ -7,7 +7,7 @@ export interface Accounts {
   readonly users: string;
 }
 
-/** Whether this process is in a group and no other user of the system is. Unknown is no. */
+/** Whether this process belongs to group `gid` and no other user does. False if that cannot be determined. */
 export function isGroupOurs(
   gid: number,
   accounts: Accounts = { groups: read("/etc/group"), users: read("/etc/passwd") },
@@ -20,7 +20,7 @@ export function isGroupOurs(
   });
   if (users.some((user) => user.group === gid && user.id !== uid)) return false;
   const group = rowsOf(accounts.groups).find(([, , id]) => Number(id) === gid);
-  // A directory service may know the group, and others in it.
+  // The group is not in the local file, but a directory service may define it with other members.
   if (group === undefined) return !isKnownElsewhere(gid);
   const names = users.filter(({ id }) => id === uid).map(({ name }) => name);
   const members = (group[3] ?? "").split(",").filter((name) => name !== "");
@@ -36,7 +36,7 @@ function rowsOf(text: string): string[][] {
   return text.split("\n").map((line) => line.split(":"));
 }
 
-/** Nothing where there is no such file, as in the smallest containers. */
+/** Returns "" if the file cannot be read. Minimal containers have no such files. */
 function read(path: string): string {
   try {
     return readFileSync(path, "utf8");

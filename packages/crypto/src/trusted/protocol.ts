@@ -14,12 +14,12 @@ import {
 } from "./request.ts";
 import { type Attestation, NONCE_BYTES_MAX, type SubsystemDescription, type TrustTier } from "./subsystem.ts";
 
-/** Version of what host and signer say to each other, the first thing that a signer says. */
+/** Version of the protocol between host and signer. The signer sends it in its hello. */
 const SIGNER_PROTOCOL = 3;
 export const REQUESTS_PER_FRAME = 256;
-/** Longest record that is kept, so that it fits into a frame with what is said about it. */
+/** Maximum size of a kept record, chosen so that the record and its metadata fit into one frame. */
 export const KEPT_RECORD_BYTES_MAX: number = FRAME_BYTES_MAX - 64;
-/** Bytes of a request beside its message. */
+/** Encoded size of a request, excluding its message. */
 export const REQUEST_BYTES = 20;
 
 /** First byte of every frame. The signer speaks first, with a hello; then each frame of the host has one answer, in order. */
@@ -41,13 +41,13 @@ const REFUSALS: readonly Refusal[] = [
 /** In the order of their numbers on the wire. */
 export const TIERS: readonly TrustTier[] = ["T0", "T1"];
 
-/** Bytes of a recalled record beside its own. */
+/** Encoded size of a recalled record, excluding its content. */
 const RECALLED_BYTES = 16;
 
-/** What a host may ask. */
+/** A decoded request from the host. */
 export type HostFrame =
   | ({ readonly kind: "keep" } & KeepFrame)
-  /** Records that were kept, from the one with this index on. */
+  /** Asks for the kept records, starting at index `first`. */
   | { readonly kind: "recall"; readonly first: number }
   | { readonly kind: "certify"; readonly requests: readonly CertifyRequest[] }
   | { readonly kind: "attest"; readonly nonce: Uint8Array };
@@ -65,7 +65,10 @@ export function decodeHello(payload: Uint8Array): SubsystemDescription {
   return ended(input, readDescription(input));
 }
 
-/** At most {@link REQUESTS_PER_FRAME} requests, none of which {@link REQUEST_BYTES} and its message make too long. */
+/**
+ * Encodes at most {@link REQUESTS_PER_FRAME} requests. The caller ensures that they fit into one frame; each
+ * takes {@link REQUEST_BYTES} plus its message.
+ */
 export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
   const out = Writer.pooled(256).u8(FrameKind.Certify).u32(requests.length);
   for (const { kind, instance, counter, value, message } of requests) {
@@ -82,7 +85,7 @@ export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
   return out.finish();
 }
 
-/** Has records kept that fit into a frame: each with four bytes more. */
+/** Encodes a request to keep records. They must fit into one frame, with four bytes of length each. */
 export function encodeKeep({ run, released, records }: KeepFrame): Uint8Array {
   const bytes = records.reduce((sum, record) => sum + record.bytes.length + 4, 32);
   const out = Writer.pooled(bytes).u8(FrameKind.Keep).u48(run).u48(released);
@@ -91,17 +94,17 @@ export function encodeKeep({ run, released, records }: KeepFrame): Uint8Array {
   return out.finish();
 }
 
-/** The answer once they are durable. */
+/** Encodes the answer to a keep frame, which is sent once the records are durable. */
 export function encodeKept(): Uint8Array {
   return Uint8Array.of(FrameKind.Kept);
 }
 
-/** Throws `DecodeError` on anything else. */
+/** Throws `DecodeError` unless the payload is the answer to a keep frame. */
 export function decodeKept(payload: Uint8Array): void {
   answer(payload, FrameKind.Kept).end();
 }
 
-/** Asks for what is kept, from the record with this index on. */
+/** Encodes a request for the kept records, starting at index `first`. */
 export function encodeRecall(first: number): Uint8Array {
   return new Writer().u8(FrameKind.Recall).u32(first).finish();
 }
@@ -122,7 +125,7 @@ export function encodeRecalled(records: readonly KeptRecord[]): Uint8Array {
   return out.finish();
 }
 
-/** Throws `DecodeError` on anything else. The records are copies. */
+/** Decodes the answer to a recall frame into copies of the records, or throws `DecodeError`. */
 export function decodeRecalled(payload: Uint8Array): KeptRecord[] {
   const input = answer(payload, FrameKind.Recalled);
   const count = input.count(FRAME_BYTES_MAX, RECALLED_BYTES);
@@ -142,7 +145,7 @@ export function encodeAttest(nonce: Uint8Array): Uint8Array {
   return new Writer().u8(FrameKind.Attest).bytes(nonce).finish();
 }
 
-/** Throws `DecodeError` on anything that a host may not say. Messages are views of the payload. */
+/** Decodes a host's frame, or throws `DecodeError`. Messages in the result are views of the payload. */
 export function decodeHostFrame(payload: Uint8Array): HostFrame {
   const input = new Reader(payload);
   const kind = input.u8();
@@ -201,7 +204,7 @@ export function decodeAttested(payload: Uint8Array): Attestation {
   return ended(input, { description, signature: input.bytes(SIGNATURE_BYTES_MAX).slice() });
 }
 
-/** A description in its one encoding, which an attestation signs. */
+/** The canonical encoding of a description, which an attestation signs. */
 export function encodeDescription(description: SubsystemDescription): Uint8Array {
   const { tier, preamble, replica, bootEpoch, instances, identityKey, shareKey, shareProof } = description;
   const out = new Writer().u8(TIERS.indexOf(tier)).digest(preamble.cluster).u32(preamble.configuration);
@@ -232,7 +235,7 @@ function readKeep(input: Reader): HostFrame {
   const count = input.count(FRAME_BYTES_MAX, 4);
   if (first + count > COUNTER_MAX) throw new DecodeError("a position that no log has");
   const records: KeptRecord[] = [];
-  // Copies: they are kept longer than the frame that they came in.
+  // Copy the bytes, because the records outlive the frame.
   for (let i = 0; i < count; i += 1) {
     records.push({ run, position: first + i, bytes: input.bytes(KEPT_RECORD_BYTES_MAX).slice() });
   }

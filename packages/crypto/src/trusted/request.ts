@@ -8,8 +8,10 @@ export const MESSAGE_BYTES_MAX = 65_536;
 export const SIGNATURE_BYTES_MAX = 512;
 
 /**
- * What a certificate says about its counter (hybster.md 1): uniqueness, succession, or nothing at all. A unique one is an
- * independent one without a share; a vote is a trusted MAC with one, for protocols that rely on no counter.
+ * The kinds of certificate (hybster.md 1). `independent` proves that no other message has this counter value,
+ * and includes a share. `unique` is the same without a share. `continuing` proves the counter's previous
+ * value. `trustedMac` involves no counter. `vote` is a trusted MAC with a share, for protocols that rely on
+ * no counter.
  */
 export type CertifyKind = "independent" | "unique" | "continuing" | "trustedMac" | "vote";
 
@@ -18,17 +20,17 @@ export function isCounted(kind: CertifyKind): kind is "independent" | "unique" |
   return kind === "independent" || kind === "unique" || kind === "continuing";
 }
 
-/** One call of the trusted subsystem. Where there is no counter, `counter` and `value` do not count. */
+/** One request to the trusted subsystem. Kinds without a counter ignore `counter` and `value`. */
 export interface CertifyRequest {
   readonly kind: CertifyKind;
   readonly instance: InstanceId;
   readonly counter: Counter;
   readonly value: CounterValue;
-  /** The message itself, at most {@link MESSAGE_BYTES_MAX}: the trusted subsystem hashes it, nobody else. */
+  /** The full message, at most {@link MESSAGE_BYTES_MAX} bytes. The trusted subsystem computes the hash. */
   readonly message: Uint8Array;
 }
 
-/** Why a trusted subsystem did not sign. All of them are the host's own doing, none is worth a second try. */
+/** Why a trusted subsystem did not sign. Every refusal is caused by the host, and a retry cannot succeed. */
 export type Refusal =
   /** The instance is none of those that the key file names. */
   | "unknownInstance"
@@ -43,7 +45,7 @@ export type Refusal =
   /** The counter is past this value, and the history has nothing there: never certified, or forgotten. */
   | "valueBehind";
 
-/** What the trusted subsystem answers; it never throws at what a host asks. */
+/** The trusted subsystem's answer to one request. An invalid request gives a refusal, not an exception. */
 export type CertifyOutcome =
   | {
       readonly ok: true;
@@ -56,7 +58,7 @@ export type CertifyOutcome =
     }
   | { readonly ok: false; readonly refusal: Refusal };
 
-/** One certified value of one counter: what must survive, and all that is needed to sign the same bytes again. */
+/** The durable record of one certified counter value, sufficient to sign the same statement again. */
 export interface CounterEntry {
   readonly kind: "independent" | "continuing";
   readonly instance: InstanceId;
@@ -64,11 +66,14 @@ export interface CounterEntry {
   readonly value: CounterValue;
   /** The counter's value before this entry. */
   readonly old: CounterValue;
-  /** SHA-256 of the message, computed inside. */
+  /** SHA-256 of the message, computed by the trusted subsystem. */
   readonly message: Digest;
 }
 
-/** The reason to refuse a request whatever the counters say, or undefined. Host and signer both ask. */
+/**
+ * Validates a request without looking at counter state; returns the refusal, or undefined if the request is
+ * valid. Both the host and the signer run this check.
+ */
 export function objection(request: CertifyRequest, instances: number): Refusal | undefined {
   if (request.message.length > MESSAGE_BYTES_MAX) return "messageTooLong";
   const known = Number.isInteger(request.instance) && request.instance >= 0 && request.instance < instances;
@@ -84,7 +89,7 @@ function inRange(part: number): boolean {
   return Number.isInteger(part) && part >= 0 && part <= COUNTER_MAX;
 }
 
-/** What to ask a trusted subsystem for a claim. */
+/** Translates a protocol's claim into a request to the trusted subsystem. */
 export function requestOfClaim(claim: TrustedClaim): CertifyRequest {
   const { instance, message } = claim;
   const none = { view: 0, seq: 0 };

@@ -5,29 +5,33 @@ import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { checked, withChecksum } from "./journal-record.ts";
 
-/** How far a journal had come: no journal that is behind this was the last one. */
+/** A position that the journal has reached. A journal that ends before this position was rolled back. */
 export interface JournalMark {
   readonly epoch: number;
   readonly records: number;
 }
 
 /**
- * A second place that remembers how far the journal had come, so that an old copy of the journal is recognised. It is
- * only as good as the place: a file, as here, falls to a host that restores both files; a TPM's NV counter holding the
- * epoch would not. `advance` is called twice per start and once per compaction, so slow hardware can follow.
+ * Stores the journal's position outside the journal, so that a rollback to an old copy is detected. The
+ * protection depends on the storage: a host that restores both files defeats a file anchor, but not a TPM's
+ * NV counter holding the epoch. `advance` is called only twice per start and once per compaction, so slow
+ * hardware suffices.
  */
 export interface RollbackAnchor {
   /** Takes the anchor over: every later `note` or `advance` of an earlier holder throws {@link AnchorLost}. */
   claim(): void;
   read(): JournalMark;
-  /** Durable when it returns. */
+  /** Records the mark durably before returning. */
   advance(mark: JournalMark): void;
-  /** Called after each group of records, before its certificates leave. Cheap; may be lost with the power. */
+  /**
+   * Records the mark without a sync, so a power failure may lose the mark. Called after each group of
+   * records, before the group's certificates are released.
+   */
   note(mark: JournalMark): void;
   close(): void;
 }
 
-/** Another process opened the same signer directory since: this one must stop, with nothing released any more. */
+/** Another process has claimed the anchor. This process must stop and release no more certificates. */
 export class AnchorLost extends Error {
   override readonly name = "AnchorLost";
 }
@@ -38,9 +42,9 @@ const CLAIM_AT: number = 2 * SECTOR;
 const CLAIM_BYTES = 16;
 
 /**
- * An anchor in a file of three sectors: two slots, written in turn so that one is always whole, and the name of the
- * process that holds it. Notes are not synchronised: they survive the process, and a power failure only makes them
- * older, since each is written after the records that it speaks of are durable.
+ * An anchor in a file of three sectors: two slots, written alternately so that one is always intact, and the
+ * random token of the process that holds the anchor. `note` does not sync. A power failure can only leave an
+ * older mark, which is safe because a mark is written after the records it covers are durable.
  */
 export class FileAnchor implements RollbackAnchor {
   readonly #path: string;
@@ -67,7 +71,7 @@ export class FileAnchor implements RollbackAnchor {
     }
   }
 
-  /** Throws `ConfigurationError` if there is no anchor: then nobody knows whether the journal is the last one. */
+  /** Throws `ConfigurationError` if the file is missing, because a rollback could then not be detected. */
   static open(path: string): FileAnchor {
     if (!existsSync(path)) {
       throw new ConfigurationError(

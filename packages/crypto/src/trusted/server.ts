@@ -16,13 +16,13 @@ import type { CertifyOutcome, CertifyRequest } from "./request.ts";
 import { prepareSocketPath } from "./socket-path.ts";
 import { type Attestation, SignerUnavailable, type SubsystemDescription } from "./subsystem.ts";
 
-/** What a signer's server needs of the signer behind it. */
+/** The signer operations that the server exposes. */
 export interface ServedSigner {
   readonly description: SubsystemDescription;
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
   /** Resolves when the records are durable. */
   keep(frame: KeepFrame): Promise<void>;
-  /** What is kept, from the record with this index on. */
+  /** Returns the kept records, starting at index `first`. */
   recall(first: number): readonly KeptRecord[];
   attest(nonce: Uint8Array): Attestation;
 }
@@ -30,7 +30,7 @@ export interface ServedSigner {
 /** Most frames of a host that wait for an answer before no more are read. */
 const FRAMES_WAITING_MAX = 64;
 
-/** Answers one host at a time on a UNIX socket. Whoever breaks the protocol is disconnected. */
+/** Serves one host at a time on a UNIX socket. A host that violates the protocol is disconnected. */
 export class SignerServer {
   readonly #signer: ServedSigner;
   readonly #server: Server;
@@ -58,8 +58,8 @@ export class SignerServer {
   }
 
   /**
-   * Disconnects the host, has the signer finish, and removes the socket last: as long as it is there, no other signer opens the
-   * journal.
+   * Disconnects the host, awaits `finish`, and removes the socket last. The socket acts as a lock: no other
+   * signer opens the journal while this one listens.
    */
   async close(finish: () => Promise<void> = async () => undefined): Promise<void> {
     this.#closing = true;
@@ -101,7 +101,7 @@ class Lane {
   readonly #cutter = new FrameCutter();
   #last: Promise<void> = Promise.resolve();
   #waiting = 0;
-  /** Answers that leave together: the host wakes up once for them. */
+  /** Answers buffered for a single write, so that the host wakes up only once. */
   readonly #answers: Uint8Array[] = [];
 
   constructor(socket: Socket, signer: ServedSigner) {
@@ -141,12 +141,12 @@ class Lane {
 
   #send(bytes: Uint8Array): void {
     this.#answers.push(bytes);
-    // After all promises that are settled now, so after all answers of one group.
+    // Write after the pending promise callbacks have run, so that one write has all answers of a group.
     if (this.#answers.length === 1)
       process.nextTick(() => this.#socket.write(encodeFrames(this.#answers.splice(0))));
   }
 
-  /** A malformed frame, or a signer that failed: both end the connection, and only what we did not expect is thrown. */
+  /** Closes the connection after a malformed frame or a signer failure. Rethrows any other error. */
   #refuse(error: Error): void {
     this.#socket.destroy();
     if (!(error instanceof DecodeError || error instanceof SignerUnavailable)) throw error;

@@ -4,12 +4,12 @@ import type { CertifyOutcome, CertifyRequest, CounterEntry } from "./request.ts"
 import { SignerUnavailable } from "./subsystem.ts";
 import type { Step, ThreshSign } from "./threshsign.ts";
 
-/** Most requests that wait for the same write to the disk: bounds how long the first of them waits for the last. */
+/** Maximum requests per group commit, unless one call has more. Bounds the latency of a group. */
 const GROUP_MAX = 256;
 
-/** What makes entries durable: a `Journal`. */
+/** The part of `Journal` that the service uses. */
 export interface DurableEntries {
-  /** The entries, and the host's records, of which none is lost if an entry is there. */
+  /** Makes the entries and the host's records durable. If an entry survives a crash, so do all records. */
   commit(entries: readonly CounterEntry[], kept: readonly KeptRecord[]): Promise<void>;
   close(): void;
 }
@@ -22,9 +22,10 @@ interface Call {
 }
 
 /**
- * A state machine with its journal: all calls that wait at one moment become one group, which is signed while the disk
- * makes it durable and released when both are done. A group starts when the one before has ended, so that order is
- * kept and only the last group of a journal can ever be incomplete.
+ * Runs the signer's state machine with group commit. Waiting calls form a group. `ThreshSign.step` decides
+ * each request, the group is signed while the journal makes it durable, and the calls resolve when both are
+ * done. Groups run one at a time, which preserves the order and ensures that only the last group in a journal
+ * can be incomplete.
  */
 export class SigningService {
   readonly #machine: ThreshSign;
@@ -35,7 +36,7 @@ export class SigningService {
   #failure: SignerUnavailable | undefined;
   readonly #onFailure: (cause: unknown) => void;
 
-  /** `onFailure` hears of the first thing that went wrong; from then on every call is rejected. */
+  /** `onFailure` is called with the first error. After that error every call is rejected. */
   constructor(
     machine: ThreshSign,
     journal: DurableEntries,
@@ -54,8 +55,8 @@ export class SigningService {
   }
 
   /**
-   * Makes records of the host durable, before any counter that moves for a later call. Rejects with `DecodeError` if the host
-   * never says that it has its records itself.
+   * Makes the host's records durable no later than the counter entries of any later call. Rejects with
+   * `DecodeError` if the host's unreleased records exceed {@link KEPT_BYTES_MAX}.
    */
   async keep({ run, released, records }: KeepFrame): Promise<void> {
     this.#kept.release(run, released);
@@ -63,7 +64,7 @@ export class SigningService {
     await this.#call([], records);
   }
 
-  /** What is kept, from the record with this index on. */
+  /** Returns the kept records, starting at index `first`. */
   recall(first: number): readonly KeptRecord[] {
     return this.#kept.all.slice(first);
   }
@@ -79,7 +80,7 @@ export class SigningService {
     });
   }
 
-  /** Ends after the calls that wait now; later ones are rejected. */
+  /** Waits for pending calls, then closes the journal. Later calls are rejected. */
   async close(): Promise<void> {
     while (this.#running !== undefined) await this.#running;
     this.#failure ??= new SignerUnavailable("the signer is closed");
@@ -87,7 +88,7 @@ export class SigningService {
   }
 
   async #run(): Promise<void> {
-    await Promise.resolve(); // Whoever else calls in this tick joins the group.
+    await Promise.resolve(); // Lets other calls of this tick join the group.
     while (this.#waiting.length > 0) {
       const group = this.#nextGroup();
       try {
@@ -118,7 +119,7 @@ export class SigningService {
       for (const record of call.kept) kept.push(record);
     }
     for (const record of kept) this.#kept.add(record);
-    // Shares that take threads of their own are made while the disk works.
+    // Start signing first, so that worker threads compute shares while the journal syncs.
     const signing = this.#machine.signAll(steps);
     const [outcomes] = await Promise.all([signing, this.#journal.commit(movedBy(steps), kept)]);
     let at = 0;

@@ -35,14 +35,14 @@ const REMEDY = "restore it as destiny init wrote it";
 const SECRET_BYTES = 32;
 const EPOCH_BYTES = 6;
 
-/** All that a trusted signer is given once, and never gives away. */
+/** The contents of a signer's key file: its identity and its secret keys. */
 export interface SignerKey {
   readonly preamble: Preamble;
   readonly replica: number;
   readonly bootEpoch: number;
   /** It certifies for the instances 0 to `instances` − 1. */
   readonly instances: number;
-  /** What the shares combine to. Verifiers care; a share is the same kind of bytes. */
+  /** The kind of certificate that this signer's shares are combined into. */
   readonly scheme: SchemeKind;
   /** Secret key of the shares, of the scheme's kind, 32 bytes in hex. */
   readonly shareSecret: string;
@@ -61,15 +61,16 @@ export function createSignerDirectory(directory: string, key: SignerKey): void {
   Journal.create(directory, journalOwner(key));
 }
 
-/** What a signer is made for that takes the place of one whose memory is lost: all but its secrets, which it draws itself. */
+/** The parameters of a signer that replaces one whose state is lost. The signer generates its own secrets. */
 export interface SignerBirth extends Pick<SignerKey, "replica" | "instances" | "scheme"> {
-  /** Of the cluster, in hex. */
+  /** The cluster's identity, in hex. */
   readonly cluster: string;
 }
 
 /**
- * Makes the directory of a signer with an identity of its own, drawn here and now, if there is nothing at all: it has to be
- * admitted (hybster.md 10.1). Whether it did. What is left of another signer stays as it is, and is for the operator to move.
+ * Creates a signer with a fresh identity if `directory` is missing or empty, and returns whether it did. The
+ * cluster must then admit the new identity (hybster.md 10.1). A directory with any content is left unchanged,
+ * for the operator to move.
  */
 export function bearSigner(directory: string, birth: SignerBirth, backend: BlsBackend): boolean {
   if (existsSync(directory) && readdirSync(directory).length > 0) return false;
@@ -144,7 +145,7 @@ function parseKey(path: string, json: unknown): SignerKey {
       identitySeed: fields.hex("identitySeed", SECRET_BYTES),
     };
   } catch (error) {
-    // It names the field and never its value, which may be a secret.
+    // A `ShapeError` names the field but never its value, which may be a secret.
     if (error instanceof ShapeError) throw new ConfigurationError(`${error.message}: ${REMEDY}`);
     throw error;
   }

@@ -16,8 +16,9 @@ export interface SignerOptions {
 }
 
 /**
- * Opens a signer with the keys and the journal of its directory: all of tier T1 but the socket. Its `close` finishes what waits, and
- * closes the journal. Throws `ConfigurationError` if the key file or the journal is not as it must be.
+ * Opens a signer with the keys and the journal in `directory`: all of tier T1 except the socket. `close`
+ * finishes pending calls and closes the journal. Throws `ConfigurationError` if the key file or the journal
+ * is invalid.
  */
 export function openSigner(
   directory: string,

@@ -1,7 +1,7 @@
 import { closeSync, openSync, rmSync } from "node:fs";
 import { writeZeroes } from "../files/writing.ts";
 
-/** A file of zeroes on the disk, made on another thread and a little at a time: whoever takes it need not wait for them. */
+/** A file that is filled with zeroes in the background, so that its later user need not wait for that. */
 export class SpareFile {
   readonly path: string;
   readonly #fd: number;
@@ -12,27 +12,27 @@ export class SpareFile {
   constructor(path: string, bytes: number) {
     this.path = path;
     this.bytes = bytes;
-    // Not over what another process may still write to.
+    // Unlink the old file instead of overwriting it, because another process may still be writing to it.
     rmSync(path, { force: true });
     this.#fd = openSync(path, "wx+", 0o600);
     this.#fill().catch(() => this.#abandon());
   }
 
-  /** Its descriptor, which is the caller's from now on; null if it is not ready. */
+  /** Transfers ownership of the file descriptor to the caller; null if the file is not ready or is closed. */
   take(): number | null {
     if (!this.#isReady || this.#isClosed) return null;
     this.#isClosed = true;
     return this.#fd;
   }
 
-  /** Lets go of it, unless it was taken. The next one takes its place. */
+  /** Closes the file unless it was taken. The file stays on disk until the next spare file replaces it. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     if (this.#isReady) closeSync(this.#fd);
   }
 
-  /** It could not be written. Whoever needs the space and has none finds out for himself. */
+  /** Gives up after a write error. `take` then returns null, and the caller must allocate its own file. */
   #abandon(): void {
     this.#isClosed = true;
     closeSync(this.#fd);

@@ -9,22 +9,22 @@ import { type RecordKeeper, SignerUnavailable, type TrustedSubsystem } from "./s
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
-/** How often it is said that a signer has not started yet. */
+/** Interval between log messages saying that the signer has not started yet. */
 const REMIND_SECONDS = 10;
-/** How long a signer may take to finish what waits. */
+/** Time that a signer gets to finish pending requests before it is killed. */
 const STOP_MILLIS = 10_000;
 
 /** How to start a signer's process. */
 export interface SpawnOptions {
   /** Where the signer listens; its directory is made, or must be, of mode 0700. */
   readonly socketPath: string;
-  /** What the signer is made for if its directory is empty; then it must not be, if absent. */
+  /** Parameters for creating a new signer if its directory is empty. If absent, the signer must exist. */
   readonly birth?: SignerBirth | undefined;
-  /** Gets what the signer says, in chunks of text; our own standard error if absent. */
+  /** Receives the signer's log output in chunks. Defaults to this process's standard error. */
   readonly onLog?: (text: string) => void;
 }
 
-/** A signer in a process of our own. `close` ends the process too. */
+/** A signer in a child process. `close` also ends that process. */
 export interface SpawnedSigner extends TrustedSubsystem, RecordKeeper {
   readonly pid: number;
   /** Resolves when the process has ended, with its exit code, or null if a signal ended it. */
@@ -32,9 +32,10 @@ export interface SpawnedSigner extends TrustedSubsystem, RecordKeeper {
 }
 
 /**
- * Starts the signer of `directory` in its own process (tier T1) and connects to it. The process ends with ours. Waits for it as
- * long as it lives, for a busy machine may be slow, and says so. Rejects with {@link SignerUnavailable} if it ends before it is
- * ready, with the reason that it gave.
+ * Starts the signer of `directory` in a child process (tier T1) and connects to it. The child exits when this
+ * process does. There is no start timeout, because a busy machine may be slow; a reminder is logged instead.
+ * Rejects with {@link SignerUnavailable} and the child's last log message if the child exits before it is
+ * ready.
  */
 export async function spawnSigner(directory: string, options: SpawnOptions): Promise<SpawnedSigner> {
   const tell = options.onLog ?? ((text: string) => void process.stderr.write(text));
@@ -45,16 +46,16 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
   };
   const child = start(directory, options, onLog);
   const exited = once(child, "exit").then(([code]) => code as number | null);
-  exited.catch(() => undefined); // `loss` tells.
+  exited.catch(() => undefined); // `loss` below reports the failure.
   const lost = new AbortController();
-  // Not "exit", which may come before its last words.
+  // Wait for "close", because "exit" may fire before the child's last output has been read.
   const loss = once(child, "close").then(
     ([code]) => lost.abort(new SignerUnavailable(endOf(code as number | null, last))),
     (cause) => lost.abort(new SignerUnavailable("the signer's process did not start", { cause })),
   );
   const reminder = remind(tell);
   try {
-    // One word on its standard output says that it listens.
+    // The child writes to its standard output once it is listening.
     await Promise.race([once(child.stdout, "data"), loss]);
     lost.signal.throwIfAborted();
     const connection = await connectSigner(options.socketPath, { patience: lost.signal });
@@ -93,11 +94,11 @@ function start(directory: string, options: SpawnOptions, onLog: (text: string) =
   if (options.birth !== undefined) args.push("--birth", JSON.stringify(options.birth));
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "pipe"] });
   child.stderr.setEncoding("utf8").on("data", onLog);
-  child.stdin.on("error", () => {}); // It ended; `exited` tells.
+  child.stdin.on("error", () => {}); // The child has ended, which `exited` reports.
   return child;
 }
 
-/** Beside us, as compiled: sources, which tests run from, are nothing that Node could start. */
+/** The path of the signer's compiled entry point. Tests run from TypeScript, which Node cannot start. */
 function entryPath(): string {
   const compiled = import.meta.url.endsWith(".ts") ? "../../dist/trusted/main.js" : "./main.js";
   return fileURLToPath(new URL(compiled, import.meta.url));

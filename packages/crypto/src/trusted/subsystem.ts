@@ -6,7 +6,7 @@ import type { CertifyOutcome, CertifyRequest } from "./request.ts";
 /** T0: inside the host's process, for tests and simulation. T1: in a process of its own. */
 export type TrustTier = "T0" | "T1";
 
-/** Who a trusted subsystem says it is. */
+/** The identity and public keys that a trusted subsystem reports. */
 export interface SubsystemDescription {
   readonly tier: TrustTier;
   readonly preamble: Preamble;
@@ -19,7 +19,7 @@ export interface SubsystemDescription {
   readonly identityKey: Uint8Array;
   /** Public key of the shares, in the encoding of the certificate scheme. */
   readonly shareKey: Uint8Array;
-  /** Proof that it has the secret of that key, where shares are added up; else empty. */
+  /** Proof of possession of the share key for multi-signatures; empty for other schemes. */
   readonly shareProof: Uint8Array;
 }
 
@@ -38,8 +38,9 @@ export interface TrustedSubsystem {
   readonly tier: TrustTier;
   readonly description: SubsystemDescription;
   /**
-   * Certifies in order, and answers once all of it is durable. Rejects with {@link SignerUnavailable} if the subsystem
-   * is gone, in which case any of the requests may have been carried out: ask again after a restart, word for word.
+   * Certifies the requests in order, and resolves once their counter entries are durable. Rejects with
+   * {@link SignerUnavailable} if the subsystem is unreachable. Any of the requests may then have been carried
+   * out, so the host must repeat the identical requests after a restart.
    */
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
   /** The subsystem's description, signed together with a nonce of at most {@link NONCE_BYTES_MAX} bytes. */
@@ -47,18 +48,21 @@ export interface TrustedSubsystem {
   close(): Promise<void>;
 }
 
-/** What a signer's journal does for its host's log: both are durable with one sync. */
+/** Stores records of the host's log in the signer's journal, so that one sync covers records and counters. */
 export interface RecordKeeper {
   /**
-   * Resolves when the records are durable. They are so before the counter moves for anything that is asked to be certified
-   * from now on, so that the host need not wait in between. Rejects with {@link SignerUnavailable}.
+   * Resolves when the records are durable. They become durable no later than the counter entry of any later
+   * `certify` call, so the host need not wait between the two calls. Rejects with {@link SignerUnavailable}.
    */
   keep(frame: KeepFrame): Promise<void>;
-  /** All that was kept and not released, the oldest first. */
+  /** Returns the records that the signer still keeps, oldest first. */
   recall(): Promise<readonly KeptRecord[]>;
 }
 
-/** The trusted subsystem cannot be reached, stopped, or spoke nonsense. The host cannot vote until it is back. */
+/**
+ * The trusted subsystem is unreachable, has stopped, or violated the protocol. The host cannot vote until the
+ * subsystem is back.
+ */
 export class SignerUnavailable extends Error {
   override readonly name = "SignerUnavailable";
 }

@@ -27,7 +27,7 @@ import {
 /** How many certified values per counter can be re-issued, unless told otherwise. */
 const HISTORY_SIZE = 512;
 
-/** What makes one trusted subsystem: its name, its reach and its two keys. */
+/** The identity, the range of instances and the two keys of a trusted subsystem. */
 export interface ThreshSignOptions {
   readonly preamble: Preamble;
   readonly replica: ReplicaId;
@@ -40,16 +40,16 @@ export interface ThreshSignOptions {
   readonly identity: IdentitySigner;
 }
 
-/** A request that was decided: refused, or what is left to sign. Nothing was released yet. */
+/** The decision on a request: a refusal, or the statements that remain to be signed. */
 export type Step =
   | { readonly ok: false; readonly refusal: Refusal }
   | {
       readonly ok: true;
-      /** The entry that must be durable before anything about it leaves; none if nothing moved. */
+      /** The entry that must be durable before the certificate is released; absent if no entry was added. */
       readonly moved?: CounterEntry | undefined;
-      /** For the share key; independent certificates and votes only. */
+      /** The statement to sign with the share key; independent certificates and votes only. */
       readonly share?: Uint8Array | undefined;
-      /** For the identity key. */
+      /** The statement to sign with the identity key. */
       readonly identity: Uint8Array;
       readonly old?: CounterValue;
     };
@@ -88,7 +88,7 @@ export class ThreshSign {
     );
   }
 
-  /** Decides and signs at once; for who keeps no journal. */
+  /** Decides and signs in one call, for callers that keep no journal. */
   certify(request: CertifyRequest): CertifyOutcome {
     return this.sign(this.step(request));
   }
@@ -128,18 +128,21 @@ export class ThreshSign {
     return this.#history(instance, counter).current;
   }
 
-  /** Everything worth keeping, for the journal and for tests that clone or roll back a subsystem. */
+  /** Exports all counter histories, for the journal and for tests that clone or roll back a subsystem. */
   exportState(): ThreshSignState {
     return { entries: [...this.#histories.values()].flatMap((history) => [...history.entries()]) };
   }
 
-  /** Replaces everything by an exported state. Trusts it: this is the journal's way in, never the host's. */
+  /**
+   * Replaces all counter histories by an exported state. The state is trusted, so the host must never be able
+   * to call this method.
+   */
   importState(state: ThreshSignState): void {
     this.#histories.clear();
     for (const entry of state.entries) this.replay(entry);
   }
 
-  /** Moves a counter as it moved before; throws an `InvariantViolation` if the rules would not have let it. */
+  /** Applies a recorded entry again. Throws an `InvariantViolation` if the entry breaks the counter rules. */
   replay(entry: CounterEntry): void {
     const history = this.#history(entry.instance, entry.counter);
     const order = compareCounterValues(entry.value, history.current);
