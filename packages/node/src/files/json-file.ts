@@ -3,14 +3,14 @@ import { readJson } from "@destiny/crypto/files/read-json";
 import { z } from "zod";
 import { nearest } from "./nearest.ts";
 
-/** Problems that one message names: the first is mostly the cause of the rest. */
+/** Maximum problems listed in one error message. The first problem usually causes the others. */
 const PROBLEMS_MAX = 3;
 /** A genesis can list millions of clients. Node holds no text of 512 MiB or more. */
 const MEBIBYTES_MAX = 500;
 
 /**
- * Reads a JSON file of this shape. Throws {@link ConfigurationError} with the place of what is wrong, and never with a
- * value: the file may hold secrets.
+ * Reads a JSON file and validates it against `schema`. Throws a {@link ConfigurationError} that names the
+ * invalid field but never its value, because the file may hold secrets.
  */
 export function readJsonFile<T>(path: string, schema: z.ZodType<T>, remedy: string): T {
   return checkShape(path, readJson(path, remedy, MEBIBYTES_MAX), schema, remedy);

@@ -1,4 +1,4 @@
-/** Edits up to which a word is taken for a mistyped other one. */
+/** Maximum edit distance at which a word counts as a misspelling of a known word. */
 const EDITS_MAX = 3;
 /** Longer words are no typing mistakes, and comparing them would take long. */
 const LENGTH_MAX = 64;
@@ -17,7 +17,7 @@ export function nearest(word: string, known: readonly string[]): string | undefi
   return best;
 }
 
-/** Levenshtein's: insertions, deletions and replacements from one to the other. */
+/** The Levenshtein distance: the fewest insertions, deletions and replacements that turn `from` into `to`. */
 function distance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);
   for (let i = 1; i <= from.length; i += 1) {

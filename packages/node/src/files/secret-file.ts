@@ -3,8 +3,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isGroupOurs } from "@destiny/crypto/trusted/own-group";
 
 /**
- * Refuses, with a {@link ConfigurationError}, a file with a secret that others may read. A group in which nobody else is may: volumes
- * of Kubernetes with an `fsGroup` give their files to one.
+ * Throws {@link ConfigurationError} if a secret file is missing or accessible to other users. Group access is
+ * allowed if no other user is in the group, because Kubernetes volumes with `fsGroup` use such a group.
  */
 export function checkSecretFile(path: string, remedy: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
@@ -16,7 +16,7 @@ export function checkSecretFile(path: string, remedy: string): void {
   );
 }
 
-/** Writes a new file and has the disk keep it. Never over an old one: a key that is lost is lost for good. */
+/** Creates a file and syncs it. Never overwrites a file, because an overwritten key cannot be recovered. */
 export function writeNewFile(path: string, text: string, mode: 0o600 | 0o644): void {
   const file = openNew(path, mode);
   writeSync(file, text);
@@ -24,7 +24,7 @@ export function writeNewFile(path: string, text: string, mode: 0o600 | 0o644): v
   closeSync(file);
 }
 
-/** Plain data as a file for people. */
+/** Formats a value as indented JSON with a trailing newline. */
 export function toJsonText(value: unknown): string {
   return `${JSON.stringify(value, undefined, 2)}\n`;
 }

@@ -4,15 +4,15 @@ import type { SlotReport } from "../live/live-report.ts";
 import type { StatusReport } from "../observability/status-report.ts";
 import type { ClientRelays } from "./client-relays.ts";
 
-/** What became of one operation, and where in the global order. */
+/** The outcome of one operation, and its position in the global order. */
 export interface GatewayReply {
   readonly outcome: Outcome;
   readonly seq: number;
-  /** Among the batches of that slot. */
+  /** The index of the operation's batch within slot `seq`. */
   readonly entry: number;
 }
 
-/** What anybody may know of a replica who reaches its status listener. */
+/** The information about a replica that the status listener serves without authentication. */
 export interface StatusBackend {
   /** Why the replica cannot serve at the moment; empty if it can. */
   unreadiness(): readonly string[];
@@ -22,19 +22,19 @@ export interface StatusBackend {
   metrics(): Promise<string>;
 }
 
-/** What the gateway speaks for. */
+/** The replica's operations that the gateway exposes over HTTP. */
 export interface GatewayBackend extends StatusBackend {
   /**
    * Has one operation (`encodeOperation`) executed under the gateway's own key. Settles by the deadline; rejects with a
    * `ClientError` of the client library.
    */
   execute(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply>;
-  /** Shows others what a key had after the newest stable checkpoint; null if this replica cannot. */
+  /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
-  /** For clients that verify what the gateway passes on. */
+  /** Relays for clients that verify replies themselves. */
   readonly relays: ClientRelays;
   /** For the live page: a `LiveReport` as JSON. */
   live(): string;
-  /** For the live page: what became of one slot of the global order. */
+  /** For the live page: the report on one slot of the global order. */
   slot(seq: number): SlotReport;
 }

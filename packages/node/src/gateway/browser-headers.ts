@@ -13,8 +13,9 @@ export function hasBrowserHeaders(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * The same for requests of a page to its own origin, where some browsers let it change `User-Agent`. Browsers add `Accept-Language`
- * if the page gives none. So does `fetch` in Node, but together with `Sec-Fetch-Mode`, which a page cannot set.
+ * Like {@link hasBrowserHeaders}, but also detects same-origin requests, in which some browsers let a page
+ * change `User-Agent`. Browsers add `Accept-Language` if the page sets none. Node's `fetch` does too, but it
+ * also sends `Sec-Fetch-Mode`, which a page cannot set.
  */
 export function mayBeBrowser(headers: IncomingHttpHeaders): boolean {
   if (hasBrowserHeaders(headers)) return true;

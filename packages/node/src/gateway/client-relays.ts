@@ -23,14 +23,14 @@ import {
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { HttpError } from "./http-error.ts";
 
-/** Clients that one gateway relays for at once. Each may have a connection to every replica. */
+/** Maximum number of concurrent relays. Each relay may have a connection to every replica. */
 const RELAYS_MAX = 256;
 /** Bytes that may wait for a client that does not read, before its relay ends. */
 const BACKLOG_BYTES_MAX = 16_777_216;
 /** Heartbeats after which a relay ends if its client has stopped acknowledging them. */
 const UNACKNOWLEDGED_MAX = 60;
 
-/** One client, its connections to replicas, and the response that carries what comes from them. */
+/** One client's connections to replicas, and the HTTP response that streams their messages to the client. */
 interface Relay {
   readonly pool: LinkPool;
   readonly user: Pick<LinkUser, "client" | "hello">;
@@ -40,16 +40,16 @@ interface Relay {
   unacknowledged: number | null;
 }
 
-/** A relay that has a name and waits for its response. */
+/** A relay that has a name but is not started. `begin` starts it with the streaming response. */
 export interface OpenRelay {
   readonly name: string;
   readonly begin: (response: ServerResponse) => void;
 }
 
 /**
- * Carries messages between replicas and clients that speak only HTTP, such as pages in a browser. Requests are signed and replies are
- * proven, so that the gateway can delay or drop them and do nothing else. Every client has connections of its own: what it sends
- * wrong ends those, and nobody else's.
+ * Relays messages between replicas and clients that speak only HTTP, such as pages in a browser. Requests are
+ * signed and replies carry proofs, so the gateway can delay or drop messages but not forge them. Each client
+ * has its own connections to replicas, so its invalid messages close no other client's connections.
  */
 export class ClientRelays {
   readonly #cluster: ClusterDescription;
@@ -60,8 +60,8 @@ export class ClientRelays {
   }
 
   /**
-   * Makes a relay for the client that a hello names; it begins with the response that is to carry what replicas send. Throws an
-   * {@link HttpError} if the bytes are no hello, or there are too many relays.
+   * Prepares a relay for the client named in `hello`. The relay starts when `begin` is called. Throws an
+   * {@link HttpError} if the hello is invalid or there are too many relays.
    */
   open(hello: Uint8Array): OpenRelay {
     const client = this.#clientOf(hello);
@@ -72,7 +72,7 @@ export class ClientRelays {
     }
     const name = randomBytes(16).toString("hex");
     const begin = (response: ServerResponse): void => {
-      // Others may have taken the last places while this response waited for its connection.
+      // Check the limit again: other relays may have started while this response waited for its socket.
       if (this.#relays.size >= RELAYS_MAX) return void response.end();
       const relay: Relay = {
         pool: new LinkPool(this.#cluster),

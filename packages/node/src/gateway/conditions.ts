@@ -26,7 +26,10 @@ function isConditionOfWrite(name: string): boolean {
   return isCondition(name) || name === "content-range" || name === "range";
 }
 
-/** A cache asks whether its copy is current. No copy is known to be, so the full answer obeys that condition. */
+/**
+ * Whether a header of a read is an unsupported condition. Cache validation headers are allowed: no cached
+ * copy is ever known to be current, so a full response satisfies them.
+ */
 function isConditionOfRead(name: string, value: unknown): boolean {
   if (name === "if-none-match") return value === "*";
   return isCondition(name) && name !== "if-modified-since" && name !== "if-range";

@@ -4,14 +4,14 @@ import { HttpError } from "./http-error.ts";
 
 /** Stands for every origin. */
 const ANY = "*";
-/** What browsers call an origin that they do not reveal. */
+/** The `Origin` value that browsers send for an opaque or hidden origin. */
 const HIDDEN = "null";
-/** How long a browser may remember what it was allowed, in seconds. */
+/** How long a browser may cache a preflight response, in seconds. */
 const REMEMBERED = "600";
 
 /**
- * Which pages of other servers may use the gateway (CORS): those whose origin the operator lists, `*` for all. A browser asks before
- * most requests, and obeys the headers of the answer.
+ * The gateway's CORS policy. Pages of other origins may use the gateway only if the operator lists their
+ * origin, or `*` for all. Browsers enforce the policy through preflight requests and response headers.
  */
 export class CrossOrigin {
   readonly #allowed: ReadonlySet<string>;
@@ -20,7 +20,7 @@ export class CrossOrigin {
     this.#allowed = new Set(allowed);
   }
 
-  /** What every answer says to the page that asked, if to any. `vary`: what else the answer depends on. */
+  /** The CORS headers for a response. `vary` is the response's own `Vary` header, which gains `Origin`. */
   headers({ headers: { origin } }: IncomingMessage, vary?: string): Record<string, string> {
     if (this.#allowed.size === 0) return {};
     const depends = { Vary: vary === undefined ? "Origin" : `${vary}, Origin` };
@@ -32,7 +32,7 @@ export class CrossOrigin {
     };
   }
 
-  /** The answer to a browser that asks beforehand. */
+  /** The response headers for a preflight request. Throws like {@link check}. */
   preflight(request: IncomingMessage): Record<string, string> {
     this.check(request);
     return {

@@ -21,7 +21,10 @@ export interface HostOptions {
  */
 export class HostCheck {
   readonly #names: ReadonlySet<string>;
-  /** An exposed gateway has names that it cannot know, such as those of load balancers, and programs use them. */
+  /**
+   * Whether non-browser clients may use any host name. True for a non-loopback listener without `hostNames`,
+   * which may be reached under names that it cannot know, such as a load balancer's.
+   */
   readonly #servesProgramsByAnyName: boolean;
 
   constructor({ listen, origins, hostNames = [], genesisNames = [] }: HostOptions) {

@@ -8,7 +8,7 @@ import {
 import { MalformedOperation } from "@destiny/core/service/service";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 
-/** An answer that says what went wrong: its status, a word for programs and a sentence for people. */
+/** An HTTP error response: a status, a machine-readable code and a human-readable message. */
 export class HttpError extends Error {
   override readonly name = "HttpError";
   readonly status: number;
@@ -25,7 +25,7 @@ export class HttpError extends Error {
 
 const RETRY = { "Retry-After": "1" };
 
-/** What a failed command is in HTTP; undefined if it is nothing that may happen. */
+/** Maps the error of a failed request to an HTTP error; undefined if the error is unexpected. */
 export function httpErrorOf(error: unknown): HttpError | undefined {
   if (error instanceof HttpError) return error;
   if (error instanceof MalformedOperation) return new HttpError(400, "bad-operation", error.message);
@@ -70,7 +70,7 @@ function ofRefusal(error: RefusedError): HttpError {
   }
 }
 
-/** A command executed and failed, the same at every replica. */
+/** The HTTP error for a command that was executed and failed deterministically at every replica. */
 export function httpErrorOfOutcome(code: OutcomeCode): HttpError {
   switch (code) {
     case OutcomeCode.Malformed:

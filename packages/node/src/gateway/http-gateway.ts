@@ -12,32 +12,35 @@ import { DropPacer, LoadLimit } from "./load-limit.ts";
 import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./refuse-connection.ts";
 import { type Answer, jsonText, touchesData } from "./routes.ts";
 
-/** What the gateway spends at most, and how long it waits. */
+/** Resource limits and timeouts of the gateway. */
 export interface GatewayLimits {
   readonly connectionsMax: number;
   /** Requests under way at once; further ones get 503. */
   readonly commandsMax: number;
-  /** From the first byte of a request to its last. */
+  /** Maximum time to receive a request, from its first byte to its last. */
   readonly requestTimeoutMillis: number;
 }
 
-/** All that a gateway must know. */
+/** Configuration and callbacks of an {@link HttpGateway}. */
 export interface GatewayOptions extends HostOptions {
   /** Port 0 takes any free one. */
   readonly listen: HostPort;
-  /** The setting in `replica.json` that says so, for messages. */
+  /** The name of the `replica.json` setting that `listen` came from, for error messages. */
   readonly setting: "listen.http" | "listen.status";
   /** Answers a request. May reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
   readonly limits: GatewayLimits;
-  /** Once per answer. */
+  /** Called once for each response, with the time taken to produce it. */
   readonly answered: (method: string, status: number, seconds: number) => void;
-  /** What should not happen: an error that no rule covers. The user gets a 500 without particulars. */
+  /** Receives errors that have no HTTP mapping. The client gets a 500 without details. */
   readonly unexpected: (error: unknown) => void;
 }
 
 const HEADERS_TIMEOUT_MILLIS = 10_000;
-/** Longer than proxies keep an idle connection (nginx 60 s, Go 90 s, Caddy 120 s): a request on one that is just closing fails. */
+/**
+ * Longer than the idle timeouts of proxies (nginx 60 s, Go 90 s, Caddy 120 s), so that the proxy closes
+ * first. A request sent on a connection that the gateway is just closing would fail.
+ */
 const IDLE_TIMEOUT_MILLIS = 125_000;
 const CHECK_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
@@ -45,7 +48,11 @@ const CLOSING_MILLIS = 2_000;
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
 const SAFETY = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
 
-/** The HTTP server of the gateway and of the status listener: limits, timeouts, and errors that no rule covers. */
+/**
+ * The HTTP server of the gateway and of the status listener. A request passes the host check, the
+ * cross-origin check, the refusal of conditional headers and a load limit, and then goes to `options.answer`.
+ * An error in any of these steps becomes a JSON error response.
+ */
 export class HttpGateway {
   readonly #options: GatewayOptions;
   readonly #server: Server;
@@ -98,7 +105,7 @@ export class HttpGateway {
     return this.#port;
   }
 
-  /** Takes no further requests, gives those under way a moment, and ends all connections. */
+  /** Stops listening, gives pending requests {@link CLOSING_MILLIS} to finish, and closes all connections. */
   async close(): Promise<void> {
     this.#closing = true;
     const closed = new Promise((resolve) => this.#server.close(resolve));
@@ -207,7 +214,7 @@ export class HttpGateway {
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const response = this.#responses.get(socket);
     const midway = response?.headersSent === true && !response.writableFinished;
-    // Refused already: what else comes is read and dropped.
+    // An error response was already sent. Further input is read and discarded.
     if (socket.writableEnded && !midway) return;
     if (error.code === "ECONNRESET" || !socket.writable || midway) socket.destroy();
     else refuseBytes(error, socket);

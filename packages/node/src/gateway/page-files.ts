@@ -1,12 +1,12 @@
 import { readFile } from "node:fs/promises";
 
-/** A file of the live page, as it goes out. */
+/** A file of the live page, with its response headers. */
 export interface PageFile {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
 }
 
-/** Scripts and styles are those beside the page, and nothing is loaded from or sent to another address. */
+/** The Content Security Policy: the page may load from and connect to its own origin only. */
 const POLICY: string = [
   "default-src 'none'",
   "script-src 'self'",
@@ -25,11 +25,11 @@ const TYPES: Readonly<Record<string, string>> = {
   "/page.svg": "image/svg+xml",
 };
 
-/** Where `npm run build` puts them, seen from the sources and from the build alike. */
+/** The folder where `npm run build` puts the page's files. The path is valid from both src and dist. */
 const FOLDER: URL = new URL("../../dist/page/", import.meta.url);
 const bodies = new Map<string, Uint8Array>();
 
-/** The file at a path, or null if it is none of the page's, or not built. It is read from the disk when somebody first asks. */
+/** Returns a file of the live page, or null if the path is unknown or not built. Files are cached. */
 export async function pageFile(path: string): Promise<PageFile | null> {
   const type = TYPES[path];
   if (type === undefined) return null;
@@ -45,7 +45,7 @@ export async function pageFile(path: string): Promise<PageFile | null> {
   return { headers, body };
 }
 
-/** Browsers say that they want HTML; programs, and people with `curl`, do not. */
+/** Whether the `Accept` header asks for HTML, as browsers do and `curl` and other programs do not. */
 export function prefersPage(accept: string | undefined): boolean {
   return accept?.includes("text/html") === true;
 }

@@ -7,7 +7,7 @@ export function readBody(request: IncomingMessage, bytesMax: number): Promise<Ui
   if (encoding !== undefined && encoding !== "identity") {
     throw new HttpError(415, "encoded", "Send the value as it is: no Content-Encoding is understood.");
   }
-  // Whoever announces too much is told at once.
+  // Refuse a declared length above the limit before reading the body.
   if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(bytesMax);
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = [];

@@ -10,7 +10,7 @@ export const HEADER_BYTES_MAX = 16_384;
  */
 const LINGER_MILLIS = 2_000;
 
-/** An answer to what is no request: status line, code for programs, sentence for people. */
+/** An error response to input that cannot be handled as a request. */
 type Refusal = readonly [status: string, code: string, message: string];
 
 const NOT_HTTP: Refusal = ["400 Bad Request", "bad-request", "This is not HTTP/1.1."];
@@ -34,7 +34,7 @@ export function refuseBytes(error: NodeJS.ErrnoException, socket: Duplex): void 
   refuse(socket, REFUSALS[error.code ?? ""] ?? NOT_HTTP);
 }
 
-/** Answers a client that takes us for a proxy. */
+/** Refuses a CONNECT request, because the gateway is not a proxy. */
 export function refuseTunnel(socket: Duplex): void {
   refuse(socket, ["405 Method Not Allowed", "method", "This is no proxy: send the request itself."]);
 }

@@ -15,16 +15,16 @@ import { HttpError, httpErrorOfOutcome } from "./http-error.ts";
 import { pageFile, prefersPage } from "./page-files.ts";
 import { readBody } from "./read-body.ts";
 
-/** What a request is answered with. */
+/** An HTTP response, as a route returns it. */
 export interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string;
-  /** Takes the response over once its headers are out, and writes to it for as long as it likes. */
+  /** For streaming responses: called after the headers are sent, and responsible for writing the body. */
   readonly stream?: (response: ServerResponse) => void;
 }
 
-/** What a route may use. */
+/** The dependencies of the route handlers. */
 export interface RouteContext {
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
@@ -34,7 +34,7 @@ const TEXT = { "Content-Type": "text/plain; charset=utf-8" };
 const JSON_TYPE = { "Content-Type": "application/json" };
 const METRICS_TYPE = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
 const BYTES = { "Content-Type": "application/octet-stream" };
-/** What `GET /` says. */
+/** The response text of `GET /`. */
 const HELP = `Destiny: a replicated key-value store. This is one replica's gateway; all replicas give the same answers.
 
   PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
@@ -61,14 +61,14 @@ const HELP_ANSWER: Answer = { status: 200, headers: { ...TEXT, Vary: "Accept" },
 const KEYS = "/kv/";
 const PROOF = "/proof/";
 const RELAY = "/relay";
-/** What a client may send through its relay at once: as much as it may have under way. */
+/** Maximum body of one request to a relay, which is as much as a client may have in flight. */
 const RELAYED_BYTES_MAX = 8 * 1_048_576;
 const HELLO_BYTES_MAX = 256;
 const SLOTS = "/batches/";
 
 type StatusPath = (backend: StatusBackend) => Answer | Promise<Answer>;
 
-/** The paths that only read how the replica is. */
+/** The read-only status endpoints. */
 const STATUS_PATHS: ReadonlyMap<string, StatusPath> = new Map<string, StatusPath>([
   ["/livez", () => ({ status: 200, headers: TEXT, body: "ok\n" })],
   ["/readyz", readiness],
@@ -137,7 +137,7 @@ async function relay(request: IncomingMessage, path: string, { backend }: RouteC
     return { status: 204, headers: {}, body: "" };
   }
   const { name, begin } = relays.open(await readBody(request, HELLO_BYTES_MAX));
-  // nginx would hold small answers back until many have come.
+  // `X-Accel-Buffering` stops nginx from buffering the stream, which would delay small replies.
   const headers = { ...BYTES, "Destiny-Relay": name, "X-Accel-Buffering": "no" };
   return { status: 200, headers, body: "", stream: begin };
 }
@@ -162,7 +162,7 @@ function slotOf(path: string): number {
   return Number(text);
 }
 
-/** A JSON body, with a line of its own in a terminal. */
+/** Encodes a JSON body with a trailing newline, for display in a terminal. */
 export function jsonText(value: unknown): string {
   return `${JSON.stringify(value)}\n`;
 }
@@ -224,7 +224,7 @@ function pathOf(request: IncomingMessage): string {
   return target;
 }
 
-/** What the key had after the newest stable checkpoint, for `verifyEntry` of the client library. */
+/** Returns the key's value at the newest stable checkpoint, with a proof for the client's `verifyEntry`. */
 function provenEntry(key: string, backend: GatewayBackend): Answer {
   const proven = backend.prove(encodeUtf8(key));
   if (proven === null) {

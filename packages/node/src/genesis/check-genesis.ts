@@ -11,8 +11,8 @@ import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 
 /**
- * Refuses, with a {@link ConfigurationError}, a genesis whose fields do not go together. What needs curve arithmetic, the
- * keys of the schemes and their proofs of possession, is for `openSchemes` to find out.
+ * Throws {@link ConfigurationError} if the fields of a genesis are inconsistent. Scheme keys and proofs of
+ * possession need curve arithmetic and are checked by `openSchemes`.
  */
 export function checkGenesis(genesis: Genesis): void {
   const faults = faultsOfGenesis(genesis);
@@ -30,7 +30,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkAdmission(genesis);
 }
 
-/** The protocol of this name; a {@link ConfigurationError} with the names that there are if it is none. */
+/** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */
 export function protocolOf(name: string): Protocol {
   const found = findProtocol(name);
   if (found !== undefined) return found;
@@ -40,7 +40,10 @@ export function protocolOf(name: string): Protocol {
   throw new ConfigurationError(`no protocol is called "${name}"${hint}: choose one of ${names.join(", ")}`);
 }
 
-/** Whom n replicas running this protocol tolerate, `slow` more being slow; a {@link ConfigurationError} if that is nobody. */
+/**
+ * The fault model of n replicas that run this protocol and allow for `slow` slow replicas. Throws
+ * {@link ConfigurationError} if the protocol does not support these numbers or would tolerate no fault.
+ */
 export function faultsOf(protocolName: string, n: number, slow: number): FaultModel {
   const protocol = protocolOf(protocolName);
   if (slow > 0 && protocol.fastPath !== true) {
@@ -57,7 +60,7 @@ export function faultsOf(protocolName: string, n: number, slow: number): FaultMo
   return protocol.faults(n, slow);
 }
 
-/** Whom the cluster of a genesis tolerates. */
+/** The fault model of the cluster that a genesis describes. */
 export function faultsOfGenesis({ protocol, replicas, parameters }: Genesis): FaultModel {
   return faultsOf(protocol, replicas.length, parameters.slowReplicas);
 }
@@ -105,7 +108,7 @@ function checkEd25519Key(name: string, key: string): void {
   );
 }
 
-/** What two replicas share, one of them does not have: an address, a certificate, a key. */
+/** Throws if an address, a certificate or a key occurs twice in the genesis. */
 function checkDistinct({ replicas, schemes }: Genesis): void {
   const owners = new Map<string, string>();
   const claim = (kind: string, value: string, owner: string): void => {

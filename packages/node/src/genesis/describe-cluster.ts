@@ -2,7 +2,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { faultsOfGenesis, protocolOf } from "./check-genesis.ts";
 import { type Genesis, preambleOf } from "./genesis.ts";
 
-/** What a client needs of a genesis: `client.json` holds it. */
+/** Extracts the part of a genesis that clients need, which is stored in `client.json`. */
 export function describeCluster(genesis: Genesis): ClusterDescription {
   const { replies } = protocolOf(genesis.protocol);
   return {

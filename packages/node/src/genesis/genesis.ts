@@ -12,7 +12,7 @@ export const GENESIS_FORMAT = 2;
 /** Configuration that a cluster starts with; reconfiguration would count up from here (hybster.md 10.1). */
 const FIRST_CONFIGURATION = 0;
 
-/** Where something listens, as others reach it: a DNS name or an IP address, and a TCP port. */
+/** The address at which other machines reach a listener: a DNS name or IP address, and a TCP port. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
@@ -20,23 +20,23 @@ export interface HostPort {
 
 /** One replica as all others and all clients know it. Keys are in lower-case hex. */
 export interface GenesisReplica {
-  /** Its place in the list. */
+  /** The replica's index in `replicas`. */
   readonly id: ReplicaId;
-  /** Where the other replicas reach it. Addresses may change with a restart, what follows them may not. */
+  /** Address for other replicas. The four addresses may change at a restart; the keys below may not. */
   readonly mesh: HostPort;
-  /** For clients. */
+  /** Address for clients. */
   readonly client: HostPort;
-  /** For the HTTP gateway's users, if it has one. */
+  /** Address of the HTTP gateway, or null if the replica has none. */
   readonly http: HostPort | null;
-  /** For whoever asks how it is, and may not write: its status listener, if others reach it. */
+  /** Address of the read-only status listener, or null if other machines cannot reach one. */
   readonly status: HostPort | null;
-  /** Its TLS certificate: the fingerprint is its identity on the network. */
+  /** The replica's TLS certificate. The fingerprint identifies the replica on the network. */
   readonly certificate: { readonly fingerprint: string; readonly pem: string };
   /** Ed25519 public key of the replica itself, 32 bytes. */
   readonly hostKey: string;
-  /** Its trusted subsystem: Ed25519 public key of the individual certificates, and which boot of it counts. */
+  /** The identity of the replica's trusted subsystem: its Ed25519 public key and its boot epoch. */
   readonly signer: { readonly identityKey: string; readonly bootEpoch: number };
-  /** Ed25519 public key of its HTTP gateway, a client like any other. */
+  /** Ed25519 public key under which the replica's HTTP gateway submits commands as an ordinary client. */
   readonly gatewayKey: string;
 }
 
@@ -46,22 +46,28 @@ export type GenesisAdmission =
   /** Only these Ed25519 public keys; the gateways' have to be among them. */
   | { readonly type: "list"; readonly clients: readonly string[] };
 
-/** What all replicas and clients agree on before the first message: the cluster's constitution. */
+/** The cluster's configuration, on which all replicas and clients agree before the first message. */
 export interface Genesis {
   readonly format: 1 | typeof GENESIS_FORMAT;
   /** Only in format 1, once an address has changed: the identity that the cluster had before, in hex. */
   readonly identity?: string | undefined;
-  /** For people: it is in certificates. */
+  /** The cluster's human-readable name, which appears in TLS certificates. */
   readonly name: string;
   /** Name of a recipe in the core's catalogue. */
   readonly protocol: string;
   readonly parameters: Parameters;
-  /** What is replicated: a replica with any other service does not start. Absent if the maker of the cluster did not say. */
+  /**
+   * The replicated service. A replica with another service refuses to start. Absent if no service was named
+   * when the cluster was created.
+   */
   readonly service?: ServiceId | undefined;
-  /** Replica i at place i. */
+  /** Replica i is at index i. */
   readonly replicas: readonly GenesisReplica[];
   readonly schemes: {
-    /** `tau`: certificates over slots, in Byzantine protocols of checkpoints too; trusted subsystems make the shares. In order. */
+    /**
+     * `tau`: certificates of slots, and in Byzantine protocols also of checkpoints. Trusted subsystems make
+     * the shares. One key per replica, in order.
+     */
     readonly commits: SchemeKeys;
     /** `pi`: proofs of execution, and of checkpoints in hybrid protocols. One key per replica, in order. */
     readonly replies: SchemeKeys;
@@ -72,8 +78,8 @@ export interface Genesis {
 }
 
 /**
- * The cluster's identity: SHA-256 of the genesis in its one spelling, however the file is laid out, without the replicas'
- * addresses: a cluster is who its replicas are, not where.
+ * The cluster's identity: SHA-256 of the canonical encoding of the genesis, independent of the file's layout.
+ * From format 2 on, addresses are excluded, so that replicas can move without changing the identity.
  */
 export function clusterOf(genesis: Genesis): Digest {
   if (genesis.identity !== undefined) return toDigest(Buffer.from(genesis.identity, "hex"));
@@ -85,7 +91,7 @@ export function clusterOf(genesis: Genesis): Digest {
   return digestOf(encodeJson({ ...genesis, parameters: bornWith(genesis.parameters), replicas }));
 }
 
-/** A cluster that takes up the tree later stays who it was. */
+/** Omits a non-zero `treeFrom`, so that switching to the state tree later keeps the cluster's identity. */
 function bornWith(parameters: Parameters): Parameters {
   const { treeFrom, ...others } = parameters;
   return treeFrom === 0 ? parameters : others;
@@ -99,7 +105,7 @@ export function parametersOf({
   return { ...parameters, featureLevel: parameters.featureLevel ?? format };
 }
 
-/** What everything that is signed in this cluster starts with. */
+/** The prefix of every statement that is signed in this cluster. */
 export function preambleOf(genesis: Genesis): Preamble {
   return { cluster: clusterOf(genesis), configuration: FIRST_CONFIGURATION };
 }

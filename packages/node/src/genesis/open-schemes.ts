@@ -17,7 +17,10 @@ export interface Schemes {
   readonly fast: CertificateScheme | undefined;
 }
 
-/** The schemes of a genesis, each key a point of its group and each proof of possession true, or a {@link ConfigurationError}. */
+/**
+ * Opens the certificate schemes of a genesis. Throws {@link ConfigurationError} if a key or a proof of
+ * possession is invalid.
+ */
 export async function openSchemes(
   genesis: Genesis,
   backend: BlsBackend,
@@ -39,14 +42,18 @@ export async function openSchemes(
   };
 }
 
-/** Whether a trusted subsystem that lost its memory can come back under a new identity: a threshold key would be dealt anew. */
+/**
+ * Whether a trusted subsystem that lost its state can be admitted under a new identity. Requires a hybrid
+ * protocol without threshold signatures for commits, because only a dealer can make a threshold key.
+ */
 export function canReadmit(genesis: Genesis): boolean {
   return faultsOfGenesis(genesis).kind === "hybrid" && genesis.schemes.commits.kind !== "threshold";
 }
 
 /**
- * Refuses, with a {@link ConfigurationError}, a trusted subsystem that is not made for this replica; and one that is not the one
- * that the genesis names, if none can be admitted in its place: nobody would accept its certificates.
+ * Throws {@link ConfigurationError} if the trusted subsystem `found` does not belong to this replica. The
+ * subsystem must have the identity named in the genesis, unless the cluster can admit a new identity: other
+ * replicas would reject its certificates.
  */
 export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: SubsystemDescription): void {
   const { cluster, configuration } = preambleOf(genesis);

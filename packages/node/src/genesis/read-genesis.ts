@@ -18,7 +18,7 @@ export function readGenesis(path: string): Genesis {
   return genesis;
 }
 
-/** The same for what `JSON.parse` gave. */
+/** Like {@link readGenesis}, for a value that `JSON.parse` returned. */
 export function parseGenesis(value: unknown): Genesis {
   const genesis = checkShape("the genesis", value, genesisShape, REMEDY);
   checkGenesis(genesis);

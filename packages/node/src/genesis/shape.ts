@@ -22,7 +22,7 @@ function whole(min: number, max: number): z.ZodInt {
   return z.int(says).min(min, says).max(max, says);
 }
 
-/** That many bytes in lower-case hex. */
+/** The schema of a lower-case hex string that encodes exactly `bytes` bytes. */
 export function hexOf(bytes: number): z.ZodType<string> {
   return z
     .string(`must be ${bytes} bytes in lower-case hex`)
@@ -50,7 +50,7 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   ordering: z.enum(["optimistic", "pessimistic"], "must be optimistic or pessimistic"),
   orderBatchDelay: whole(0, HOUR_MICROS),
   batchDelay: whole(0, HOUR_MICROS),
-  // The request that crosses the limit still goes in, and the batch must stay within its own.
+  // A batch includes the request that crosses `batchBytes`, and must still fit into `batchBytesMax`.
   batchBytes: whole(1, LIMITS.batchBytesMax - LIMITS.requestBytesMax),
   pullDelay: whole(1_000, HOUR_MICROS),
   statusPeriod: whole(1_000, HOUR_MICROS),
@@ -111,7 +111,7 @@ const replica = z.strictObject({
   gatewayKey: ed25519Key,
 });
 
-/** A genesis as far as each field can tell; {@link checkGenesis} looks at what they say together. */
+/** Validates each field of a genesis separately. {@link checkGenesis} checks consistency between fields. */
 export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   format: z.literal([1, GENESIS_FORMAT], "must be 1 or 2: a later program made this file"),
   identity: hexOf(32).optional(),

@@ -16,7 +16,7 @@ import {
 } from "@peculiar/x509";
 import { type Fingerprint, fingerprintOfPem } from "./fingerprint.ts";
 
-/** Whom a certificate is for, and where clients will look for it. */
+/** The replica that a certificate is issued for, and its host names. */
 export interface CertificateSubject {
   readonly replica: ReplicaId;
   /** The cluster's name, 1 to 64 printable characters: for people who read the certificate. */
@@ -25,7 +25,7 @@ export interface CertificateSubject {
   readonly hosts: readonly string[];
 }
 
-/** A replica's identity on the network: the key stays with it, the fingerprint goes into genesis. */
+/** A replica's TLS identity. The private key stays on the replica; the fingerprint goes into the genesis. */
 export interface ReplicaCertificate {
   readonly certPem: string;
   readonly keyPem: string;
@@ -33,8 +33,9 @@ export interface ReplicaCertificate {
 }
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
-// RFC 5280, 4.1.2.5: a certificate that ends when its genesis says so, not at a date. It is valid for a machine whose clock
-// starts at 1970, too; 1950 is the first year that every implementation reads alike.
+// The certificate never expires (RFC 5280, 4.1.2.5): the genesis alone determines its validity. The early
+// start covers machines whose clock is reset to 1970; 1950 is the first year that all implementations parse
+// alike.
 const VALID_FROM = new Date("1950-01-01T00:00:00Z");
 const VALID_TO = new Date("9999-12-31T23:59:59Z");
 const CLUSTER_LENGTH_MAX = 64; // X.520's upper bound of an organization name.
@@ -92,7 +93,7 @@ function checkSubject({ replica, cluster, hosts }: CertificateSubject): void {
   }
 }
 
-/** 127 random bits, positive and without leading zero bits, as RFC 5280 wants them. */
+/** A positive serial number of 127 bits, 126 of them random, whose first byte is not zero (RFC 5280). */
 function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;

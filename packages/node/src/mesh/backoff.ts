@@ -1,7 +1,4 @@
-/**
- * The time to wait between attempts that fail: doubles from a least to a most, with jitter, and goes on for
- * ever.
- */
+/** Exponential backoff with jitter. The delay doubles from a minimum to a maximum; attempts are unlimited. */
 export class Backoff {
   readonly #minMillis: number;
   readonly #maxMillis: number;
@@ -16,8 +13,8 @@ export class Backoff {
   }
 
   /**
-   * Milliseconds until the next attempt: half to all of the current span, so that replicas do not dial in
-   * step.
+   * Returns the milliseconds until the next attempt: a random 50 to 100% of the current backoff, so that
+   * replicas do not all redial at the same moment.
    */
   next(): number {
     const span = Math.min(this.#maxMillis, this.#minMillis * 2 ** Math.min(this.#failures, 30));
@@ -25,7 +22,7 @@ export class Backoff {
     return span * (0.5 + this.#random() / 2);
   }
 
-  /** The last attempt was good for a while: start again from the least span. */
+  /** Returns to the minimum delay. Called after a connection has lasted for a while. */
   reset(): void {
     this.#failures = 0;
   }

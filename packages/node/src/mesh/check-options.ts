@@ -7,7 +7,8 @@ import { DEFAULT_LIMITS, type MeshLimits, type MeshOptions, type MeshPeer } from
 import { FRAME_COST_BYTES } from "./send-queue.ts";
 
 /**
- * Refuses, with a {@link ConfigurationError}, a configuration under which a pin could be ambiguous or void.
+ * Throws a {@link ConfigurationError} unless every peer has a valid, unique id and a unique fingerprint that
+ * matches its certificate.
  */
 export function checkOptions(options: MeshOptions): void {
   invariant(options.cluster.length === DIGEST_BYTES, "a cluster's identity is a digest");

@@ -5,8 +5,8 @@ import { Backoff } from "./backoff.ts";
 import type { MeshFault, MeshLimits, MeshPeer } from "./options.ts";
 
 /**
- * What a dialer needs. `onSecure` takes the socket over; whoever has it calls {@link Dialer.retry} when it is
- * gone.
+ * Options of a {@link Dialer}. The receiver of `onSecure` owns the socket, and must call {@link Dialer.retry}
+ * when the socket closes.
  */
 export interface DialerOptions {
   readonly peer: MeshPeer;
@@ -17,7 +17,9 @@ export interface DialerOptions {
   readonly onFailure: (error: Error, fault: MeshFault | undefined) => void;
 }
 
-/** Dials one peer until it answers, and again whenever it is gone, for ever. One attempt at a time. */
+/**
+ * Dials one peer with backoff until a connection succeeds, and again after each loss. Attempts never overlap.
+ */
 export class Dialer {
   readonly #options: DialerOptions;
   readonly #backoff: Backoff;
@@ -37,7 +39,7 @@ export class Dialer {
     this.#dial();
   }
 
-  /** The next attempt, after a pause: a short one only if the last connection had lasted for a while. */
+  /** Schedules the next attempt. Resets the backoff if the last connection outlasted `redialMaxMillis`. */
   retry(): void {
     if (this.#stopped) return;
     const lasted = performance.now() - this.#securedMillis;

@@ -10,8 +10,8 @@ import { listen } from "../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 
 /**
- * What a door needs. `admitted` gives the place among the pending back: call it once the peer has
- * authenticated.
+ * Options of a {@link Door}. The receiver of `onSecure` must call `admitted` once the peer has authenticated,
+ * so that the connection no longer counts against the limits on pending connections.
  */
 export interface DoorOptions {
   readonly listen: { readonly host: string; readonly port: number };
@@ -22,8 +22,8 @@ export interface DoorOptions {
 }
 
 /**
- * The listening port. Connections are counted and capped as plain TCP, before TLS spends anything on them,
- * which is why the TLS server does not listen itself.
+ * The mesh's listener. A plain TCP server accepts connections and enforces the limits on pending connections
+ * before any TLS work is done. It then passes each socket to a TLS server that does not listen.
  */
 export class Door {
   readonly #options: DoorOptions;
@@ -43,7 +43,7 @@ export class Door {
     this.#tcp = createServer((socket) => this.#onConnection(socket));
   }
 
-  /** Listens; a {@link ConfigurationError} if it may not or cannot. */
+  /** Starts to listen. Throws a {@link ConfigurationError} if the address cannot be bound. */
   static async open(options: DoorOptions): Promise<Door> {
     const door = new Door(options);
     await door.#listen();
@@ -68,7 +68,7 @@ export class Door {
     } catch (error) {
       throw listenError(error as NodeJS.ErrnoException, at.host, at.port);
     }
-    // What fails later is one accept, for want of file descriptors: the peer dials again.
+    // A later error is a failed accept, for lack of file descriptors. The peer will dial again.
     this.#tcp.on("error", () => this.#options.onFault("crowded"));
   }
 

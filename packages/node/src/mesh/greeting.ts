@@ -6,15 +6,16 @@ import type { MeshFault } from "./options.ts";
 import type { Peer } from "./peer.ts";
 import { PROTOCOLS } from "./tls.ts";
 
-/** What a finished handshake says about the other end. */
+/** The parts of a TLS socket that identify the remote end after the handshake. */
 export type AuthenticatedSocket = Pick<
   TLSSocket,
   "alpnProtocol" | "isSessionReused" | "getPeerX509Certificate"
 >;
 
 /**
- * Whose certificate the other end of a finished handshake has shown, or why it is nobody's. The fingerprint
- * decides alone, whatever dates and issuer say; TLS has proved that the other end holds the key.
+ * Returns the peer whose pinned certificate the remote end presented, or the reason for refusing the
+ * connection. Only the certificate's fingerprint counts; its dates and issuer are ignored. The TLS handshake
+ * has already proved possession of the private key.
  */
 export function identify(
   socket: AuthenticatedSocket,
@@ -27,7 +28,7 @@ export function identify(
   return pins.get(fingerprintOf(certificate)) ?? "certificate";
 }
 
-/** Why a first frame does not open a link to the peer `from`; undefined if it does. */
+/** Validates the first frame from the peer `from`. Returns the fault, or undefined for a valid hello. */
 export function faultOfHello(frame: Uint8Array, own: Hello, from: ReplicaId): MeshFault | undefined {
   const hello = decodeHello(frame);
   if (hello === undefined) return "hello";

@@ -9,14 +9,12 @@ export const HELLO_BYTES: number = 4 + 2 + DIGEST_BYTES + 2;
 
 const MAGIC = 0x4d54_5344; // "DSTM", little-endian.
 
-/**
- * The first frame in either direction of a link: what both ends must agree on before anything else counts.
- */
+/** The first frame in each direction of a link. No other frame is accepted until the hello is validated. */
 export interface Hello {
   readonly version: number;
-  /** The cluster's identity: a peer of another cluster is none of ours, whatever its certificate. */
+  /** The cluster's identity. A peer of another cluster is refused even if its certificate is pinned. */
   readonly cluster: Digest;
-  /** Who the sender says it is; its certificate must say the same. */
+  /** The id that the sender claims, which must match the sender's certificate. */
   readonly replica: ReplicaId;
 }
 

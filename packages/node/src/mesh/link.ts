@@ -8,24 +8,26 @@ import { SendQueue } from "./send-queue.ts";
 import { HEARTBEAT_PROTOCOL } from "./tls.ts";
 
 /**
- * Bytes handed to the socket at a time: few enough that a slow peer is seen to make progress, enough to be
- * fast.
+ * Maximum bytes per socket write: small enough that a slow peer completes writes before the stall timeout,
+ * and large enough for high throughput.
  */
 const WRITE_BYTES = 262_144;
 const KEEP_ALIVE_MILLIS = 5_000;
-/** How long a frame that is not urgent waits for another: a write of its own wakes the peer. */
+/** Maximum delay of a non-urgent frame. Sharing a write with later frames saves the peer a wake-up. */
 const LINGER_MILLIS = 20;
 
-/** Whom a link tells. Calls come one at a time, never from within `send`. */
+/** The callbacks of a link. They are called one at a time, and never from within `send`. */
 export interface LinkOwner {
-  /** The first frame. Answer with {@link Link.open} or {@link Link.close}. */
+  /** Called with the first frame. The owner must call {@link Link.open} or {@link Link.close}. */
   onHello(link: Link, frame: Uint8Array): void;
   onFrame(link: Link, frame: Uint8Array): void;
-  /** Once. The fault is the peer's; without one the connection just ended, or we closed it. */
+  /**
+   * Called once. `fault` is the peer's fault; undefined if the connection ended or was closed without one.
+   */
   onClosed(link: Link, fault: MeshFault | undefined): void;
 }
 
-/** Whose connection it is, which end began it, and under which limits. */
+/** Options of a {@link Link}. `dialled` is true if this replica initiated the connection. */
 export interface LinkOptions {
   readonly peer: Peer;
   readonly dialled: boolean;
@@ -44,16 +46,16 @@ export class Link {
   readonly #parser: FrameParser;
   readonly #queue: SendQueue;
   readonly #deadline: Countdown;
-  /** Whether both ends send heartbeats: our hello, said again. */
+  /** Whether both ends negotiated heartbeats. A heartbeat is a repeated hello frame. */
   readonly #heartbeats: boolean;
   #opened = false;
   #closed = false;
   #scheduled = false;
   #lingering: NodeJS.Timeout | null = null;
-  /** Bytes that the socket has and the kernel does not yet; 0 if no write is under way. */
+  /** Bytes passed to the socket and not yet accepted by the kernel; 0 if no write is in progress. */
   #bytesInFlight = 0;
   #framesInFlight = 0;
-  /** When the last write began or ended, by `runningMillis()`. */
+  /** When the last write began, by `runningMillis()`. */
   #progressMillis = 0;
   /** Whether anything was written, and read, since the last heartbeat was due. */
   #hasSpoken = false;
@@ -83,7 +85,7 @@ export class Link {
     return this.#queue.bytes + this.#bytesInFlight;
   }
 
-  /** The hello was good: frames up to the limit from now on, and no deadline. */
+  /** Accepts the peer's hello: cancels the handshake deadline and allows frames of full size. */
   open(): void {
     this.#deadline.stop();
     this.#opened = true;
@@ -91,8 +93,8 @@ export class Link {
   }
 
   /**
-   * Queues a frame, to be written with all others of this turn of the event loop. Drops it if the queue is
-   * full. One that is not urgent waits a moment for one that is.
+   * Queues a frame, or drops it if the queue is full. Urgent frames of one event loop iteration are written
+   * together. A non-urgent frame waits up to {@link LINGER_MILLIS} to share a write with an urgent one.
    */
   send(frame: Uint8Array, isUrgent = true): void {
     if (!this.#queue.push(frame)) {
@@ -105,7 +107,7 @@ export class Link {
     setImmediate(this.#flush);
   }
 
-  /** Stops reading: the peer is slowed down by TCP. What was read already may still be handed on. */
+  /** Stops reading, so that TCP slows the peer down. Frames that were already read may still be delivered. */
   pause(): void {
     this.#socket.pause();
   }
@@ -120,8 +122,9 @@ export class Link {
   }
 
   /**
-   * A heartbeat is due: sends this one unless something else was written since the last. True if the peer has been silent for
-   * too long. That is counted in heartbeats, not by the clock: while this process does not run, nobody can be heard.
+   * Called once per heartbeat interval. Sends `heartbeat` if the link was idle during the interval, and
+   * returns true if the peer has been silent for too long. Silence is counted in intervals, not in clock
+   * time, so that a pause of this process does not count against the peer.
    */
   beat(heartbeat: Uint8Array): boolean {
     if (!this.#heartbeats || !this.#opened) return false;
@@ -133,7 +136,7 @@ export class Link {
     return this.#silentHeartbeats >= this.#limits.silentHeartbeatsMax;
   }
 
-  /** Ends the connection at once; what waits is dropped and counted. */
+  /** Closes the connection immediately. Unsent frames are counted as dropped. */
   close(fault?: MeshFault): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -149,7 +152,8 @@ export class Link {
   #read(chunk: Uint8Array): void {
     this.peer.statistics.bytesIn += chunk.length;
     this.#hasHeard = true;
-    // Plain bytes: a Buffer's slice is a view, and would keep the whole chunk alive where a copy is meant.
+    // Convert to a plain Uint8Array: `Buffer.slice` returns a view, which would keep the whole chunk alive
+    // where decoders expect a copy.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     if (!this.#parser.push(bytes)) this.close("frame-length");
   }
@@ -169,7 +173,10 @@ export class Link {
     this.#lingering = setTimeout(this.#flush, LINGER_MILLIS);
   }
 
-  /** One write at a time: its end is the sign of progress, and meanwhile the next frames gather. */
+  /**
+   * Writes queued frames. Only one write is in progress at a time: its completion shows that the peer is
+   * reading, and frames queued meanwhile are batched into the next write.
+   */
   readonly #flush = (): void => {
     this.#scheduled = false;
     if (this.#lingering !== null) clearTimeout(this.#lingering);

@@ -14,9 +14,13 @@ import { newPeer, type Peer } from "./peer.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
 
 /**
- * The links between this replica and all others: mutually authenticated by pinned certificates, one per pair,
- * dialled by the higher id, and dialled again for ever. It carries frames and promises only that those of one
- * link arrive in order and unaltered; frames to a peer that is away or too slow are dropped.
+ * The TLS links between this replica and all others: one per pair, mutually authenticated by pinned
+ * certificates. The replica with the higher id dials, and redials indefinitely. Frames on one link arrive in
+ * order and unaltered. Frames to a disconnected or slow peer are dropped.
+ *
+ * A connection comes from a `Dialer` (outgoing) or the `Door` (incoming). After the TLS handshake,
+ * `#onSecure` checks the certificate, creates a `Link` and sends a hello. `#onHello` checks the peer's hello
+ * and makes that link the peer's live link. Later frames go to `options.onFrame`.
  */
 export class Mesh {
   readonly #options: MeshOptions;
@@ -25,14 +29,12 @@ export class Mesh {
   readonly #peers = new Map<ReplicaId, Peer>();
   readonly #pins = new Map<Fingerprint, Peer>();
   readonly #dialers = new Map<ReplicaId, Dialer>();
-  /**
-   * Peers that could not be reached since they were last linked, so that an outage is one line of the log.
-   */
+  /** Peers whose current outage has been logged, so that each outage is logged only once. */
   readonly #unreachable = new Set<ReplicaId>();
-  /** Every link that is not closed, greeting or live. */
+  /** All open links, including links that still wait for the peer's hello. */
   readonly #links = new Set<Link>();
   readonly #owner: LinkOwner;
-  /** What gives a pending connection's place back once its hello was good. */
+  /** For each link, the callback that removes it from the listener's count of unauthenticated connections. */
   readonly #admissions = new WeakMap<Link, () => void>();
   #door: Door | undefined;
   #watch: NodeJS.Timeout | undefined;
@@ -55,9 +57,7 @@ export class Mesh {
     };
   }
 
-  /**
-   * Listens and starts to dial. A ConfigurationError if the configuration, the key or the port is not right.
-   */
+  /** Listens and starts to dial. Throws a ConfigurationError for invalid options, keys or ports. */
   static async open(options: MeshOptions): Promise<Mesh> {
     checkOptions(options);
     const limits = limitsOf(options);
@@ -81,7 +81,9 @@ export class Mesh {
     this.#sendTo(this.#peer(to), frame);
   }
 
-  /** Queues the same bytes for all peers. If they are not urgent, they leave with the next frame, or after a moment. */
+  /**
+   * Queues a frame for all peers. A non-urgent frame is delayed briefly to share a write with later frames.
+   */
   broadcast(frame: Uint8Array, isUrgent = true): void {
     this.#checkFrame(frame);
     for (const peer of this.#peers.values()) this.#sendTo(peer, frame, isUrgent);
@@ -97,10 +99,7 @@ export class Mesh {
     return this.#peer(to).link !== undefined;
   }
 
-  /**
-   * Leaves the peer's further bytes in the network, over reconnections too. What was read already still
-   * arrives.
-   */
+  /** Stops reading from the peer, also on later links. Frames that were already read are still delivered. */
   pause(peerId: ReplicaId): void {
     const peer = this.#peer(peerId);
     peer.paused = true;
@@ -171,12 +170,15 @@ export class Mesh {
     dialer.start();
   }
 
-  /** TLS is done; now the pin decides. `dialled` is whom we meant to reach, if it was us who dialled. */
+  /**
+   * Checks the peer's certificate after the TLS handshake, then creates a link and sends the hello. `dialled`
+   * is the expected peer of an outgoing connection, and undefined for an incoming one.
+   */
   #onSecure(socket: TLSSocket, dialled: Peer | undefined, admitted: () => void): void {
     const peer = identify(socket, this.#pins);
     const fault = this.#faultOfIdentity(peer, dialled);
     if (typeof peer === "string" || fault !== undefined || this.#closed) {
-      socket.on("error", () => undefined); // Nobody else listens any more.
+      socket.on("error", () => undefined); // An unhandled error would end the process.
       socket.destroy();
       if (fault !== undefined)
         this.#report(dialled?.id ?? (typeof peer === "string" ? undefined : peer.id), fault);
@@ -200,7 +202,7 @@ export class Mesh {
     const { peer } = link;
     const fault = faultOfHello(frame, this.#hello, peer.id);
     if (fault !== undefined) return link.close(fault);
-    // The newest wins: a peer that has restarted comes back before its old connection is known to be dead.
+    // The new link replaces the old: a restarted peer reconnects before its old connection times out.
     peer.link?.close();
     link.open();
     peer.link = link;
@@ -239,7 +241,7 @@ export class Mesh {
     for (const link of [...this.#links]) if (link.isStalled(now)) link.close("stalled");
   }
 
-  /** A connection that is cut without a word looks like one where nobody has anything to say: hence the heartbeats. */
+  /** Sends heartbeats and closes silent links. Without heartbeats a broken connection would look idle. */
   #beat(): void {
     const heartbeat = encodeHello(this.#hello);
     for (const link of [...this.#links]) if (link.beat(heartbeat)) link.close("silent");

@@ -7,29 +7,29 @@ export interface MeshPeer {
   readonly host: string;
   /** Used only for peers with a lower id, since these are the ones that we dial. */
   readonly port: number;
-  /** From genesis: the pin. */
+  /** The pinned fingerprint of the peer's certificate, from the genesis. */
   readonly fingerprint: Fingerprint;
-  /** The certificate itself, so that the handshake of anyone else fails already within TLS. */
+  /** The peer's certificate, which is given to TLS as a trusted authority. */
   readonly certPem: string;
 }
 
-/** What a mesh spends at most, and how long it waits. */
+/** Resource limits and timeouts of a mesh. */
 export interface MeshLimits {
   /** Largest frame, in either direction, without its header. */
   readonly frameBytesMax: number;
-  /** Bytes that may wait for one peer, headers included; what comes on top is dropped and counted. */
+  /** Maximum bytes queued for one peer, headers included. Further frames are dropped and counted. */
   readonly backlogBytesMax: number;
-  /** From TCP connection to TLS handshake, and again from there to the hello. */
+  /** Timeout for the TLS handshake, and separately for the hello that follows the handshake. */
   readonly handshakeTimeoutMillis: number;
-  /** A link that has bytes to write and has written none for so long is closed. */
+  /** A link is closed if one write does not complete within this time. */
   readonly stallTimeoutMillis: number;
-  /** How often either end of a link says that it is there, if it has nothing else to say. */
+  /** Interval between heartbeats on an idle link. */
   readonly heartbeatMillis: number;
-  /** Heartbeats in a row without a byte from the peer: then the link is closed. */
+  /** A link is closed after this many consecutive heartbeat intervals without a byte from the peer. */
   readonly silentHeartbeatsMax: number;
-  /** Connections that have not authenticated yet, in all. */
+  /** Maximum number of connections that have not authenticated yet. */
   readonly pendingMax: number;
-  /** The same per remote address: replicas behind one address share it. */
+  /** Maximum unauthenticated connections per remote address. Replicas behind one address share the limit. */
   readonly pendingPerAddressMax: number;
   readonly redialMinMillis: number;
   readonly redialMaxMillis: number;
@@ -72,10 +72,10 @@ export type MeshFault =
   | "stalled"
   | "silent";
 
-/** What happened, and its particulars: for the operator's log, not for decisions. */
+/** Logs an event with its details for the operator. No logic may depend on these events. */
 export type MeshLog = (event: string, fields: Readonly<Record<string, string | number>>) => void;
 
-/** All that a mesh must know. */
+/** Configuration and callbacks of a mesh. */
 export interface MeshOptions {
   readonly self: ReplicaId;
   readonly peers: readonly MeshPeer[];
@@ -85,11 +85,14 @@ export interface MeshOptions {
   readonly keyPem: string;
   readonly cluster: Digest;
   readonly limits?: Partial<MeshLimits>;
-  /** A frame of an authenticated peer: a view, valid as long as it is held. Must not throw for any bytes. */
+  /**
+   * Receives a frame from an authenticated peer. The frame is a view whose bytes are never reused. The
+   * callback must not throw, whatever the bytes are.
+   */
   readonly onFrame: (from: ReplicaId, frame: Uint8Array) => void;
   /** Called when a link comes up or goes down. A link that replaces another is a down, then an up. */
   readonly onLink: (peer: ReplicaId, up: boolean) => void;
-  /** The peer is undefined while nothing authenticated it. */
+  /** Reports a fault of a remote end. `peer` is undefined if that end is not identified. */
   readonly report: (peer: ReplicaId | undefined, fault: MeshFault) => void;
   readonly log: MeshLog;
 }

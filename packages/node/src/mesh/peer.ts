@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { MeshFault, MeshPeer, PeerStatistics } from "./options.ts";
 
-/** What the mesh does with a live link. */
+/** The operations that the mesh uses on an established link. */
 export interface LiveLink {
   readonly backlogBytes: number;
   send(frame: Uint8Array, isUrgent?: boolean): void;
@@ -10,14 +10,14 @@ export interface LiveLink {
   close(fault?: MeshFault): void;
 }
 
-/** What the mesh keeps about a peer over all its links. */
+/** The mesh's state for one peer, which persists across reconnections. */
 export interface Peer {
   readonly id: ReplicaId;
   readonly address: MeshPeer;
   readonly statistics: PeerStatistics;
   /** The one live link: past its hello, and not closed. */
   link: LiveLink | undefined;
-  /** Whether its frames are left in the network; outlives the link. */
+  /** Whether reading from this peer is paused. Also applies to later links. */
   paused: boolean;
 }
 

@@ -8,11 +8,11 @@ import { Writer } from "@destiny/core/wire/writer";
  */
 const COPY_BELOW_BYTES = 16_384;
 /**
- * What a waiting frame costs beside its bytes, about: without it, tiny frames would cost many times the
- * bound.
+ * Approximate memory overhead of a queued frame. It counts against the queue's limit, because many tiny
+ * frames would otherwise use several times the allowed memory.
  */
 export const FRAME_COST_BYTES = 128;
-/** Slots of frames that are gone are given back once there are so many of them. */
+/** The array of frames is compacted once this many entries at its front have been consumed. */
 const COMPACT_AT = 1024;
 
 /**
@@ -24,7 +24,7 @@ export class SendQueue {
   readonly #frames: (Uint8Array | undefined)[] = [];
   /** Index of the first frame that is not wholly taken. */
   #first = 0;
-  /** Bytes taken of the first frame, its header counted: 0, or at least the header's. */
+  /** Bytes of the first frame already taken, including its header. The header is never taken in part. */
   #taken = 0;
   #bytes = 0;
 
@@ -53,8 +53,8 @@ export class SendQueue {
   }
 
   /**
-   * Takes the next pieces of the stream out, `bytesMax` (at least 32 KiB) in all or fewer; none only if it is
-   * empty.
+   * Removes and returns the next pieces of the byte stream, at most `bytesMax` bytes in total. `bytesMax`
+   * must be at least 32 KiB. The result is empty only if the queue is empty.
    */
   take(bytesMax: number): Uint8Array[] {
     const pieces: Uint8Array[] = [];
@@ -70,7 +70,7 @@ export class SendQueue {
     return pieces;
   }
 
-  /** Forgets all that waits. */
+  /** Discards all queued frames. */
   clear(): void {
     this.#frames.length = 0;
     this.#first = 0;

@@ -8,11 +8,11 @@ import {
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { MeshOptions } from "./options.ts";
 
-/** Names our framing within TLS, so that no other protocol's server or client is ever taken for a replica. */
+/** The ALPN name of the mesh protocol. Prevents mistaking another protocol's endpoint for a replica. */
 export const PROTOCOL = "destiny/1";
-/** The same with heartbeats. Spoken if both ends offer it: older replicas only know the first. */
+/** The ALPN name of the mesh protocol with heartbeats. Older replicas only offer {@link PROTOCOL}. */
 export const HEARTBEAT_PROTOCOL = "destiny/2";
-/** What we offer and accept, the preferred one first. */
+/** The ALPN protocols that a replica offers and accepts, in order of preference. */
 export const PROTOCOLS: readonly string[] = [HEARTBEAT_PROTOCOL, PROTOCOL];
 
 /** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority but the peers' own certificates. */
@@ -34,14 +34,14 @@ export function serverOptions(options: MeshOptions, handshakeTimeoutMillis: numb
   return {
     ...contextOptions(options),
     requestCert: true,
-    // `identify` decides, by the fingerprint: a clock that calls a certificate not yet valid must not cost a link.
+    // `identify` authenticates the peer by fingerprint instead, so a wrong clock cannot prevent a link.
     rejectUnauthorized: false,
     handshakeTimeout: handshakeTimeoutMillis,
     ALPNProtocols: [...PROTOCOLS],
   };
 }
 
-/** For all peers that we dial: they share one context, which parses all certificates. */
+/** TLS options for all outgoing connections. They share one context, so certificates are parsed once. */
 export function clientOptions(options: MeshOptions): ConnectionOptions {
   try {
     const secureContext = createSecureContext(contextOptions(options));

@@ -4,10 +4,10 @@ import type { HostPort } from "../genesis/genesis.ts";
 /** All addresses of a machine, of both families. */
 export const ANY_HOST = "::";
 const ANY_IPV4 = "0.0.0.0";
-/** What a system without IPv6 says of {@link ANY_HOST}. */
+/** The error codes with which a system without IPv6 refuses to listen on {@link ANY_HOST}. */
 const NO_IPV6: readonly (string | undefined)[] = ["EAFNOSUPPORT", "EADDRNOTAVAIL", "EINVAL"];
 
-/** Has a server listen, and gives its port. {@link ANY_HOST} means IPv4 alone where the machine has nothing else. */
+/** Starts a server and returns its port. {@link ANY_HOST} falls back to IPv4 on a machine without IPv6. */
 export async function listen(server: Server, { host, port }: HostPort): Promise<number> {
   try {
     return await listenAt(server, host, port);
