@@ -33,5 +33,5 @@ export class Timers {
 }
 
 function keyOf(instance: InstanceId, timer: TimerId): number {
-  return instance * 256 + timer;
+  return instance * 65_536 + timer;
 }

@@ -39,6 +39,8 @@ export class ModelledMachine implements Machine {
   readonly #lanes = new Map<InstanceId, Server>();
   /** By instance: the proposal of ours that is being certified. */
   readonly #drafts = new Map<InstanceId, { readonly seq: SequenceNumber; readonly bytes: number }>();
+  /** When our latest proposal is certified. Our proposals are certified in the order of the requests, whatever their lanes. */
+  #proposalCertified: Instant = 0;
   readonly #workers: Pool;
   /** Null if they cost nothing: then nobody has to know them. */
   readonly #rounds: Rounds | null;
@@ -129,7 +131,16 @@ export class ModelledMachine implements Machine {
     if (duration === 0) return now;
     const end = this.#workers.serve(now, duration);
     if (!isCounted(claim)) return end;
-    return this.#lane(claim.instance).follow(now, duration, end) + this.#options.lanes.delayMicros;
+    const done = this.#lane(claim.instance).follow(now, duration, end) + this.#options.lanes.delayMicros;
+    if (!this.#isOwnProposal(claim)) return done;
+    // An O-proposal embeds the header of a batch that the same replica asked to have certified before.
+    this.#proposalCertified = Math.max(this.#proposalCertified, done);
+    return this.#proposalCertified;
+  }
+
+  #isOwnProposal(claim: Claim): boolean {
+    if (claim.type !== "slot" && claim.type !== "unique") return false;
+    return claim.value.seq <= (this.#drafts.get(claim.instance)?.seq ?? 0);
   }
 
   combine(claim: Claim, shares: number, now: Micros): Instant {
@@ -140,6 +151,7 @@ export class ModelledMachine implements Machine {
   crash(now: Micros): void {
     this.#loop.reset(now);
     this.#rounds?.reset();
+    this.#proposalCertified = now;
     if (!this.#options.shared) this.#workers.reset(now);
     for (const lane of this.#lanes.values()) lane.reset(now);
   }
@@ -244,7 +256,7 @@ export class ModelledMachine implements Machine {
   /** Bytes that go to whoever signs: those of the claim; of our whole proposal where the trusted subsystem wants to see it. */
   #boundBy(claim: Claim): number {
     const bytes = claimBytes(claim);
-    if (claim.type !== "unique") return bytes;
+    if (claim.type !== "unique" || !this.#options.lanes.payloadInside) return bytes;
     const draft = this.#drafts.get(claim.instance);
     if (draft?.seq !== claim.value.seq) return bytes;
     return draft.bytes;
@@ -252,8 +264,7 @@ export class ModelledMachine implements Machine {
 
   /** Remembers how large the proposal is that we are about to have certified. */
   #onDraft({ instance, message }: LogRecord): void {
-    if (!this.#options.lanes.payloadInside || !(message instanceof Proposal)) return;
-    if (message.certificate.length > 0) return;
+    if (!(message instanceof Proposal) || message.certificate.length > 0) return;
     this.#drafts.set(instance, { seq: message.seq, bytes: this.#options.sizes.message(message) });
   }
 
