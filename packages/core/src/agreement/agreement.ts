@@ -188,6 +188,8 @@ export interface AgreementContext extends InstanceAddress {
 export interface AgreementProtocol {
   readonly name: string;
   readonly messages: MessageTable;
+  /** Whether votes go to the primary alone. Another replica can then collect them instead, by sending a Pull to all. */
+  readonly primaryCollects?: boolean;
   create(context: AgreementContext): Agreement;
   /** What must hold for the message to be authentic, or null if it is none of this protocol's. */
   checks(address: InstanceAddress, message: Message): readonly Check[] | null;

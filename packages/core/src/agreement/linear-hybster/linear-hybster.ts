@@ -24,6 +24,7 @@ const LINEAR_HYBSTER_MESSAGES: MessageTable = mergeTables(TRUSTED_MESSAGES, {
 export const linearHybster: AgreementProtocol = {
   name: "linear-hybster",
   messages: LINEAR_HYBSTER_MESSAGES,
+  primaryCollects: true,
   create: (context) => new TrustedInstance<Slot>(context, (around) => new SharePhase(around)),
   checks,
 };

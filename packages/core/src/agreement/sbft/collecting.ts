@@ -12,6 +12,8 @@ import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
 import { Collection, type Slot } from "./slot.ts";
 
 const WAIT_TIMER: TimerId = 4;
+/** Ticks after which the wait for the one missing share of the fast path counts as long. */
+const LONG_WAIT_TICKS = 3;
 
 /** What comes of shares. */
 export interface CollectingEvents {
@@ -46,10 +48,31 @@ export class Collecting {
     if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
     // It sends it again: it does not know.
     if (counted === "known") return this.#answer(from, slot);
+    this.#noticeLateness(from, slot, slot.collection);
     if (slot.proof !== null || message.view < this.#instance.view) return;
     this.#compare(from, slot, message);
     this.#noticeExistence(slot, slot.collection);
     this.collect(slot);
+  }
+
+  /** Whether this collector has been silent or late, so that the primary should collect its slots too. */
+  isUnreliable(collector: ReplicaId): boolean {
+    return this.#instance.context.silent.has(collector) || this.#patience.late.has(collector);
+  }
+
+  /** A slot of this collector has waited for a pull delay. A late proof ends its silence, and only a timely share its lateness. */
+  onOverdue(collector: ReplicaId): void {
+    this.#instance.context.silent.add(collector);
+    this.#patience.late.add(collector);
+  }
+
+  /** The primary's share travels with its proposal, so it is in time however slow the primary is. */
+  #noticeLateness(from: ReplicaId, { proof }: Slot, { afterManyMisses }: Collection): void {
+    const instance = this.#instance;
+    if (from === instance.self || from === instance.primaryOf(instance.view)) return;
+
+    if (proof === null) this.#patience.late.delete(from);
+    else if (afterManyMisses) this.#patience.late.add(from);
   }
 
   /**
@@ -91,8 +114,11 @@ export class Collecting {
   }
 
   /** A slot was decided, here or by another collector. */
-  onDecided({ prepared }: Slot, { kind, view }: Certificate): void {
+  onDecided({ prepared, collection }: Slot, { kind, view }: Certificate): void {
+    if (collection !== null) collection.afterManyMisses = this.#patience.mostlyMisses;
     if (kind !== MessageKind.SbftFast) return this.#patience.missed();
+    // A late replica is in time for its own proposals, which says nothing about other slots.
+    if (this.#patience.late.has(this.#instance.primaryOf(view))) return;
     this.#patience.hit();
     // There is a prepare certificate: who collected had given up, and both paths were paid for.
     if (prepared?.view === view) this.#patience.gaveUpTooSoon();
@@ -111,10 +137,18 @@ export class Collecting {
       const slot = this.#instance.slots.find(seq);
       const collection = slot?.collection ?? null;
       if (slot === undefined || collection === null || slot.proof !== null) this.#waiting.delete(seq);
-      else if (ticks < this.#patience.ticks) this.#waiting.set(seq, ticks + 1);
+      else if (ticks < this.#patience.ticks && !this.#triesSlowPath(collection))
+        this.#waiting.set(seq, ticks + 1);
       else this.#giveUp(slot, collection);
     }
     if (this.#waiting.size > 0) this.#time();
+  }
+
+  /** To be asked once in each tick: whether a slot that waits long for a single replica should try the slow path too. */
+  #triesSlowPath(collection: Collection): boolean {
+    if (collection.shares.size !== this.#instance.context.faults.fastQuorum - 1) return false;
+    collection.ticksForLastShare += 1;
+    return collection.ticksForLastShare === LONG_WAIT_TICKS && this.#patience.triesSlowPath();
   }
 
   /** The slow path begins. */

@@ -121,7 +121,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     if (proof !== null) return port.broadcast(pull);
     const voted = vote?.view === view ? vote : null;
     const [first] = collectors;
-    if (voted !== null && first !== undefined && first !== self) context.silent.add(first);
+    if (voted !== null && first !== undefined && first !== self) this.#collecting.onOverdue(first);
     if (age > 1) {
       if (voted !== null) port.broadcast(voted);
       port.broadcast(pull);
@@ -187,7 +187,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
   #sendVote(slot: Slot): void {
     const { context, view } = this.#instance;
     const collectors = collectorsOf(context, view, slot.seq);
-    const late = context.silent.has(collectors[0] ?? 0);
+    const late = this.#collecting.isUnreliable(collectors[0] ?? 0);
     for (const to of late ? collectors : collectors.slice(0, -1)) this.#give(to, null, slot.vote);
   }
 

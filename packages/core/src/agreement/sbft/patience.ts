@@ -4,6 +4,8 @@ import type { ReplicaId } from "../../kernel/ids.ts";
 export const MISSES_MAX = 8;
 /** Ticks that a slot waits at most: a pull delay. */
 export const TICKS_MAX = 16;
+/** Of so many slots that wait long for a single replica, one tries the slow path. */
+const LONG_WAITS_PER_TRIAL = 12;
 
 /**
  * Whether a collector that has a quorum's shares waits for the rest, and how long (sbft.md 4, 10.9). It counts slots and ticks, and
@@ -13,15 +15,34 @@ export const TICKS_MAX = 16;
  * instances of one replica have the same one ({@link patienceOf}).
  */
 export class Patience {
+  /** Peers that were overdue as collectors or whose share arrived after the whole slow path, until a share of theirs is in time. */
+  readonly late: Set<ReplicaId> = new Set();
   #misses = 0;
+  /** Recent misses less recent hits. */
+  #surplus = 0;
   #asked = 0;
   #ticks = 1;
+  #longWaits = 0;
 
   /** To be asked once for each slot. */
   waits(): boolean {
     if (this.#misses < MISSES_MAX) return true;
     this.#asked = (this.#asked + 1) % MISSES_MAX;
     return this.#asked === 0;
+  }
+
+  /** Whether most recent slots have missed the fast path. Not all need to: a slow collector has every share of its slots. */
+  get mostlyMisses(): boolean {
+    return this.#surplus >= MISSES_MAX;
+  }
+
+  /**
+   * To be asked once for each slot that waits long for a single replica. Some of these slots try the slow path, and the wait becomes
+   * shorter if the slow path wins. Otherwise a long wait, once learned, would also be granted to a replica that becomes slow later.
+   */
+  triesSlowPath(): boolean {
+    this.#longWaits = (this.#longWaits + 1) % LONG_WAITS_PER_TRIAL;
+    return this.#longWaits === 0;
   }
 
   /** Whole ticks for which a slot waits. */
@@ -31,6 +52,7 @@ export class Patience {
 
   /** A slot was decided by the shares of all. */
   hit(): void {
+    this.#surplus = Math.max(0, this.#surplus - 1);
     this.#misses = 0;
     this.#asked = 0;
   }
@@ -42,6 +64,7 @@ export class Patience {
 
   /** A slot was decided by the slow path. */
   missed(): void {
+    this.#surplus = Math.min(2 * MISSES_MAX, this.#surplus + 1);
     this.#misses = Math.min(MISSES_MAX, this.#misses + 1);
     this.#ticks = Math.max(1, this.#ticks / 2);
   }

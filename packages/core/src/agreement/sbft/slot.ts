@@ -9,6 +9,10 @@ type Product = "fast" | "prepare" | "commit";
 
 /** What a collector keeps of one order number. */
 export class Collection {
+  /** Whether the slot was decided when most recent slots had missed the fast path. */
+  afterManyMisses = false;
+  /** Ticks for which the fast path has lacked exactly one share. */
+  ticksForLastShare = 0;
   readonly shares: Votes<SbftShare> = new Votes();
   readonly commits: Votes<Vote> = new Votes();
   /** Whose shares were bad. */

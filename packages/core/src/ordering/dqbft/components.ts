@@ -17,6 +17,7 @@ import { Headers } from "./headers.ts";
 import { InstanceProgress } from "./instance-progress.ts";
 import { Instances, type Notice } from "./instances.ts";
 import { OrderLog } from "./order-log.ts";
+import { OrderPace } from "./order-pace.ts";
 import { OrderPrimary } from "./order-primary.ts";
 import type { OrderLimits, OrderList } from "./order-value.ts";
 import { Oversight } from "./oversight.ts";
@@ -24,19 +25,23 @@ import { Punctuality } from "./punctuality.ts";
 import { Reinstatement } from "./reinstatement.ts";
 import { Relays } from "./relays.ts";
 import { Sequencer } from "./sequencer.ts";
+import { SlowCoordinators } from "./slow-coordinators.ts";
 import { Submissions } from "./submissions.ts";
 
 /** The composition's own timers. */
 export const Timer: Readonly<
-  Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Grant", TimerId>
+  Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Grant" | "Deadline", TimerId>
 > = {
   OrderBatch: 1,
   Blame: 2,
   Relay: 3,
   Grace: 4,
   Rejoin: 5,
+  Pace: 6,
   /** This, plus the replica that is given its D-instance back. */
   Grant: 16,
+  /** This, plus the D-instance whose slot is timed. */
+  Deadline: 32_768,
 };
 
 /** Parts of a suspicion delay after which a slot is late, and its header passed on. */
@@ -58,6 +63,9 @@ export class Components {
   readonly log: OrderLog;
   readonly orderPrimary: OrderPrimary;
   readonly oversight: Oversight;
+  readonly orderPace: OrderPace;
+  /** Null where a coordinator's slots are decided without a further message of the coordinator. */
+  readonly slowCoordinators: SlowCoordinators | null;
   readonly gapFilling: GapFilling;
   readonly relays: Relays;
   readonly evidenceReview: EvidenceReview;
@@ -87,19 +95,19 @@ export class Components {
     this.progress = new InstanceProgress(n + 1);
     this.log = new OrderLog(limits);
     this.authenticator = new Authenticator(recipe, context);
-    this.instances = new Instances({
-      recipe,
-      context,
-      limits,
-      authenticator: this.authenticator,
-      header: ({ instance, seq }) => this.#headers.get(instance, seq),
-    });
+    this.instances = this.#createInstances(limits);
     this.sequencer = this.#createSequencer(limits);
     const { instances, log, assignments } = this;
-    const [headers, punctuality] = [this.#headers, this.#punctuality];
+    const headers = this.#headers;
     // Spread last: an object that begins with a spread gets a shape of its own, and every access to it is slow.
     const common = { context, self, n, faults, hash, port, jobs, instances, log, headers, assignments };
-    this.orderPrimary = new OrderPrimary({ punctuality, timer: Timer.OrderBatch, ...common });
+    this.orderPrimary = new OrderPrimary({
+      isSlow: (j) => this.#isSlow(j),
+      timer: Timer.OrderBatch,
+      ...common,
+    });
+    this.slowCoordinators = createSlowCoordinators(options, instances, log);
+    this.orderPace = this.#createOrderPace();
     this.gapFilling = new GapFilling({ rootPort, window: parameters.disseminationWindow, ...common });
     const { sequencer, gapFilling } = this;
     this.oversight = new Oversight({ sequencer, gapFilling, timer: Timer.Blame, ...common });
@@ -175,8 +183,9 @@ export class Components {
   /** The low watermark of an instance moves. */
   advance(instance: InstanceId, low: SequenceNumber, anchor: Anchor): void {
     this.instances.of(instance).advance(low, anchor);
-    if (instance === this.instances.orderInstance) return;
+    if (instance === this.instances.orderInstance) return this.orderPace.onOrdered(this.log);
     this.#headers.advance(instance, low);
+    this.slowCoordinators?.onProgress(instance);
     this.#punctuality.forget(instance, low);
   }
 
@@ -213,13 +222,29 @@ export class Components {
     this.#options.context.observer?.onStage("proposed", instance, proposal.seq);
     this.#headers.put(instance, proposal);
     this.#punctuality.onHeader(instance, proposal.seq);
+    this.slowCoordinators?.onProgress(instance);
+    if (this.#isPaceSample(instance, proposal)) this.orderPace.onHeader(instance, proposal.seq);
     this.oversight.onDisseminating(instance, proposal);
     this.relays.onSlot();
+  }
+
+  /** The slots of a slow O-primary's own D-instance are decided slowly too, so they show no difference. */
+  #isPaceSample(instance: ReplicaId, { seq }: Proposal): boolean {
+    const { primary, active } = this.instances.order;
+    const agreement = this.instances.of(instance);
+    if (!active || primary === this.#options.context.self || primary === agreement.primary) return false;
+    return seq > this.log.owed(instance) && !agreement.hasDecided(seq);
+  }
+
+  #isSlow(instance: ReplicaId): boolean {
+    return this.#punctuality.isSlow(instance) || this.slowCoordinators?.isSlow(instance) === true;
   }
 
   #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
     this.#options.context.observer?.onStage("disseminated", instance, seq);
     this.#punctuality.onDecided(instance, seq);
+    this.slowCoordinators?.onProgress(instance);
+    this.orderPace.onDecided(instance, seq);
     this.relays.onSlot();
     this.sequencer.onDisseminated(instance, seq, value);
     if (instance === this.#options.context.self) {
@@ -232,6 +257,7 @@ export class Components {
   #onOrdered(seq: SequenceNumber, list: OrderList): void {
     const { observer } = this.#options.context;
     this.log.decide(seq, list);
+    this.orderPace.onOrdered(this.log);
     this.sequencer.onOrdered(seq, list);
     this.#onAccepted(list);
     for (const entry of list.entries) {
@@ -267,6 +293,7 @@ export class Components {
   // dqbft.md 6: the new O-primary goes on from what its NewView proposes again, and gets what is not ordered from all.
   #onOrderEntered(): void {
     this.log.reopen();
+    this.orderPace.onOrderView();
     this.assignments.reopen(this.log.pending);
     this.relays.onSlot();
     const { context, port } = this.#options;
@@ -285,6 +312,8 @@ export class Components {
   #onDisseminatorMoved(instance: ReplicaId): void {
     this.#headers.clear(instance);
     this.#punctuality.forget(instance);
+    this.slowCoordinators?.onView(instance);
+    this.orderPace.onDisseminatorView(instance);
     this.relays.onLeft(instance);
     this.gapFilling.onView(instance);
     this.reinstatement.onView(instance);
@@ -298,6 +327,23 @@ export class Components {
     const [header] = this.#headers.above(instance, 0);
     if (header === undefined || primary === this.#options.context.self) return;
     this.#options.port.send(primary, new HeaderRelay(instance, header));
+  }
+
+  #createInstances(limits: OrderLimits): Instances {
+    const { recipe, context } = this.#options;
+    return new Instances({
+      recipe,
+      context,
+      limits,
+      authenticator: this.authenticator,
+      header: ({ instance, seq }) => this.#headers.get(instance, seq),
+    });
+  }
+
+  #createOrderPace(): OrderPace {
+    const { port, context } = this.#options;
+    const complain = (): void => this.oversight.complainOfSlowOrder();
+    return new OrderPace({ port, timer: Timer.Pace, parameters: context.parameters, complain });
   }
 
   #createSequencer(limits: OrderLimits): Sequencer {
@@ -323,6 +369,17 @@ export class Components {
       },
     });
   }
+}
+
+function createSlowCoordinators(
+  { recipe, context, port }: ComponentsOptions,
+  instances: Instances,
+  log: OrderLog,
+): SlowCoordinators | null {
+  const { self, parameters } = context;
+  if (recipe.disseminate.primaryCollects !== true) return null;
+  const { pullDelay } = parameters;
+  return new SlowCoordinators({ self, port, firstTimer: Timer.Deadline, pullDelay, instances, log });
 }
 
 function limitsOf({ parameters, faults }: OrdererContext): OrderLimits {

@@ -223,7 +223,16 @@ class Dqbft implements Orderer {
     else if (timer === Timer.Blame) oversight.expire();
     else if (timer === Timer.Relay) relays.expire();
     else if (timer === Timer.Grace) evidenceReview.expire();
+    else if (timer === Timer.Pace) this.#onPaceTimer();
+    else if (timer >= Timer.Deadline) this.#components.slowCoordinators?.expire(timer);
     else reinstatement.expire(timer);
+  }
+
+  /** A full window or this replica's own backlog delays the order under any O-primary. */
+  #onPaceTimer(): void {
+    const { orderPace, oversight } = this.#components;
+    if (oversight.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
+    else orderPace.expire();
   }
 
   #onAssignRequest(request: AssignRequest): void {

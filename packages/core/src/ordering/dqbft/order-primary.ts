@@ -1,6 +1,6 @@
 import { Pacer } from "../../effects/pacer.ts";
 import type { Port } from "../../effects/port.ts";
-import type { TimerId } from "../../kernel/ids.ts";
+import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Headers } from "./headers.ts";
@@ -8,7 +8,6 @@ import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 import { OrderQueue } from "./order-queue.ts";
 import { encodeOrderValue, type OrderList, orderListOf } from "./order-value.ts";
-import type { Punctuality } from "./punctuality.ts";
 
 export interface OrderPrimaryOptions {
   readonly context: OrdererContext;
@@ -16,7 +15,8 @@ export interface OrderPrimaryOptions {
   readonly timer: TimerId;
   readonly instances: InstanceTable;
   readonly headers: Headers;
-  readonly punctuality: Punctuality;
+  /** Whether slots of this D-instance are ordered only when they are decided. */
+  readonly isSlow: (instance: ReplicaId) => boolean;
   readonly assignments: Assignments;
   readonly log: OrderLog;
 }
@@ -29,7 +29,7 @@ export class OrderPrimary {
 
   constructor(options: OrderPrimaryOptions) {
     this.#options = options;
-    const { context, port, timer, instances, headers, punctuality, assignments, log } = options;
+    const { context, port, timer, instances, headers, isSlow, assignments, log } = options;
     const { parameters, faults } = context;
     this.#pacer = new Pacer(port, timer, parameters.orderBatchDelay);
     this.#queue = new OrderQueue(
@@ -42,7 +42,7 @@ export class OrderPrimary {
           (instance === context.self ? instances.of(instance).draft?.(seq) : null),
         certificate: (instance, seq) => instances.of(instance).certificate(seq),
         decided: (instance) => instances.of(instance).decided,
-        isSlow: (instance) => punctuality.isSlow(instance),
+        isSlow,
       },
       assignments,
     );

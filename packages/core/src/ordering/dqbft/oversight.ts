@@ -97,6 +97,16 @@ export class Oversight {
     this.#watch(instance).accuse(view);
   }
 
+  /** The O-primary orders far more slowly than the D-instances decide. */
+  complainOfSlowOrder(): void {
+    this.#watch(this.#options.instances.orderInstance).complainOnce();
+  }
+
+  /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
+  get isOrderWindowFull(): boolean {
+    return this.#full.has(this.#options.instances.orderInstance);
+  }
+
   /** The D-instance goes to a view of its home. */
   reinstated(instance: ReplicaId): void {
     this.#watch(instance).reinstated();

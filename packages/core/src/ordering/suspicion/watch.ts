@@ -71,6 +71,8 @@ export class Watch {
   #awaited = 0;
   /** A view whose primary did what no correct one does. */
   #accused: View = -1;
+  /** A view about which the next tick complains; -1 if none. */
+  #slow: View = -1;
   /** What made this replica leave a view, for those who stayed. */
   #proof: Contradiction | null = null;
   /** Our own complaint, or the view for which it is being signed. */
@@ -101,6 +103,7 @@ export class Watch {
   /** Whether time has to pass here: something waits, somebody has complained, or others may have to follow. */
   get busy(): boolean {
     if (this.#complaints.any || !this.#active) return true;
+    if (this.#slow === this.#view) return true;
     return this.#accused === this.#view || this.#rows.some((row) => row?.running === true);
   }
 
@@ -149,6 +152,13 @@ export class Watch {
     this.#context.arm();
   }
 
+  /** The primary of the present view is too slow. The next tick complains, and the complaint lapses unless this is called again. */
+  complainOnce(): void {
+    if (!this.#active) return;
+    this.#slow = this.#view;
+    this.#context.arm();
+  }
+
   /**
    * The primary of the present view has signed two proposals for one slot, as everybody can check: this replica leaves the view at once,
    * and so do all to whom it shows them (paper 4.2). Void in other views: a primary could end those that nobody has entered.
@@ -194,7 +204,8 @@ export class Watch {
     this.follow();
     this.#complaints.tick();
     if (!this.#active) return this.#complain();
-    let expired = false;
+    let expired = this.#slow === this.#view;
+    this.#slow = -1;
     if (!behind) for (const row of ROWS) expired = this.#tickRow(row) || expired;
     if (behind || !(expired || this.#accused === this.#view)) return;
     this.#complain();

@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { DecisionDeadlines, RECOVERY_MIN } from "./decision-deadlines.ts";
+
+function deadlinesOf(punctual: readonly number[]): DecisionDeadlines {
+  const port = { setTimer: () => undefined, cancelTimer: () => undefined };
+  const deadlines = new DecisionDeadlines({ port, firstTimer: 100, deadline: 1_000 });
+  for (const instance of punctual) meet(deadlines, instance, 1);
+  return deadlines;
+}
+
+function meet(deadlines: DecisionDeadlines, instance: number, times: number): void {
+  for (let i = 0; i < times; i += 1) {
+    deadlines.start(instance, 1);
+    deadlines.onDecided(instance, 1);
+  }
+}
+
+function miss(deadlines: DecisionDeadlines, instance: number): void {
+  deadlines.start(instance, 1);
+  deadlines.expire(instance);
+  deadlines.onDecided(instance, 1);
+}
+
+test("a late D-instance is slow until it meets many deadlines in a row, and twice as many after a relapse", () => {
+  const deadlines = deadlinesOf([1, 2]);
+  for (const needed of [RECOVERY_MIN, 2 * RECOVERY_MIN]) {
+    miss(deadlines, 0);
+    meet(deadlines, 0, needed - 1);
+    expect([deadlines.isSlow(0), deadlines.isSlow(1)]).toEqual([true, false]);
+    meet(deadlines, 0, 1);
+    expect(deadlines.isSlow(0)).toBe(false);
+  }
+});
+
+test("no D-instance is slow while most are late", () => {
+  const deadlines = deadlinesOf([0, 1, 2]);
+  miss(deadlines, 0);
+  miss(deadlines, 1);
+  expect([0, 1, 2].some((instance) => deadlines.isSlow(instance))).toBe(false);
+});
+
+test("the only D-instance with clients is never slow", () => {
+  const deadlines = deadlinesOf([]);
+  miss(deadlines, 0);
+  expect(deadlines.isSlow(0)).toBe(false);
+});

@@ -1,0 +1,122 @@
+import type { Port } from "../../effects/port.ts";
+import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { Parameters } from "../../parameters.ts";
+
+/** A slot is a sample only if its decision takes at most a pull delay divided by this number. */
+const DECISIONS_PER_PULL = 2;
+/** A decided slot may wait for its place in the order for a pull delay divided by this number: one period. */
+const PERIODS_PER_PULL = 3;
+/** The period is at least this many times the O-primary's batching delay. */
+const BATCH_DELAYS_MIN = 4;
+/** Late samples in a row that a complaint needs at least, so that one pause of the O-primary causes none. */
+const SAMPLES_MIN = 3;
+/** Punctual samples in a row after which a doubled period is halved. */
+const SAMPLES_TO_FORGIVE = 1024;
+const DOUBLINGS_MAX = 6;
+
+export interface OrderPaceOptions {
+  readonly port: Pick<Port, "setTimer" | "cancelTimer">;
+  readonly timer: TimerId;
+  readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
+  /** Asks for another O-primary. */
+  readonly complain: () => void;
+}
+
+/**
+ * An O-backup finds an O-primary that is slow, but not slow enough for a time-out (dqbft.md H35). The backup samples one D-slot at a
+ * time. A sample is late if its D-instance decides it quickly and the order then takes more than a period. The backup complains when
+ * late samples in a row have waited for half a suspicion delay in total. A slowly decided sample shows that the cluster is slow as
+ * a whole, and ends the series.
+ */
+export class OrderPace {
+  readonly #options: OrderPaceOptions;
+  #stage: "idle" | "deciding" | "ordering" = "idle";
+  #instance: ReplicaId = 0;
+  #seq: SequenceNumber = 0;
+  /** Periods that the present sample has waited, and that all late samples in a row have waited. */
+  #periods = 0;
+  #periodsInSeries = 0;
+  #punctualSamples = 0;
+  /** Each view change after a complaint doubles the period, so that a cluster in which every O-primary is slow stops changing views. */
+  #doublings = 0;
+  #complained = false;
+
+  constructor(options: OrderPaceOptions) {
+    this.#options = options;
+  }
+
+  /** Takes an undecided and unordered D-slot as the next sample, unless a sample is under way. */
+  onHeader(instance: ReplicaId, seq: SequenceNumber): void {
+    if (this.#stage !== "idle") return;
+
+    const { port, timer, parameters } = this.#options;
+    this.#stage = "deciding";
+    this.#instance = instance;
+    this.#seq = seq;
+    this.#periods = 0;
+    port.setTimer(timer, Math.ceil(parameters.pullDelay / DECISIONS_PER_PULL));
+  }
+
+  onDecided(instance: ReplicaId, seq: SequenceNumber): void {
+    if (this.#stage !== "deciding" || instance !== this.#instance || seq !== this.#seq) return;
+
+    this.#stage = "ordering";
+    this.#options.port.setTimer(this.#options.timer, this.#period);
+  }
+
+  /** The decided order has grown. `log.owed` is the last ordered slot of a D-instance. */
+  onOrdered(log: { owed(instance: ReplicaId): SequenceNumber }): void {
+    if (this.#stage === "idle" || log.owed(this.#instance) < this.#seq) return;
+
+    this.#endSample();
+    if (this.#periods > 0) return;
+    this.#periodsInSeries = 0;
+    this.#complained = false;
+    this.#punctualSamples = (this.#punctualSamples + 1) % SAMPLES_TO_FORGIVE;
+    if (this.#punctualSamples === 0) this.#doublings = Math.max(0, this.#doublings - 1);
+  }
+
+  /** A D-instance has left or entered a view, which may have dropped the sample. */
+  onDisseminatorView(instance: ReplicaId): void {
+    if (instance === this.#instance) this.#endSample();
+  }
+
+  /** The O-instance has entered a view. */
+  onOrderView(): void {
+    if (this.#complained) this.#doublings = Math.min(DOUBLINGS_MAX, this.#doublings + 1);
+    this.#complained = false;
+    this.reset();
+  }
+
+  /** Forgets the sample and the series: the O-primary is not the cause of the present delay. */
+  reset(): void {
+    this.#endSample();
+    this.#periodsInSeries = 0;
+  }
+
+  expire(): void {
+    if (this.#stage !== "ordering") return this.reset();
+
+    const { port, timer, parameters, complain } = this.#options;
+    const perSample = Math.ceil(parameters.suspicionDelay / 2 / this.#period / SAMPLES_MIN);
+    this.#punctualSamples = 0;
+    this.#periods += 1;
+    this.#periodsInSeries += 1;
+    if (this.#periodsInSeries >= perSample * SAMPLES_MIN) {
+      this.#complained = true;
+      complain();
+    }
+    if (this.#periods < perSample) port.setTimer(timer, this.#period);
+  }
+
+  get #period(): Micros {
+    const { pullDelay, orderBatchDelay } = this.#options.parameters;
+    const period = Math.max(Math.ceil(pullDelay / PERIODS_PER_PULL), BATCH_DELAYS_MIN * orderBatchDelay);
+    return period * 2 ** this.#doublings;
+  }
+
+  #endSample(): void {
+    if (this.#stage !== "idle") this.#options.port.cancelTimer(this.#options.timer);
+    this.#stage = "idle";
+  }
+}
