@@ -10,8 +10,8 @@ import { viewChecks } from "../shared/trusted/checks.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
 
 /**
- * What must hold for a message to be authentic; null if it is none of this protocol's, or of no possible form. Whoever it
- * comes from, certificates speak for it: of the view's primary for a Prepare, of any other replica for a Commit.
+ * Returns the checks that authenticate a message, or null if it is malformed or not of this protocol. The
+ * sender is irrelevant: a Prepare needs the certificate of the view's primary, and a Commit that of a backup.
  */
 export function checks(address: InstanceAddress, message: Message): readonly Check[] | null {
   if (message instanceof Proposal && message.kind === MessageKind.Prepare) {
@@ -31,7 +31,7 @@ function prepareCheck(address: InstanceAddress, prepare: Proposal): Check {
   return identity(primaryOf(address, prepare.view), claim, prepare.certificate);
 }
 
-/** A primary's commit is its Prepare: what else it says counts nowhere (hybster.md 12). */
+/** Only backups send Commits, because the primary's Prepare counts as its commit (hybster.md 12). */
 function commitChecks(address: InstanceAddress, vote: Vote): readonly Check[] | null {
   const signed = openShare(vote.share);
   if (signed === null || !isBackup(address, vote.view, signed.signer)) return null;
@@ -39,7 +39,7 @@ function commitChecks(address: InstanceAddress, vote: Vote): readonly Check[] | 
   return [identity(signed.signer, commitClaim(address.instance, vote), signed.signature)];
 }
 
-/** The Prepare and Commits of enough others, all of one view: exactly as many as it takes, each once. */
+/** A commit certificate holds the Prepare and exactly quorum − 1 Commits of distinct backups of one view. */
 function certificateChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {
   const proof = proofOf(message);
   if (proof === null || proof.commits.length !== address.faults.quorumBeside(1)) return null;

@@ -3,7 +3,7 @@ import type { UniqueClaim } from "../../wire/claim.ts";
 import type { SlotContent, SlotDigest } from "../../wire/messages.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** What is certified at a value of the counter: no message of one kind is one of another, nor of another protocol. */
+/** Domain separation tags, so that a certificate is invalid for any other message kind or protocol. */
 const Tag = { Prepare: 0x4850, Commit: 0x4843 } as const; // "HP", "HC"
 
 /** `("P", v, o, d, x)` at `[v|o]`: the primary's proposal, and its own commit (hybster.md 2). */
@@ -11,7 +11,10 @@ export function prepareClaim(instance: InstanceId, content: SlotContent): Unique
   return at(instance, content, begin(52, Tag.Prepare, content).u48(content.extension));
 }
 
-/** `("C", v, o, d)` at `[v|o]`: a backup's commit. The extension is that of the one proposal there can be. */
+/**
+ * `("C", v, o, d)` at `[v|o]`: a backup's commit. It omits the extension, because only one proposal can exist
+ * per view and slot.
+ */
 export function commitClaim(instance: InstanceId, content: SlotDigest): UniqueClaim {
   return at(instance, content, begin(46, Tag.Commit, content));
 }

@@ -10,7 +10,9 @@ import type { Around, Certified, Phase } from "../shared/trusted/phase.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
 import { Slot } from "./slot.ts";
 
-/** The second of two phases: each backup certifies what the primary has, and tells all (hybster.md 4). */
+/**
+ * Hybster's second phase: each backup certifies a Commit for the Prepare and broadcasts it (hybster.md 4).
+ */
 export class CommitPhase implements Phase<Slot> {
   readonly #around: Around<Slot>;
 
@@ -31,10 +33,10 @@ export class CommitPhase implements Phase<Slot> {
     return new Proposal({ ...draft, certificate });
   }
 
-  /** What it is worth as the primary's commit is counted with the others. */
+  /** Nothing to record: `conclude` counts the Prepare as the primary's commit. */
   onProposal(): void {}
 
-  /** The primary's commit is its Prepare. */
+  /** Records a backup's own Commit. The primary has none, because its Prepare counts as its commit. */
   onSigned(slot: Slot, { certificate }: Pick<Certified, "certificate">): void {
     const proposal = present(slot.proposal, "a proposal that we signed");
     if (this.#isOwn(proposal)) return;
@@ -47,7 +49,10 @@ export class CommitPhase implements Phase<Slot> {
     this.#around.context.port.broadcast(ownCommit(slot));
   }
 
-  /** In one view, its Prepare and the Commits of a quorum less one: votes of two views are never added up (hybster.md 3). */
+  /**
+   * Builds the commit certificate from a Prepare and quorum − 1 Commits of the same view. Votes of different
+   * views are never added up (hybster.md 3).
+   */
   conclude(slot: Slot): void {
     if (slot.commit !== null) return;
     const needed = this.#around.context.faults.quorumBeside(1);
@@ -62,30 +67,38 @@ export class CommitPhase implements Phase<Slot> {
     }
   }
 
-  /** Of every view, whether we are in it or not: the others may wait for nothing but what we hear (hybster.md 4). */
+  /**
+   * Counts a Commit of any view, including views that this replica is not in: the other replicas may have
+   * decided the slot and send nothing more (hybster.md 4).
+   */
   onVote(from: ReplicaId, vote: Vote): void {
     const { context, place, slots } = this.#around;
     const { view, seq } = vote;
     if (view > place.baseView) this.#around.ahead(view, from);
     if (seq <= slots.low) return;
-    // A correct replica may be ahead of us by as much as our stable checkpoint is old.
+    // A correct sender may be beyond this replica's window if it has a newer stable checkpoint.
     if (!slots.contains(seq)) return this.#around.pursue(seq);
     const slot = slots.claim(seq);
     if (slot.commit !== null) return;
     const signer = present(signerOf(vote.share), "a Commit that was checked");
     // A trusted counter certifies one digest at one value, so a second one means a broken subsystem.
     if (slot.commits.add(signer, vote) === "conflict") context.port.report(signer, Misbehaviour.Equivocation);
-    // Whoever certified has the Prepare. We do not: the one that was for us is lost, and nothing else would tell us.
+    // The voter has a Prepare that this replica lacks. The Commit may be the only sign that it was lost.
     if (!slot.hasProposalOf(view)) this.#around.pursue(seq);
     this.conclude(slot);
   }
 
-  /** Whoever decided first made the certificate of what all have. */
+  /**
+   * Nothing to do: every replica builds certificates from the broadcast Commits, so there is no collector.
+   */
   onServed(): void {}
 
   rebase(): void {}
 
-  /** The certificate if there is one; else what we said ourselves; and the Prepare. Returns bytes of values. */
+  /**
+   * Answers a Pull with the Prepare (if `values`) and the commit certificate, or else this replica's Commit.
+   * Returns the number of value bytes sent.
+   */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     const { port } = this.#around.context;
     const { shown, commit, share } = slot;
@@ -95,7 +108,10 @@ export class CommitPhase implements Phase<Slot> {
     return bytes;
   }
 
-  /** What we said goes out again, and others are asked: for a value in groups that double, for certificates alone all. */
+  /**
+   * Retransmits this replica's message for a stalled slot and pulls from peers. A missing value is requested
+   * from a group that doubles with each tick; missing votes are requested from all replicas.
+   */
   help(slot: Slot, age: number): void {
     const { context, place } = this.#around;
     const { port, self, faults } = context;
@@ -111,7 +127,9 @@ export class CommitPhase implements Phase<Slot> {
     }
   }
 
-  /** Of a Prepare the header is enough: who lacks the value asks for it. */
+  /**
+   * Rebroadcasts the own Commit, or the own Prepare's header: a replica that lacks the value will pull it.
+   */
   #repeat(slot: Slot): void {
     const { port } = this.#around.context;
     const { commit, proposal, share } = slot;

@@ -5,7 +5,9 @@ import { checks } from "./checks.ts";
 import { CommitPhase } from "./commit-phase.ts";
 import type { Slot } from "./slot.ts";
 
-/** Hybster as an instance: hybrid faults, trusted counters, two phases, everybody tells everybody (hybster.md). */
+/**
+ * The Hybster protocol: hybrid fault model, trusted counters, two phases, all-to-all Commits (hybster.md).
+ */
 export const hybster: AgreementProtocol = {
   name: "hybster",
   messages: HYBSTER_MESSAGES,

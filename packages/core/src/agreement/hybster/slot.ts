@@ -3,12 +3,12 @@ import type { Proposal, Vote } from "../../wire/messages.ts";
 import { TrustedSlot } from "../shared/trusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
 
-/** What a replica keeps of one order number. */
+/** Hybster's state for one sequence number. */
 export class Slot extends TrustedSlot {
-  /** Commits of backups, of whatever view: what is decided does not depend on where we are (hybster.md 4). */
+  /** The backups' Commits of any view: a decision does not depend on this replica's view (hybster.md 4). */
   readonly commits: Votes<Vote> = new Votes();
 
-  /** The proposals that are here, one of a view: of the base, of a later view, of an earlier one. */
+  /** The stored proposals: at most one each of the base view, a later view and an earlier view. */
   get proposals(): readonly Proposal[] {
     return [this.proposal, this.later, this.elder].filter((each) => each !== null);
   }

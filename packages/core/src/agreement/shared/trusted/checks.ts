@@ -15,15 +15,15 @@ import { type InstanceAddress, primaryOf } from "../../agreement.ts";
 import { isOfLaterConfiguration, tableOf } from "../configurations.ts";
 import { ackClaim, departureClaim, openingClaim } from "./claims.ts";
 
-/** Requests, and values that their digests speak for. */
+/** Messages that need no signature: requests for data, and values, which are verified by their digests. */
 const UNSIGNED = [Pull, FetchBodies, Body, FetchNewView] as const;
 
-/** What must hold for a header to be its primary's: the protocol knows what that certifies. */
+/** Returns the protocol-specific check that a Prepare header was certified by the primary of its view. */
 export type PrepareCheck = (address: InstanceAddress, prepare: Proposal) => Check;
 
 /**
- * What must hold for a message of view changes, or one that asks for something or serves a value, to be authentic; null if it
- * is none of these, or of no possible form.
+ * Returns the checks that authenticate a view change message, a request for data or a served value. Returns
+ * null for any other message and for a malformed one.
  */
 export function viewChecks(
   address: InstanceAddress,
@@ -49,7 +49,7 @@ function ackChecks(address: InstanceAddress, ack: NewViewAck): readonly Check[] 
   return [{ type: "identity", signer, claim: ackClaim(address.instance, ack), certificate }];
 }
 
-/** Collects the checks of messages in messages: what several of them share is checked once. */
+/** Collects the checks of nested messages. A header or anchor that several of them share is checked once. */
 class Gathering {
   readonly #address: InstanceAddress;
   readonly #prepareCheck: PrepareCheck;
@@ -84,7 +84,7 @@ class Gathering {
   #addViewChange(message: ViewChange): boolean {
     const { sender, to, base, baseDigest, prepares, chain } = message;
     if (sender >= this.#address.faults.n || to <= base || !isSequence(prepares, base)) return false;
-    // What lies beyond may be of a configuration whose key table is not known here yet.
+    // A step beyond `to` could belong to a configuration whose key table is not known here yet.
     if (chain.some((link) => link.to > to)) return false;
     if (base === 0 && baseDigest !== FIRST_VIEW_DIGEST) return false;
     if (!this.#addAnchor(message.anchor)) return false;
@@ -115,7 +115,7 @@ class Gathering {
   }
 }
 
-/** Headers of one view, without gaps. */
+/** Whether the headers all belong to `view` and have consecutive sequence numbers. */
 function isSequence(prepares: readonly Proposal[], view: number): boolean {
   const first = prepares[0]?.seq ?? 1;
   return (

@@ -3,12 +3,13 @@ import type { OpeningClaim, StatementClaim, SuccessionClaim } from "../../../wir
 import type { CounterValue } from "../../../wire/statement.ts";
 import { Writer } from "../../../wire/writer.ts";
 
-/** What a certified message of a view change is about: no message of one kind is one of another. */
+/** Domain separation tags, so that a certificate for one kind of message is invalid for any other kind. */
 const Tag = { ViewChange: 0x5643, NewView: 0x4e56, Ack: 0x4e41 } as const; // "VC", "NV", "NA"
 
 /**
- * A ViewChange for `to`: the counter moves to `[to|0]`. `old` is null where it is to be certified. `table` is the digest of the
- * key table of the configuration that it leaves for, null for the first one (hybster.md 10.1).
+ * The claim of a ViewChange to view `to`, which moves the counter to `[to|0]`. `old` is the previous counter
+ * value, or null when requesting the certificate. `table` is the digest of the key table of the target view's
+ * configuration, or null for the first configuration (hybster.md 10.1).
  */
 export function departureClaim(
   instance: InstanceId,
@@ -21,7 +22,7 @@ export function departureClaim(
   return { type: "succession", instance, value, old: step.old, message: out.finish() };
 }
 
-/** The NewView of a view. */
+/** The claim that a primary certifies for its NewView. */
 export function openingClaim(
   instance: InstanceId,
   { view, digest }: { readonly view: View; readonly digest: Digest },
@@ -34,7 +35,7 @@ export function openingClaim(
   };
 }
 
-/** That a replica found a NewView valid. */
+/** The claim of a NewViewAck: the sender found the NewView valid. */
 export function ackClaim(
   instance: InstanceId,
   { view, digest }: { readonly view: View; readonly digest: Digest },

@@ -16,14 +16,14 @@ import type { Views } from "./views.ts";
 
 const NOWHERE = { view: 0, seq: 0 } as const;
 
-/** Our own ViewChanges, and the steps of our counter that they are (hybster.md 6.1). */
+/** Builds and certifies this replica's ViewChanges. Each one is a step of its counter (hybster.md 6.1). */
 export class Departing {
   readonly #views: Views;
   /** Our last ViewChange; a draft until our subsystem has certified it. */
   #own: ViewChange | null = null;
   /** Steps of our counter since the base. */
   #chain: CounterStep[] = [];
-  /** What it says is out of date. */
+  /** Whether `#own` is out of date and must be issued again. */
   #stale = false;
   /** The view for which our subsystem refused. */
   #refused: View = 0;
@@ -42,12 +42,12 @@ export class Departing {
     return [...this.#chain];
   }
 
-  /** Whether one is being certified. */
+  /** Whether a ViewChange is being certified. */
   get busy(): boolean {
     return this.#certifying;
   }
 
-  /** Our ViewChange for the view that we are on our way to, on our present base; null while there is none. */
+  /** The certified ViewChange for the target view and the present base, or null if there is none yet. */
   get current(): ViewChange | null {
     const { view, baseView } = this.#views.place;
     const own = this.#own;
@@ -55,19 +55,19 @@ export class Departing {
     return own.certificate.length > 0 ? own : null;
   }
 
-  /** What it lists is gone here, as a checkpoint covers it: say that. */
+  /** Issues the ViewChange again, because a checkpoint has since removed slots that it lists. */
   renew(): void {
     this.#stale = true;
     this.proceed();
   }
 
-  /** Makes what {@link current} lacks. */
+  /** Drafts and certifies a ViewChange if one is needed and {@link current} is null. */
   proceed(): void {
     const { place, ordering } = this.#views;
     if (place.active || !place.counts || ordering.voting.busy || this.#certifying || this.current !== null)
       return;
     if (this.#refused === place.view || this.#chain.length >= CHAIN_MAX) return;
-    // A draft that the log gave back may have been certified: it must be the same one (hybster.md 10.2).
+    // A draft recovered from the log may already be certified, so it is reused unchanged (hybster.md 10.2).
     const isDraft = this.#own !== null && this.#own.certificate.length === 0;
     if (!isDraft) {
       this.#own = this.#describe();
@@ -81,7 +81,7 @@ export class Departing {
     context.port.certify(VIEW_TICKET, claim);
   }
 
-  /** All that we certified in our base and no checkpoint covers. */
+  /** Drafts a ViewChange that lists the base view's Prepares above the stable checkpoint. */
   #describe(): ViewChange {
     const { context, ordering } = this.#views;
     const { base, anchor, stable, view } = this.#views.place;
@@ -98,14 +98,20 @@ export class Departing {
     return ViewChange.of({ ...content, chain: this.chain, old: NOWHERE, certificate: NOTHING }, context.hash);
   }
 
-  /** The first step out of the base says it for sure; before there is one, our votes do. */
+  /**
+   * The last slot certified in the base view. The first counter step out of the base records it exactly.
+   * Before that step, it is taken from this replica's votes.
+   */
   #lastInBase(): SequenceNumber {
     const [first] = this.#chain;
     if (first === undefined) return this.#views.ordering.voting.lastCertified;
     return first.old.view === this.#views.place.baseView ? first.old.seq : 0;
   }
 
-  /** Whether it could be certified. Else the counter is past this view already: we have lost memory. */
+  /**
+   * Handles the subsystem's answer. Returns false on a refusal, which means that the counter is already past
+   * this view and the replica has lost data.
+   */
   complete(result: JobResult): boolean {
     this.#certifying = false;
     const draft = present(this.#own, "a ViewChange that we asked for");
@@ -117,7 +123,8 @@ export class Departing {
     const own = draft.certified(present(result.old, "the value before"), result.certificate);
     this.#chain.push(own.link);
     const { place, departures, context } = this.#views;
-    // The counter was further in the base than we knew: that is void. Now we know, and the next one says it (hybster.md 10.2).
+    // The ViewChange is void if the counter was further in the base view than `oLast` says. The next
+    // ViewChange will carry the correct value (hybster.md 10.2).
     const isVoid = own.base === place.baseView && own.oLast !== this.#lastInBase();
     this.#own = isVoid ? null : own;
     if (isVoid) return true;
@@ -126,7 +133,7 @@ export class Departing {
     return true;
   }
 
-  /** The base has moved: what was before it counts no more, and all of it if its view was entered (hybster.md 6.5). */
+  /** Drops the counter steps up to the new base, or all steps if its view was entered (hybster.md 6.5). */
   rebase(view: View, entered: boolean): void {
     this.#chain = entered ? [] : this.#chain.filter(({ to }) => to > view);
     if (entered) this.#own = null;

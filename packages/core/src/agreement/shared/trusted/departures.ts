@@ -2,8 +2,8 @@ import type { ReplicaId, View } from "../../../kernel/ids.ts";
 import type { ViewChange } from "../../../wire/view-change.ts";
 
 /**
- * Who wants to leave for which view: of each replica its newest ViewChange, and the one for the view that we are on our way
- * to (dqbft.md 5).
+ * The received ViewChanges. Keeps two per replica: its newest, and the one for the view to which this replica
+ * is changing (dqbft.md 5).
  */
 export class Departures {
   readonly #oneCorrect: number;
@@ -15,7 +15,9 @@ export class Departures {
     this.#oneCorrect = oneCorrect;
   }
 
-  /** An authentic ViewChange. Of two for one view the one with the higher base counts. */
+  /**
+   * Adds an authenticated ViewChange. Of a sender's two for the same view, the one with the higher base wins.
+   */
   add(viewChange: ViewChange): void {
     const { sender, to, base } = viewChange;
     const newest = this.#newest.get(sender);
@@ -26,19 +28,19 @@ export class Departures {
     if (to === this.#target && base >= (current?.base ?? 0)) this.#current.set(sender, viewChange);
   }
 
-  /** We are on our way to another view. */
+  /** Sets the view to which this replica is changing. */
   target(view: View): void {
     this.#target = view;
     this.#current.clear();
     for (const viewChange of this.#newest.values()) this.add(viewChange);
   }
 
-  /** Those for the view that we are on our way to, in the order of their senders. */
+  /** The ViewChanges for the target view, sorted by sender. */
   get current(): readonly ViewChange[] {
     return [...this.#current.values()].sort((a, b) => a.sender - b.sender);
   }
 
-  /** The newest of every replica that wants this view or a higher one, those of the lowest views first. */
+  /** The newest ViewChange of each replica that asks for `view` or a higher one, lowest view first. */
   atLeast(view: View): readonly ViewChange[] {
     return [...this.#newest.values()].filter(({ to }) => to >= view).sort((a, b) => a.to - b.to);
   }
@@ -48,7 +50,7 @@ export class Departures {
     return this.atLeast(view).length >= this.#oneCorrect;
   }
 
-  /** The view to join: the smallest that is wanted by one of f + 1 replicas that all want a higher one; null if they do not. */
+  /** If f + 1 replicas ask for views above `view`, the lowest of these views; otherwise null. */
   toJoin(view: View): View | null {
     const higher = this.atLeast(view + 1);
     return higher.length >= this.#oneCorrect ? (higher[0]?.to ?? null) : null;

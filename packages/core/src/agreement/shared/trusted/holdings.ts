@@ -6,7 +6,7 @@ import type { Hash, Value } from "../../../wire/value.ts";
 import type { TrustedSlot } from "./slot.ts";
 import type { ViewPosition } from "./view-position.ts";
 
-/** The headers and values that are here: what a ViewChange lists, and what it and a NewView rest on. */
+/** Looks up the Prepare headers and values that this replica holds, for use in ViewChanges and NewViews. */
 export class Holdings {
   readonly #slots: SlotRing<TrustedSlot>;
   readonly #place: ViewPosition;
@@ -29,7 +29,7 @@ export class Holdings {
     return this.lookUp(seq, digest);
   }
 
-  /** Certified headers of the base, in order, as far as they are here without a gap. */
+  /** The certified headers of the base view from `first` to `last`, up to the first missing one. */
   headers(first: SequenceNumber, last: SequenceNumber): Proposal[] {
     const { newView, low } = this.#place.base;
     const headers: Proposal[] = [];
@@ -41,12 +41,14 @@ export class Holdings {
     return headers;
   }
 
-  /** A header of a NewView with its value; without, if a checkpoint covers it and nobody needs it any more. */
+  /** Adds the value to a NewView's header. The value may be null if a checkpoint covers the slot. */
   filled(header: Proposal): Proposal {
     return new Proposal({ ...header, value: this.valueOf(header) });
   }
 
-  /** What came of the base view before its NewView did, if it fits. */
+  /**
+   * The slot's Prepare that arrived before the base view's NewView, if it is consistent with that NewView.
+   */
   promoted({ seq, later }: TrustedSlot): Proposal | null {
     const { view, maximum, extension } = this.#place.base.standing;
     return later?.view === view && later.extension === extension && seq > maximum ? later : null;

@@ -3,18 +3,19 @@ import type { Certificate } from "../../../wire/messages.ts";
 import type { KeptNewView, NewView, NewViewAck, ViewChange } from "../../../wire/view-change.ts";
 import { type Base, baseOf, FIRST_BASE, follows, isValidViewChange, type Law } from "./validity.ts";
 
-/** NewViews that wait to be judged, at most; the lowest go first. */
+/** Maximum number of NewViews awaiting validation. The lowest view is evicted first. */
 const CANDIDATES_MAX = 32;
-/** Valid NewViews above our base that are remembered, at most; the highest stay, with those that they rest on. */
+/** Maximum number of valid NewViews kept above the base. The highest stay, with their dependencies. */
 const AHEAD_MAX = 32;
 /**
- * NewViews that are not established and that a base may rest on. One that rests on more is no base until it is established
- * itself. So what has to be kept is bounded, while no correct replica's base is ever refused by another: it rests on no more.
+ * Maximum number of unestablished NewViews that a base may depend on. A NewView that depends on more becomes
+ * a base only once it is established itself. This bounds storage, and since all correct replicas obey the
+ * limit, none rejects another's base.
  */
 const RESTS_MAX = 16;
-/** NewViews of one instance in memory, at most, but for established ones that older ones rest on. */
+/** Maximum number of NewViews of one instance in memory, not counting established dependencies. */
 export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + RESTS_MAX + 1;
-/** Acks of one sender that are remembered, at most. */
+/** Maximum number of acks kept per sender. */
 const ACKS_MAX = 4;
 
 /** A NewView that is valid here. */
@@ -26,21 +27,25 @@ interface Known {
 }
 
 /**
- * What a look at a message came to: it is valid or not, or the NewView of this view has to be known first. A NewView that is
- * valid and rests on too much stays where it is until it is established.
+ * The result of validating a message: a verdict, or the view whose NewView is needed first. `heavy` is a
+ * valid NewView that exceeds `RESTS_MAX`, and which stays a candidate until it is established.
  */
 export type Judgement = { readonly valid: boolean; readonly heavy?: NewView } | { readonly missing: View };
 
-/** The NewViews that are valid here, those that may be, and what establishes them (hybster.md 6.2). */
+/**
+ * Keeps the valid NewViews, the candidates awaiting validation, and their acks (hybster.md 6.2). A NewView
+ * depends on the NewViews that its ViewChanges name as bases. It is established, and needs them no longer,
+ * once f + 1 replicas have acknowledged it or a slot was decided in its view.
+ */
 export class Lineage {
   readonly #law: Law;
   readonly #oneCorrect: number;
   readonly #known = new Map<View, Known>();
   readonly #candidates = new Map<View, { readonly newView: NewView; readonly from: ReplicaId }>();
   readonly #acks = new Map<ReplicaId, NewViewAck[]>();
-  /** ViewChanges found valid: their bases do not change. */
+  /** Cache of ViewChanges found valid. The verdict is final, because their bases do not change. */
   readonly #valid = new WeakSet<ViewChange>();
-  /** A commit certificate of the highest view of which there is one. */
+  /** The commit certificate with the highest view seen so far. */
   #commit: Certificate | null = null;
 
   constructor(law: Law, oneCorrect: number) {
@@ -53,7 +58,7 @@ export class Lineage {
     return view === 0 ? FIRST_BASE : (this.#known.get(view)?.base ?? null);
   }
 
-  /** Whether its NewView is here, valid or not yet known to be. */
+  /** Whether the view's NewView has been received, validated or not. */
   has(view: View): boolean {
     return view === 0 || this.#known.has(view) || this.#candidates.has(view);
   }
@@ -68,19 +73,19 @@ export class Lineage {
     return [...this.#candidates.keys()].sort((a, b) => a - b);
   }
 
-  /** Who sent the candidate of a view. */
+  /** The replica that sent the candidate NewView of a view. */
   sourceOf(view: View): ReplicaId | null {
     return this.#candidates.get(view)?.from ?? null;
   }
 
-  /** What was received of a view, and of those who hold it valid. */
+  /** The valid NewView of a view with its acks and commit certificate, or null if it is not known. */
   kept(view: View): KeptNewView | null {
     const known = this.#known.get(view);
     if (known === undefined) return null;
     return { newView: known.newView, acks: this.#acksFor(known.newView), commit: known.commit };
   }
 
-  /** An authentic NewView, and who sent it. */
+  /** Adds an authenticated NewView as a candidate for validation. */
   offer(newView: NewView, from: ReplicaId): void {
     if (this.has(newView.view)) return;
     this.#candidates.set(newView.view, { newView, from });
@@ -101,7 +106,10 @@ export class Lineage {
     if (known !== undefined && known.commit === null) known.commit = commit;
   }
 
-  /** Judges a candidate: recomputed from its ViewChanges, or established. A valid one becomes known, an invalid one is forgotten. */
+  /**
+   * Validates a candidate by recomputing it from its ViewChanges, unless it is established. A valid candidate
+   * becomes known unless it exceeds `RESTS_MAX`. An invalid one is dropped.
+   */
   judge(view: View): Judgement {
     const newView = this.#candidates.get(view)?.newView;
     if (newView === undefined) return { valid: this.#known.has(view) };
@@ -139,7 +147,7 @@ export class Lineage {
     return { valid: false };
   }
 
-  /** Our own NewView, or one of our log: known to be valid. */
+  /** Adds a NewView that is known to be valid, such as this replica's own or one from its log. */
   restore({ newView, acks, commit }: KeptNewView): void {
     this.#candidates.delete(newView.view);
     const base = baseOf(this.#law, newView);
@@ -158,8 +166,8 @@ export class Lineage {
   }
 
   /**
-   * What must be kept for bases: every NewView that their recomputation needs, back to established ones. Else one correct
-   * replica could not prove its base to another (hybster.md 6.2).
+   * The NewViews needed to recompute these bases, transitively back to established ones. A replica must keep
+   * them to prove its base to another replica (hybster.md 6.2).
    */
   neededFor(bases: readonly View[]): readonly KeptNewView[] {
     const needed = new Set<View>();
@@ -174,13 +182,15 @@ export class Lineage {
     return [...needed].map((view) => this.kept(view)).filter((each) => each !== null);
   }
 
-  /** Whether what follows from these ViewChanges rests on few enough NewViews that are not established. */
+  /** Whether a NewView built from these ViewChanges depends on at most `RESTS_MAX` unestablished NewViews. */
   canBear(viewChanges: readonly ViewChange[]): boolean {
     const needed = this.neededFor(viewChanges.map(({ base }) => base));
     return needed.filter(({ newView }) => !this.#isEstablished(newView)).length <= RESTS_MAX;
   }
 
-  /** Forgets the lowest of too many above a base, whose values never came: they can be asked for again. */
+  /**
+   * Drops the lowest NewViews above the base if there are more than `AHEAD_MAX`. They can be fetched again.
+   */
   trim(base: View): void {
     const ahead = this.above(base);
     if (ahead.length <= AHEAD_MAX) return;
@@ -192,20 +202,20 @@ export class Lineage {
     for (const view of ahead) if (!kept.has(view)) this.#known.delete(view);
   }
 
-  /** Forgets what is older than a base and not needed for it. */
+  /** Drops the NewViews below `base` that are not needed to prove it. */
   forget(base: View): void {
     const needed = new Set(this.neededFor([base]).map(({ newView }) => newView.view));
     for (const view of this.#known.keys()) if (view < base && !needed.has(view)) this.#known.delete(view);
     for (const view of this.#candidates.keys()) if (view < base) this.#candidates.delete(view);
   }
 
-  /** Whether a NewView that is valid here can be shown to be so without those that it rests on. */
+  /** Whether the view's NewView is valid and can be proven so without the NewViews that it depends on. */
   isEstablished(view: View): boolean {
     const known = this.#known.get(view);
     return known !== undefined && this.#isEstablished(known.newView);
   }
 
-  /** f + 1 replicas hold it valid, or some slot was decided in its view: one correct replica recomputed it. */
+  /** f + 1 acks, or a decision in the view, prove that a correct replica has recomputed the NewView. */
   #isEstablished(newView: NewView): boolean {
     if (this.#commit?.view === newView.view || this.#known.get(newView.view)?.commit != null) return true;
     return this.#acksFor(newView).length >= this.#oneCorrect;

@@ -7,22 +7,26 @@ import { NewView, type ViewChange } from "../../../wire/view-change.ts";
 import type { Certified } from "./phase.ts";
 import type { ViewStart } from "./validity.ts";
 
-/** Where an opening gets what it proposes again. */
+/** Supplies the values and the certified Prepares that an `Opening` re-proposes. */
 export interface OpeningSource {
   /** The value with this digest of a slot, if it is here. */
   lookUp(seq: SequenceNumber, digest: Digest): Value | null;
-  /** A draft with what our subsystem answered. */
+  /** Adds the trusted subsystem's result to a draft. */
   certified(draft: Proposal, result: Certified): Proposal;
 }
 
 /**
- * A new primary on its way to open its view: it has chosen the ViewChanges, which is durable, and certifies what follows from
- * them, slot by slot and then as a whole. Once begun it must be finished (hybster.md 6.4), after a restart from the same choice.
+ * A NewView under construction. The new primary has durably chosen the ViewChanges, and certifies each
+ * re-proposal and then the NewView. Once begun, the NewView must be finished (hybster.md 6.4), after a
+ * restart from the same ViewChanges.
  */
 export class Opening {
   readonly viewChanges: readonly ViewChange[];
   readonly outcome: ViewStart;
-  /** What is re-proposed, in order; a draft until it is certified. Values of what a checkpoint covers here are left out. */
+  /**
+   * The re-proposals in slot order, each a draft until certified. Slots that a local checkpoint covers may
+   * lack their values.
+   */
   readonly proposals: Proposal[];
   readonly #source: OpeningSource;
   #certified = 0;
@@ -40,7 +44,7 @@ export class Opening {
     return this.#certified === this.proposals.length;
   }
 
-  /** Whether it cannot be finished: our subsystem refused, and all its answers are here. */
+  /** Whether the subsystem has answered for all re-proposals and refused at least one. */
   get failed(): boolean {
     return this.#answers === this.proposals.length && !this.ready;
   }

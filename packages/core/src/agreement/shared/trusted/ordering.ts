@@ -17,8 +17,20 @@ import type { ViewPosition } from "./view-position.ts";
 import { Voting, type VotingEvents } from "./voting.ts";
 
 /**
- * Agreement on slots within the base view, and on what other views decided (hybster.md 4; linear-hybster.md 2 to 4). What its parts ask
- * and tell is its own methods, no closures: there are tens of thousands of instances.
+ * Runs the normal case in the base view (the last view whose NewView this replica accepted), and learns the
+ * decisions of other views (hybster.md 4; linear-hybster.md 2 to 4). A Prepare becomes a decision as follows:
+ * 1. `TrustedInstance.receive` passes the authenticated Prepare to `onPrepare`. `#onProposal` stores the
+ * first Prepare of the base view in its slot and calls `Voting.advance`.
+ * 2. `Voting` takes slots in sequence order. It has the superior (the layer above) judge the value, persists
+ * the Prepare, and asks the trusted subsystem to certify `Phase.claim`. On the primary, `propose` starts at
+ * `Voting.sign` with an uncertified draft.
+ * 3. The result returns through `complete` and `Voting.complete` to `signed`. The primary then broadcasts its
+ * Prepare (`#publish`), and a backup sends its vote (`Phase.sendVote`).
+ * 4. `Phase.onVote` counts votes. With a quorum, the phase builds a commit certificate and calls `commit`,
+ * which calls `onCommit`. A commit certificate from a peer arrives at `onCommit` directly.
+ * 5. Once the slot has both certificate and value, `#deliver` reports the decision to `superior.committed`.
+ * This class implements the callback interfaces of its parts as methods rather than closures to save memory:
+ * there can be tens of thousands of instances.
  */
 export class Ordering<Slot extends TrustedSlot>
   implements Around<Slot>, VotingEvents<Slot>, CatchUpRules<Slot>
@@ -80,7 +92,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.#events.idle();
   }
 
-  /** The view whose primary matters for what is under way: the base. */
+  /** The base view, to which the slots in progress belong. */
   get view(): View {
     return this.place.baseView;
   }
@@ -97,7 +109,10 @@ export class Ordering<Slot extends TrustedSlot>
     return this.#known;
   }
 
-  /** Nothing that a checkpoint covers: a primary that was away may learn of one above what it proposed. */
+  /**
+   * The next slot to propose. It lies above the stable checkpoint, because a primary that was offline may
+   * learn of a checkpoint beyond its own last proposal.
+   */
   get nextSlot(): SequenceNumber {
     return Math.max(this.#proposed, this.place.stable) + 1;
   }
@@ -131,14 +146,14 @@ export class Ordering<Slot extends TrustedSlot>
     return seq;
   }
 
-  /** The result of one of our jobs: two a slot, its certify and its combine. */
+  /** Handles the result of a slot's job. A slot has two kinds of job: certify and combine. */
   complete(ticket: Ticket, result: JobResult): void {
     const slot = this.slots.find(slotOf(ticket));
     if (result.type !== "combined") this.voting.complete(slot, result);
     else if (slot !== undefined) this.phase.onCombined?.(slot, result);
   }
 
-  /** Slots up to `low` are executed here, or part of a state that we have. */
+  /** Raises the low watermark. Slots up to `low` were executed here or are covered by a transferred state. */
   advanceTo(low: SequenceNumber): void {
     if (low <= this.slots.low) return;
     for (let seq = this.slots.low + 1; seq <= Math.min(low, this.slots.high); seq += 1) {
@@ -153,18 +168,23 @@ export class Ordering<Slot extends TrustedSlot>
     this.voting.advance();
   }
 
-  /** The operator has to know: until this replica is healed, it counts among the f. */
+  /**
+   * Stops signing and reports that the trusted counter is ahead of this replica's log. Until it recovers,
+   * this replica counts among the f faulty ones.
+   */
   refused(): void {
     if (this.place.silent) return;
     this.context.port.report(this.context.self, Misbehaviour.CounterAhead);
     this.place.mute = true;
   }
 
-  // linear-hybster.md 4, onPrepare. Anybody may relay a Prepare: its certificate speaks for it.
+  // linear-hybster.md 4, onPrepare. Any replica may relay a Prepare, because the primary's certificate
+  // authenticates it.
   onPrepare(from: ReplicaId, proposal: Proposal): void {
     const { value, seq, view } = proposal;
     if (seq <= this.low) return;
-    // A header says that there is something to get. A correct primary may be ahead of us by as much as our stable checkpoint is old.
+    // Catch up if only the header came, or if the slot is beyond the window: a correct primary may have a
+    // newer stable checkpoint than this replica.
     if (value === null || !this.slots.contains(seq)) return this.catchUp.pursue(seq);
     this.#events.value(value);
     const slot = this.slots.claim(seq);
@@ -174,14 +194,15 @@ export class Ordering<Slot extends TrustedSlot>
     else this.#onProposal(from, slot, proposal);
   }
 
-  /** The first of the base view for its slot. */
+  /** Handles the first Prepare that arrives for this slot in the base view. */
   #onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (proposal.extension !== this.place.base.standing.extension) {
       return this.context.port.report(this.#primary, Misbehaviour.BadValue);
     }
-    // Ours, and our log does not hold it: we have lost memory, and must not go on.
+    // This replica certified the Prepare but its log lacks it: it has lost data and must stop signing.
     if (this.#isPrimary) this.refused();
-    // No certificate covers the evidence: a relay may have damaged it, so only the primary's own fault counts (dqbft.md H29).
+    // No certificate covers the evidence, so a relay may have corrupted it. A relayed Prepare that is judged
+    // faulty is dropped without blaming the primary (dqbft.md H29).
     const relayed = from !== this.#primary && slot.commit === null && !this.#isPrimary;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     this.#see(proposal.seq);
@@ -194,12 +215,16 @@ export class Ordering<Slot extends TrustedSlot>
     this.phase.conclude(slot);
   }
 
-  /** Of a view that we have not entered: our vote waits for its NewView, its value may be decided. */
+  /**
+   * Keeps a Prepare of a view above the base. The vote must wait for that view's NewView, but the value may
+   * already be decided.
+   */
   #onLater(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     this.#events.ahead(proposal.view, from);
     if (this.place.primary(proposal.view) === this.context.self) return this.refused();
     const wanted = slot.commit !== null && slot.commit.digest === proposal.digest;
-    // Once its view is entered it passes for the primary's own: damaged evidence is left to the relay here too (dqbft.md H29).
+    // After its view is entered, the Prepare is treated as if the primary had sent it. So a relayed Prepare
+    // that is judged faulty is dropped here too (dqbft.md H29).
     const relayed = from !== this.place.primary(proposal.view) && !wanted;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     if (wanted || proposal.view >= (slot.later?.view ?? 0)) slot.later = proposal;
@@ -207,7 +232,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.phase.conclude(slot);
   }
 
-  /** Of an earlier view: nothing but its value matters, and that only if it was decided. */
+  /** Keeps a Prepare of an earlier view only for its value, in case that value was decided. */
   #onElder(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (from === this.place.primary(proposal.view) && slot.commit === null) this.#events.behind(from);
     const needless = slot.commit !== null && slot.commit.digest !== proposal.digest;
@@ -226,8 +251,9 @@ export class Ordering<Slot extends TrustedSlot>
   }
 
   /**
-   * A trusted counter certifies one digest at one value, so a second one means a broken subsystem: that of the primary, whoever
-   * relays what it signed. Ours is sound, and it is our log that has lost the first one.
+   * Handles two different Prepares for one view and slot. A trusted counter certifies one digest per counter
+   * value, so the primary's subsystem is broken, whichever replica relayed the Prepares. If this replica is
+   * the primary, it trusts its subsystem and concludes that its log has lost the earlier Prepare.
    */
   #onContradiction(known: Proposal, other: Proposal): void {
     if (this.#isPrimary) return this.refused();
@@ -255,7 +281,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.#deliver(slot);
   }
 
-  // linear-hybster.md 4, onCommit: q subsystems assigned this value, whatever the view.
+  // linear-hybster.md 4, onCommit. A quorum of subsystems certified this value, so it is decided in any view.
   onCommit(from: ReplicaId, commit: Certificate): void {
     this.#events.established(commit);
     if (commit.view > this.view) this.#events.ahead(commit.view, from);
@@ -274,7 +300,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.voting.advance();
   }
 
-  /** Keeps a value that a ViewChange or NewView speaks of. */
+  /** Stores the value for a header that a ViewChange or NewView lists. */
   hold(header: Proposal, value: Value): void {
     if (!this.slots.contains(header.seq)) return;
     const slot = this.slots.claim(header.seq);
@@ -282,7 +308,10 @@ export class Ordering<Slot extends TrustedSlot>
     this.#deliver(slot);
   }
 
-  /** What peers show of it may be certified in a configuration that is not known here; the value speaks for itself. */
+  /**
+   * Retransmits for a stalled slot. If the slot has a commit certificate, also fetches the value by digest:
+   * the Prepare that peers hold may be certified in a configuration that this replica cannot verify.
+   */
   help(slot: Slot, age: number): void {
     this.phase.help(slot, age);
     const { self, faults, port } = this.context;
@@ -291,7 +320,9 @@ export class Ordering<Slot extends TrustedSlot>
       port.send(peer, new FetchBodies([slot.commit.digest]));
   }
 
-  /** A value without a header: what a peer can give that shows no header which can be checked here. */
+  /**
+   * Delivers a value that was fetched by digest to each undelivered slot whose commit certificate names it.
+   */
   onValue(value: Value): void {
     for (let seq = this.#decided + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
       const slot = this.slots.find(seq);
@@ -301,13 +332,15 @@ export class Ordering<Slot extends TrustedSlot>
     }
   }
 
-  /** Hands a decided value up, once. */
+  /**
+   * Reports the decision to the superior, once, when both the commit certificate and the value are present.
+   */
   #deliver(slot: Slot): void {
     if (slot.delivered || slot.commit === null) return;
     const { value } = slot.body(slot.commit.digest) ?? {};
     if (value === undefined || value === null) return;
     slot.delivered = true;
-    // A value that we never signed is logged too: peers may pull it from us.
+    // Log the decided value even if this replica never voted for it, because peers may pull it.
     if (slot.proposal === null || slot.proposal.digest === slot.commit.digest) {
       noteDecision(this.context.port, slot);
     }
@@ -326,8 +359,9 @@ export class Ordering<Slot extends TrustedSlot>
   }
 
   /**
-   * The base has moved: what its NewView proposes takes the place of what was under way. `own` are its Prepares with our
-   * votes, if we are its primary. The state that says so is durable before these records are, and they before we sign.
+   * Replaces the proposals in progress with those of the new base's NewView. On the new primary, `own` holds
+   * these Prepares with its votes; elsewhere it is empty. The view state that names the new base must be
+   * durable before the Prepares, and the Prepares before this replica signs them.
    */
   rebase(own: readonly Proposal[]): void {
     const { base, stable } = this.place;
@@ -358,7 +392,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.#deliver(slot);
   }
 
-  /** Tells the layer above what the view that was entered proposes. */
+  /** Reports the certified proposals of the view just entered to the superior. */
   announce(): void {
     for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
       const { proposal = null } = this.slots.find(seq) ?? {};
@@ -374,7 +408,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.#known = executed;
   }
 
-  /** One record of the log, once the base is known. */
+  /** Restores one log record. The base must have been restored first. */
   recover(seq: SequenceNumber, record: Proposal | Certificate): void {
     if (!this.slots.contains(seq)) return;
     const slot = this.slots.claim(seq);
@@ -387,7 +421,10 @@ export class Ordering<Slot extends TrustedSlot>
     if (slot.commit !== null || slot.proposal !== null) this.#known = Math.max(this.#known, seq);
   }
 
-  /** Last of a restart. A primary may go on in its view: it has its full write-ahead log (dqbft.md 6). */
+  /**
+   * The last step of a restart. A primary may continue in its view, because it has its full write-ahead log
+   * (dqbft.md 6).
+   */
   resume(): void {
     const { stable, base } = this.place;
     this.#proposed = Math.max(this.#proposed, base.standing.maximum, stable, this.low);

@@ -9,63 +9,67 @@ import type { CatchUpRules } from "../catch-up.ts";
 import type { TrustedSlot } from "./slot.ts";
 import type { ViewPosition } from "./view-position.ts";
 
-/** What our trusted subsystem has certified. */
+/** The result of a successful `certify` job of this replica's trusted subsystem. */
 export type Certified = JobResult & { readonly type: "certified" };
 
-/** What votes came to when they were combined. */
+/** The result of a `combine` job, which aggregates votes into a certificate. */
 export type Combined = JobResult & { readonly type: "combined" };
 
 /**
- * From a proposal of the base to the commit certificate that decides it: all in which protocols differ whose proposals and
- * view changes are certified by trusted counters. It runs no view change, keeps no log and delivers nothing.
+ * The voting step, which is the part that differs between Hybster and Linear Hybster: it leads from a
+ * proposal of the base view to a commit certificate. View changes, logging and delivery are handled
+ * elsewhere.
  */
 export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
   /** An empty slot, with room for the votes of this protocol. */
   slot(seq: SequenceNumber): Slot;
-  /** What our subsystem certifies at the slot's value of the counter, as primary or in support: a function of the proposal. */
+  /**
+   * The claim that this replica's subsystem certifies at the slot's counter value, as primary or as backup.
+   * The claim must be derived from the proposal deterministically.
+   */
   claim(proposal: Proposal): SlotClaim | UniqueClaim;
-  /** Our own draft with what our subsystem answered: what all get, and what the log holds. */
+  /** Adds the subsystem's result to the primary's draft, giving the Prepare that is broadcast and logged. */
   certified(draft: Proposal, result: Pick<Certified, "share" | "certificate">): Proposal;
-  /** The slot's proposal came, for the first time or again: it may be its primary's vote. */
+  /** Called each time the slot's proposal arrives. The proposal may carry the primary's vote. */
   onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void;
-  /** Our subsystem has certified the slot's proposal: that is our vote, not sent yet. */
+  /** Records this replica's vote after its subsystem has certified the proposal. Does not send the vote. */
   onSigned(slot: Slot, result: Pick<Certified, "share" | "certificate">): void;
-  /** Our vote, as a backup, is to be sent; the slot may be decided meanwhile. */
+  /** Sends this backup's vote. The slot may have been decided in the meantime. */
   sendVote(slot: Slot): void;
-  /** Makes the slot's commit certificate if all that it takes is here. */
+  /** Builds the slot's commit certificate if enough votes are present. */
   conclude(slot: Slot): void;
-  /** An authentic vote, of any view and slot. */
+  /** Handles an authenticated vote of any view and slot. */
   onVote(from: ReplicaId, vote: Vote): void;
-  /** The answer to a `combine` of ours, in protocols that ask for one. */
+  /** Handles the result of a `combine` job, in protocols that start such jobs. */
   onCombined?(slot: Slot, result: Combined): void;
-  /** A commit certificate came from a peer, the first of its slot or not. */
+  /** Called for each commit certificate in the window. `first` is true if the slot had none before. */
   onServed(from: ReplicaId, commit: Certificate, first: boolean): void;
-  /** The base has moved; its slots have been rebased. */
+  /** Called after the base view has changed and the slots have been rebased. */
   rebase(): void;
 }
 
-/** What a phase knows of the instance around it. */
+/** The parts of the enclosing instance that a phase may use. */
 export interface Around<Slot extends TrustedSlot> {
   readonly context: AgreementContext;
   readonly place: ViewPosition;
   readonly slots: SlotRing<Slot>;
-  /** A peer speaks of slots up to `seq`: get them. */
+  /** Starts catching up to `seq`, which a peer's message has mentioned. */
   pursue(seq: SequenceNumber): void;
-  /** A peer is in a view above our base. */
+  /** Reports that a peer is in a view above this replica's base. */
   ahead(view: View, from: ReplicaId): void;
-  /** A commit certificate was made here. */
+  /** Hands over a commit certificate that this replica has built. */
   commit(certificate: Certificate): void;
 }
 
-/** What the ordering of slots tells the part that changes views. */
+/** Notifications from `Ordering` to the view changer. */
 export interface OrderingEvents {
   /** A peer's message is of a view above our base. */
   ahead(view: View, from: ReplicaId): void;
   /** The primary of an earlier view still proposes in it. */
   behind(from: ReplicaId): void;
-  /** Somebody decided in this view, which establishes it. */
+  /** A commit certificate arrived. It proves that the NewView of the certificate's view is valid. */
   established(commit: Certificate): void;
   value(value: Value): void;
-  /** No signature of ours is under way any more. */
+  /** All pending `certify` jobs for slots have finished. */
   idle(): void;
 }

@@ -8,7 +8,9 @@ import { certifyTicket, VIEW_TICKET } from "./tickets.ts";
 import { lowIn, outcomeOf } from "./validity.ts";
 import type { Views } from "./views.ts";
 
-/** The work of a new primary: chooses f + 1 ViewChanges, and opens its view with what follows (hybster.md 6.4). */
+/**
+ * The new primary's part of a view change: chooses f + 1 ViewChanges and builds the NewView (hybster.md 6.4).
+ */
 export class Presiding {
   readonly #views: Views;
   readonly #departing: Departing;
@@ -20,12 +22,12 @@ export class Presiding {
     this.#departing = departing;
   }
 
-  /** What is being opened, and must be finished first. */
+  /** The NewView under construction. It must be finished before the next view change. */
   get opening(): Opening | null {
     return this.#opening;
   }
 
-  /** Opens the view that we are on our way to, if we are its primary and f + 1 have left for it. */
+  /** Starts the NewView if this replica is the target view's primary and has f + 1 usable ViewChanges. */
   proceed(): void {
     const { place, ordering, departures, lineage, context } = this.#views;
     const own = this.#departing.current;
@@ -33,13 +35,17 @@ export class Presiding {
     const others = departures.current.filter(({ sender }) => sender !== context.self);
     const usable = [own, ...others].filter((each) => this.#isUsable(each));
     if (usable[0] !== own || usable.length < context.faults.oneCorrect) return;
-    // Only now: each time is a step of the counter, and those must be few.
+    // Renew an outdated ViewChange as late as possible: each renewal adds a step to the bounded chain.
     if (lowIn(place.law, own.anchor) < ordering.low) return this.#departing.renew();
     const chosen = usable.slice(0, context.faults.oneCorrect);
     if (lineage.canBear(chosen)) this.#begin(chosen);
   }
 
-  /** Valid, on no newer base than ours, and all values here: a faulty sender may list what nobody has (linear-hybster.md 6). */
+  /**
+   * Whether a ViewChange is valid, has no newer base than this replica, and lists only values that are
+   * present. A faulty sender may list values that no replica has (linear-hybster.md 6). Requests missing
+   * data.
+   */
   #isUsable(viewChange: ViewChange): boolean {
     const { sender, base, prepares, anchor } = viewChange;
     const { lineage, wants, place, ordering } = this.#views;
@@ -59,7 +65,7 @@ export class Presiding {
     return missing.length === 0;
   }
 
-  /** The choice is durable before the first slot is certified, and so are all values. */
+  /** Persists the chosen ViewChanges and all values before the first slot is certified. */
   #begin(chosen: readonly ViewChange[]): void {
     const opening = this.#openingWith(chosen);
     this.#opening = opening;
@@ -94,7 +100,10 @@ export class Presiding {
     port.certify(VIEW_TICKET, openingClaim(instance, opening.draft(hash)));
   }
 
-  /** A slot is certified, or refused: then the opening has failed once all answers are here. */
+  /**
+   * Handles the subsystem's answer for one re-proposal. After a refusal, the NewView is abandoned once all
+   * answers have arrived.
+   */
   onProposalCertified(result: JobResult): void {
     const opening = present(this.#opening, "a view that we open");
     opening.onAnswer(result);
@@ -103,7 +112,7 @@ export class Presiding {
     else this.#certifyWhole(opening);
   }
 
-  /** Our NewView and what it proposes, with our shares; null if our subsystem refused. */
+  /** Returns the certified NewView and its re-proposals, or null if the subsystem refused. */
   complete(result: JobResult): { readonly newView: NewView; readonly opening: Opening } | null {
     const opening = present(this.#opening, "a view that we open");
     this.#opening = null;
@@ -117,7 +126,10 @@ export class Presiding {
     this.#recovered = viewChanges;
   }
 
-  /** Goes on with what was begun before a restart. Not all values in the log: no slot was certified, and the choice is free. */
+  /**
+   * Continues a NewView that was begun before a restart. If the log lacks a value, no slot was certified yet,
+   * so the ViewChanges may be chosen again.
+   */
   resume(): void {
     const chosen = this.#recovered;
     this.#recovered = [];

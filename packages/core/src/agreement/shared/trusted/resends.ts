@@ -4,7 +4,10 @@ import { pullPause } from "../catch-up.ts";
 
 const RESEND_TIMER: TimerId = 2;
 
-/** When to say again what may be lost, while between views or without something that was asked for (hybster.md 6.6). */
+/**
+ * The retransmission timer, with backoff. It runs during a view change and while requested data is missing
+ * (hybster.md 6.6).
+ */
 export class Resends {
   readonly #context: Pick<AgreementContext, "parameters" | "port">;
   #timing = false;
@@ -14,7 +17,7 @@ export class Resends {
     this.#context = context;
   }
 
-  /** Whether this expiry is its own: say it again. */
+  /** Returns true if `timer` is the retransmission timer. The caller must then retransmit. */
   expire(timer: TimerId): boolean {
     if (timer !== RESEND_TIMER) return false;
     this.#timing = false;
@@ -22,12 +25,12 @@ export class Resends {
     return true;
   }
 
-  /** Another view: the next pause is short again. */
+  /** Resets the backoff after the view has changed. */
   restart(): void {
     this.#count = 0;
   }
 
-  /** Whether anything waits that may have to be said again. */
+  /** Keeps the timer running while `waiting` is true. Otherwise cancels it and resets the backoff. */
   await(waiting: boolean): void {
     const { port } = this.#context;
     if (waiting && !this.#timing) {
@@ -40,7 +43,7 @@ export class Resends {
     if (!waiting) this.#count = 0;
   }
 
-  /** There is something new to ask for: not after the pause that what is old has come to. */
+  /** Restarts the timer with the shortest delay, so that a new request does not inherit the backoff. */
   hurry(): void {
     this.#count = 0;
     if (this.#timing) this.#context.port.cancelTimer(RESEND_TIMER);

@@ -4,15 +4,15 @@ import { type Certificate, MessageKind, NOTHING, Proposal } from "../../../wire/
 import type { Value } from "../../../wire/value.ts";
 import { SlotBodies } from "../slot-bodies.ts";
 
-/** What a replica keeps of one order number, whatever its votes are. */
+/** The state of one sequence number that does not depend on the protocol's form of votes. */
 export class TrustedSlot {
   readonly seq: SequenceNumber;
   /**
-   * The Prepare of the base view, once it is here; a draft without certificate at the primary until its subsystem answers; a
-   * header without its value where a NewView re-proposes what we have executed.
+   * The Prepare of the base view, or null. On the primary it is an uncertified draft until the subsystem
+   * answers. It may lack its value if a NewView re-proposes a slot that this replica has executed.
    */
   proposal: Proposal | null = null;
-  /** Our own vote is asked for; it will come. */
+  /** Whether the `certify` job for this replica's vote is pending. */
   signing = false;
   /** Our own vote for the proposal: a share or a certificate. */
   share: Uint8Array | null = null;
@@ -20,35 +20,35 @@ export class TrustedSlot {
   commit: Certificate | null = null;
   /** The value was handed to the layer above. */
   delivered = false;
-  /** What the log holds of it: the header of a Prepare, its value too. */
+  /** The header of the Prepare last written to the log. The log record includes the value. */
   logged: Proposal | null = null;
-  /** The layer above found the value at fault: a function of its bytes, so for good. */
+  /** The layer above judged the value faulty. That verdict depends only on the bytes, so it is final. */
   refused = false;
-  /** Ticks of the pull timer since this slot has been waiting for something. */
+  /** Number of pull timer ticks for which this slot has been stalled. */
   age = 0;
-  /** The last Prepare that came of an earlier view: its value may be the one that was decided. */
+  /** The last Prepare received from a view before the base. Its value may be the decided one. */
   elder: Proposal | null = null;
-  /** The Prepare of the newest view after the base that came: our vote waits for that view's NewView. */
+  /** A Prepare of a view above the base, normally the highest. The vote waits for that view's NewView. */
   later: Proposal | null = null;
-  /** Made when one is kept: thousands of slots have no other values than those named above. */
+  /** Created on first use to save memory: most slots hold no values besides those in the fields above. */
   #bodies: SlotBodies | null = null;
 
   constructor(seq: SequenceNumber) {
     this.seq = seq;
   }
 
-  /** Values that ViewChanges and NewViews speak of, got by their digests, and those that we may be asked for. */
+  /** Further values by digest: those that ViewChanges and NewViews list, and those that peers may fetch. */
   get bodies(): SlotBodies {
     this.#bodies ??= new SlotBodies((digest) => this.commit?.digest === digest);
     return this.#bodies;
   }
 
-  /** Decided here, and its value known. */
+  /** Whether the slot has both a commit certificate and the decided value. */
   get decided(): boolean {
     return this.commit !== null && this.body(this.commit.digest) !== null;
   }
 
-  /** Certified by its primary: not a draft. */
+  /** Whether the proposal carries the primary's certificate and so is no longer a draft. */
   get certified(): boolean {
     return this.proposal !== null && this.proposal.certificate.length > 0;
   }
@@ -64,21 +64,26 @@ export class TrustedSlot {
     );
   }
 
-  /** Keeps the value that this certificate decided, whose Prepare is not here: of use for ourselves alone. */
+  /**
+   * Stores a decided value that arrived without its Prepare. The Prepare built here has no certificate, so
+   * peers cannot verify it.
+   */
   keepValue({ view, seq, digest, extension }: Certificate, value: Value): void {
     const header = { kind: MessageKind.Prepare, view, seq, digest, extension };
     const empty = { certificate: NOTHING, share: NOTHING, evidence: [] };
     this.bodies.set(digest, new Proposal({ ...header, ...empty, value }));
   }
 
-  /** What can be shown of the decision, or of the proposal before there is one. */
+  /**
+   * The Prepare to serve to peers: one with the decided value if present, otherwise that of the base view.
+   */
   get shown(): Proposal | null {
     return this.commit === null ? this.proposal : (this.body(this.commit.digest) ?? this.proposal);
   }
 
   /**
-   * Another base: votes begin anew. Values stay that a ViewChange of ours has listed, if we are still on our way; else only
-   * what is decided and what the new view proposes.
+   * Resets voting for a new base view. During a view change (`onTheWay`), earlier values are kept, because
+   * this replica's ViewChange may list them. Otherwise `bodies` keeps only the decided value.
    */
   rebase(proposal: Proposal | null, onTheWay: boolean): void {
     const before = this.proposal;
@@ -101,13 +106,13 @@ function offers(proposal: Proposal | null, digest: Digest): Proposal | null {
   return null;
 }
 
-/** Puts a proposal into the log, durable before anything that follows. */
+/** Logs a proposal. Later effects wait until the record is durable. */
 export function persistProposal(port: Port, slot: TrustedSlot, proposal: Proposal): void {
   port.persist(slot.seq, proposal);
   slot.logged = proposal.header();
 }
 
-/** Puts a proposal into the log in time, unless it is there. */
+/** Logs a proposal that is not logged yet, without waiting for durability. */
 export function noteProposal(port: Port, slot: TrustedSlot, proposal: Proposal): void {
   const { view, digest } = proposal;
   if (slot.logged?.view === view && slot.logged.digest === digest) return;
@@ -116,8 +121,9 @@ export function noteProposal(port: Port, slot: TrustedSlot, proposal: Proposal):
 }
 
 /**
- * The log of a decided slot holds its value, for peers. Until a slot leaves the window or the base moves, it may hold what we
- * signed in our base instead, which we may have to show.
+ * Logs the decided Prepare so that peers can pull it. If this replica signed a different Prepare in its base
+ * view, callers wait until the slot leaves the window or the base changes, because a ViewChange may have to
+ * show the signed Prepare.
  */
 export function noteDecision(port: Port, slot: TrustedSlot | undefined): void {
   if (slot === undefined || slot.commit === null || slot.logged?.digest === slot.commit.digest) return;

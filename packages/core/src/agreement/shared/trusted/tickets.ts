@@ -11,5 +11,5 @@ export const certifyTicket = (seq: SequenceNumber): Ticket => seq * 2;
 /** The job by which votes for a slot are combined, in protocols that do. */
 export const combineTicket = (seq: SequenceNumber): Ticket => seq * 2 + 1;
 
-/** The slot that a job of either kind is about. */
+/** The slot to which a certify or combine ticket belongs. */
 export const slotOf = (ticket: Ticket): SequenceNumber => Math.floor(ticket / 2);

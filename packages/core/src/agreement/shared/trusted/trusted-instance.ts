@@ -32,15 +32,18 @@ import type { TrustedSlot } from "./slot.ts";
 import { ViewChanger } from "./view-changer.ts";
 import { ViewPosition } from "./view-position.ts";
 
-/** One instance whose proposals and view changes are certified by trusted counters: its slots and its views (hybster.md). */
+/**
+ * An agreement instance whose proposals and view changes are certified by trusted counters (hybster.md). It
+ * dispatches messages, timers and job results to `Ordering` (the normal case) and `ViewChanger`.
+ */
 export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, OrderingEvents {
   readonly #context: AgreementContext;
   readonly #place: ViewPosition;
   readonly #ordering: Ordering<Slot>;
-  /** Made when another view than the first is spoken of: most instances never hear of one, and there are tens of thousands. */
+  /** Created on first use to save memory: most of the tens of thousands of instances never leave view 0. */
   #changer: ViewChanger | null = null;
   readonly #bodies: Bodies;
-  /** What the log gave back, until the base is known. */
+  /** Log records buffered during recovery until the base view is known. */
   readonly #recovered: LogRecord[] = [];
 
   constructor(context: AgreementContext, phaseOf: (around: Around<Slot>) => Phase<Slot>) {
@@ -144,7 +147,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     this.#changer?.onBehind(from);
   }
 
-  /** The first view needs nothing to establish it. */
+  /** View 0 has no NewView to establish, so its commit certificates do not create the view changer. */
   established(commit: Certificate): void {
     if (commit.view > 0) this.#views.onDecided(commit);
     else this.#changer?.onDecided(commit);

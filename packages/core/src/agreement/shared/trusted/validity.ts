@@ -11,12 +11,15 @@ import {
 } from "../../../wire/view-change.ts";
 import { FIRST_STANDING, faded, type InstanceAddress, type Standing } from "../../agreement.ts";
 
-/** What is the same for all that one instance judges. */
+/** The fixed parameters with which one instance validates ViewChanges and NewViews. */
 export interface Law extends Pick<InstanceAddress, "lowOf" | "probation"> {
   readonly window: number;
-  /** The lowest base that a ViewChange of this sender to this view may have: what its identity was admitted with. */
+  /**
+   * The lowest base allowed in a ViewChange from `sender` to view `to`: the first view of the configuration
+   * that admitted the sender's identity.
+   */
   readonly oldestBase: (sender: ReplicaId, to: View) => View;
-  /** Digest of the no-op, which fills what no ViewChange lists. */
+  /** Digest of the no-op, which fills the slots that no ViewChange lists. */
   readonly noop: Digest;
 }
 
@@ -24,14 +27,14 @@ export interface Law extends Pick<InstanceAddress, "lowOf" | "probation"> {
 export interface Base {
   readonly newView: NewView | null;
   readonly standing: Standing;
-  /** Slots that its anchor covers. */
+  /** The last slot that the NewView's anchor covers. */
   readonly low: SequenceNumber;
 }
 
-/** Base of all: view 0, whose NewView is implicit and empty. */
+/** The initial base: view 0, whose NewView is implicit and empty. */
 export const FIRST_BASE: Base = { newView: null, standing: FIRST_STANDING, low: 0 };
 
-/** What follows from f + 1 ViewChanges. */
+/** The initial state of a view, computed from f + 1 ViewChanges. */
 export interface ViewStart {
   readonly anchor: Anchor | null;
   readonly low: SequenceNumber;
@@ -40,12 +43,14 @@ export interface ViewStart {
   readonly standing: Standing;
 }
 
-/** Slots that an anchor covers, 0 without one. The edge has opened it. */
+/**
+ * The last slot that an anchor covers, or 0 without one. The message checks have already verified the anchor.
+ */
 export function lowIn(law: Pick<Law, "lowOf">, anchor: Anchor | null): SequenceNumber {
   return anchor === null ? 0 : present(law.lowOf(anchor), "an anchor that opens");
 }
 
-/** A NewView as a base. It says itself what it covers; whether it says the truth is for {@link follows}. */
+/** Reads a base from a NewView without validating it. {@link follows} does the validation. */
 export function baseOf(law: Law, newView: NewView): Base {
   const low = lowIn(law, newView.anchor);
   const { view, count } = newView;
@@ -62,13 +67,13 @@ export function baseOf(law: Law, newView: NewView): Base {
 export function isValidViewChange(law: Law, viewChange: ViewChange, base: Base): boolean {
   const { oLast, prepares } = viewChange;
   if (viewChange.base !== base.standing.view) return false;
-  // What its former identity signed before that, it does not show (hybster.md 10.1).
+  // The sender cannot show what its former identity signed before the admission (hybster.md 10.1).
   if (viewChange.base < law.oldestBase(viewChange.sender, viewChange.to)) return false;
   if (viewChange.baseDigest !== (base.newView?.digest ?? FIRST_VIEW_DIGEST)) return false;
   if (!isContiguous([...viewChange.chain, viewChange.link], viewChange)) return false;
   const low = lowIn(law, viewChange.anchor);
   const last = Math.max(oLast, base.standing.maximum);
-  // A checkpoint below the base's would hide what the base's covers (hybster.md 6.2).
+  // A checkpoint older than the base's would hide slots that the base's checkpoint covers (hybster.md 6.2).
   if (low < base.low || last > low + law.window) return false;
   if (prepares.length !== Math.max(0, last - low)) return false;
   if (prepares.length > 0 && prepares[0]?.seq !== low + 1) return false;
@@ -80,7 +85,7 @@ function isFromBase(prepare: Proposal, { newView, low }: Base): boolean {
   return original?.digest === prepare.digest && original.extension === prepare.extension;
 }
 
-/** Whether the steps lead from the base to the target without room for anything that is not shown. */
+/** Whether the counter steps lead from the base to the target view with no gap that could hide a message. */
 function isContiguous(
   links: readonly CounterStep[],
   { base, oLast }: { readonly base: View; readonly oLast: SequenceNumber },
@@ -100,7 +105,7 @@ function equal(a: CounterValue, b: CounterValue): boolean {
   return compareCounterValues(a, b) === 0;
 }
 
-/** What a new primary must open `view` with, given valid ViewChanges and their bases (hybster.md 6.4). */
+/** Computes the content of the NewView for `view` from valid ViewChanges and their bases (hybster.md 6.4). */
 export function outcomeOf(
   law: Law,
   view: View,
@@ -120,7 +125,7 @@ export function outcomeOf(
   return { anchor, low, digests, standing: { view, maximum: highest, count, extension } };
 }
 
-/** Of every slot the Prepare of the highest view. */
+/** For each slot, the Prepare of the highest view. */
 function newestPrepares(viewChanges: readonly ViewChange[]): ReadonlyMap<SequenceNumber, Proposal> {
   const newest = new Map<SequenceNumber, Proposal>();
   for (const prepare of viewChanges.flatMap(({ prepares }) => prepares)) {
@@ -129,7 +134,7 @@ function newestPrepares(viewChanges: readonly ViewChange[]): ReadonlyMap<Sequenc
   return newest;
 }
 
-/** Whether a NewView is what its ViewChanges, all valid, lead to. */
+/** Whether a NewView matches the result recomputed from its ViewChanges, which must all be valid. */
 export function follows(law: Law, newView: NewView, bases: ReadonlyMap<View, Base>): boolean {
   const outcome = outcomeOf(law, newView.view, newView.viewChanges, bases);
   const { anchor, prepares, count } = newView;

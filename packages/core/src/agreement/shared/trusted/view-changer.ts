@@ -27,10 +27,16 @@ import { Vouching } from "./vouching.ts";
 
 const VIEW_CHANGE_TIMER: TimerId = 3;
 
-/** Where the log keeps the state of views. */
+/** The sequence number under which the log stores the `ViewState`. */
 const STATE_SEQ: SequenceNumber = 0;
 
-/** Changes views (hybster.md 6). */
+/**
+ * Runs view changes (hybster.md 6). `leave` stops voting, and `Departing` certifies and broadcasts this
+ * replica's ViewChange. `Departures` collects the ViewChanges of all replicas. On the new primary,
+ * `Presiding` chooses f + 1 of them and certifies the NewView. On a backup, `Lineage` validates the NewView
+ * and `Wants` fetches missing values. `#enter` then makes the view the base, and `Vouching` certifies the
+ * ack. `pump` drives these steps.
+ */
 export class ViewChanger {
   readonly #context: AgreementContext;
   readonly #place: ViewPosition;
@@ -41,9 +47,11 @@ export class ViewChanger {
   readonly #vouching: Vouching;
   readonly #timer: ViewChangeTimer;
   readonly #resends: Resends;
-  /** A view that we leave for once we have opened ours. */
+  /** The target of a view change that is postponed until this replica has finished its own NewView. */
   #postponed: View = 0;
-  /** After a restart: values that the base proposes are missing, so it is no base yet, and nothing may be signed. */
+  /**
+   * True after a restart while values that the base's NewView proposes are missing. Nothing may be signed.
+   */
   #incomplete = false;
 
   constructor(context: AgreementContext, place: ViewPosition, ordering: Ordering<TrustedSlot>) {
@@ -60,7 +68,7 @@ export class ViewChanger {
 
   /** Leaves for a higher view. A NewView of ours that was begun is finished first (hybster.md 6.4). */
   leave(to: View): void {
-    if (isOfLaterConfiguration(this.#context, to)) return; // Whoever knows it has executed what we will.
+    if (isOfLaterConfiguration(this.#context, to)) return; // Wait until the admission is executed here.
     if (this.#presiding.opening !== null) this.#postponed = Math.max(this.#postponed, to);
     else if (to > this.#place.view) {
       this.#depart(to);
@@ -68,7 +76,10 @@ export class ViewChanger {
     }
   }
 
-  /** An admission is executed: seals what we signed in the configuration before, by leaving for the new one. */
+  /**
+   * After an admission is executed, starts a view change into the new configuration. The ViewChange seals
+   * everything that this replica signed in the previous configuration.
+   */
   reconfigure(): void {
     const to = successorOf(this.#context, this.#place.view);
     if (to !== null) this.leave(to);
@@ -113,7 +124,7 @@ export class ViewChanger {
     if (commit !== null) this.#context.port.send(from, commit);
   }
 
-  /** A value came, perhaps one that we miss. */
+  /** Stores a received value if a ViewChange or NewView was waiting for it. */
   onValue(value: Value): void {
     const headers = this.#views.wants.gotBody(value.digest);
     for (const header of headers) this.#ordering.hold(header, value);
@@ -122,14 +133,14 @@ export class ViewChanger {
 
   /** A slot was decided in some view. */
   onDecided(commit: Certificate): void {
-    // The first view needs nothing to establish it.
+    // View 0 has no NewView to establish.
     if (commit.view > 0) this.#learn(() => this.#views.lineage.onCommit(commit));
     const { baseView, active } = this.#place;
     if (commit.view === baseView && active) this.#timer.decided();
     if (commit.view > baseView) this.pump();
   }
 
-  /** A peer's message is of a view above our base: its NewView has passed us by, if it does not come soon. */
+  /** A peer's message is of a view above the base: fetches that view's NewView unless it arrives soon. */
   onAhead(view: View, from: ReplicaId): void {
     const { lineage, wants } = this.#views;
     if (view <= this.#place.baseView || lineage.has(view) || wants.wantsView(view)) return;
@@ -148,7 +159,10 @@ export class ViewChanger {
     else if (this.#timer.expire(timer)) this.#onOverdue();
   }
 
-  /** Whether the result is of one of our jobs, and not of the ordering: while we open a view, that has none. */
+  /**
+   * Whether a job result belongs to the view change rather than to `Ordering`. While this replica builds a
+   * NewView, `Ordering` has no pending `certify` jobs.
+   */
   takes(ticket: Ticket, result: JobResult): boolean {
     if (ticket === VIEW_TICKET || ticket === ACK_TICKET) return true;
     return this.#presiding.opening !== null && result.type !== "combined";
@@ -162,7 +176,7 @@ export class ViewChanger {
     this.pump();
   }
 
-  /** Goes on as far as it can. To be called after whatever may have made it possible. */
+  /** Takes every view change step that is possible now. Call it after each event that may enable a step. */
   pump(): void {
     this.reconfigure();
     this.#judge();
@@ -182,7 +196,7 @@ export class ViewChanger {
     this.#resends.await(!this.#place.active || this.#incomplete || this.#views.wants.any);
   }
 
-  /** Judges the NewViews that came, those first that others rest on. */
+  /** Validates the received NewViews, lowest view first, because later NewViews depend on earlier ones. */
   #judge(): void {
     const { lineage, wants } = this.#views;
     let heavy: NewView | null = null;
@@ -210,8 +224,9 @@ export class ViewChanger {
   }
 
   /**
-   * Whether all that the base proposes is here. Until it is, the base stays what it is and nothing is signed in the new view:
-   * one share there would break the chain (linear-hybster.md 6).
+   * Whether all values that the NewView re-proposes are present; requests the missing ones. Until then the
+   * base must not change and nothing is signed in the new view: a single share there would break this
+   * replica's chain of counter steps (linear-hybster.md 6).
    */
   #isWithinReach(base: Base): boolean {
     const { view, maximum } = base.standing;
@@ -229,8 +244,9 @@ export class ViewChanger {
   }
 
   /**
-   * Accepts a NewView (hybster.md 6.4): enters its view, or, on the way to a higher one, only takes it as base (6.5). Then
-   * what we lost the memory of lies before the base, and matters no more (10.2).
+   * Accepts a NewView as the base (hybster.md 6.4) and enters its view, unless this replica is already
+   * changing to a higher view (6.5). A muted replica may sign again, because its lost records precede the new
+   * base (10.2).
    */
   #enter(base: Base, own: readonly Proposal[]): void {
     const { view } = base.standing;
@@ -266,19 +282,22 @@ export class ViewChanger {
     this.#vouching.proceed();
   }
 
-  /** Once the base is established, what it rests on is needed no more. */
+  /**
+   * Applies an update to the lineage. If the update establishes the base, drops the older NewViews that
+   * proved it and logs the state.
+   */
   #learn(lesson: () => void): void {
     const { lineage } = this.#views;
     const { baseView } = this.#place;
     const before = lineage.isEstablished(baseView);
     lesson();
     if (before || !lineage.isEstablished(baseView)) return;
-    // A view that is being opened may rest on older ones.
+    // The NewView that this replica is building may depend on the older NewViews.
     if (this.#presiding.opening === null) lineage.forget(baseView);
     this.#context.port.note(STATE_SEQ, this.#state());
   }
 
-  /** Joins, when a correct replica must be among those who want a higher view. */
+  /** Joins a view change once f + 1 replicas, and so at least one correct one, ask for a higher view. */
   #join(): void {
     const to = this.#views.departures.toJoin(this.#place.view);
     if (to === null) return;
@@ -310,10 +329,13 @@ export class ViewChanger {
     this.pump();
   }
 
-  /** The view was not opened in time. Those that led us here are relayed: one alone cannot be walked far ahead (hybster.md 6.6). */
+  /**
+   * Moves to the next view because no NewView came in time. First relays the ViewChanges that led to this
+   * view, so that faulty replicas cannot drive one replica far ahead of the others (hybster.md 6.6).
+   */
   #onOverdue(): void {
     const { view, active, counts } = this.#place;
-    if (active || !counts) return; // Who may not vote follows the others.
+    if (active || !counts) return; // A replica without a vote only follows the others.
     const { self, faults, port } = this.#context;
     for (const each of this.#views.departures.atLeast(view).slice(0, faults.oneCorrect)) {
       if (each.sender !== self) port.broadcast(each);
@@ -335,7 +357,7 @@ export class ViewChanger {
     });
   }
 
-  /** From the log, before the slots: the base, and the way from it. */
+  /** Restores the base and any view change in progress from the log. Runs before the slots are restored. */
   recover(state: ViewState): void {
     const place = this.#place;
     for (const kept of state.kept) this.#views.lineage.restore(kept);
@@ -346,13 +368,13 @@ export class ViewChanger {
     place.adopt(place.base.newView?.anchor ?? null);
     place.adopt(state.own?.anchor ?? null);
     this.#views.departures.target(state.view);
-    // What an identity before ours signed is of no use to ours.
+    // A new identity cannot use ViewChanges or NewViews that its predecessor signed.
     if (!place.counts) return;
     this.#departing.recover(state);
     this.#presiding.recover(state.opening);
   }
 
-  /** Last of a restart, once the slots are back: completes what was under way. */
+  /** The last step of a restart, after the slots are restored: continues the interrupted work. */
   resume(): void {
     const place = this.#place;
     this.#incomplete = !this.#isWithinReach(place.base);
@@ -366,7 +388,7 @@ export class ViewChanger {
     this.pump();
   }
 
-  /** Values that the base proposes were not durable yet when we crashed. Once they are here again, it is a base. */
+  /** Completes the base after a restart, once its values that were lost in the crash have been fetched. */
   #fillBase(): void {
     const place = this.#place;
     if (!this.#isWithinReach(place.base)) return;

@@ -4,11 +4,11 @@ import type { Anchor } from "../../../wire/anchor.ts";
 import { FIRST_STANDING, type InstanceAddress, primaryOf, type Standing } from "../../agreement.ts";
 import { type Base, FIRST_BASE, type Law, lowIn } from "./validity.ts";
 
-/** Where an instance is in its views: what all its parts share. */
+/** The current view, base view and stable checkpoint of an instance, shared by all its parts. */
 export class ViewPosition {
   readonly address: InstanceAddress;
   readonly law: Law;
-  /** The view that we are in, or on our way to: `view` of hybster.md 3. */
+  /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
   /** The last NewView that we accepted: `stableView`. */
@@ -17,7 +17,7 @@ export class ViewPosition {
   entered: Standing = FIRST_STANDING;
   /** The newest stable checkpoint known. */
   anchor: Anchor | null = null;
-  /** Slots that it covers, executed here or not: `ls`. */
+  /** The last slot that `anchor` covers, whether executed here or not: `ls`. */
   stable: SequenceNumber = 0;
   /** Our subsystem refused to sign: its counter is ahead of our log, so we count against f until healed. */
   mute = false;
@@ -32,8 +32,8 @@ export class ViewPosition {
   }
 
   /**
-   * Whether our trusted subsystem may vote in the base: its identity was admitted with the configuration of the base or one
-   * before (hybster.md 10.1). One that was not admitted has none anywhere.
+   * Whether this replica's trusted subsystem may vote in the base view: its identity was admitted in the
+   * base's configuration or an earlier one (hybster.md 10.1). An identity that is not admitted never votes.
    */
   get counts(): boolean {
     const { members, faults } = this.address;
@@ -49,7 +49,7 @@ export class ViewPosition {
     return primaryOf(this.address, view);
   }
 
-  /** Takes a newer anchor over. Whether it is one. */
+  /** Adopts the anchor if it is newer than the present one, and returns whether it was. */
   adopt(anchor: Anchor | null): boolean {
     if (anchor === null || anchor.seq <= (this.anchor?.seq ?? -1)) return false;
     this.anchor = anchor;

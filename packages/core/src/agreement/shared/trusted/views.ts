@@ -9,7 +9,7 @@ import { lowIn } from "./validity.ts";
 import type { ViewPosition } from "./view-position.ts";
 import { Wants } from "./wants.ts";
 
-/** What all parts of the view change share. */
+/** The state shared by all parts of the view change. */
 export class Views {
   readonly context: AgreementContext;
   readonly place: ViewPosition;
@@ -17,7 +17,7 @@ export class Views {
   readonly lineage: Lineage;
   readonly departures: Departures;
   readonly wants: Wants;
-  /** Makes the state of views durable before anything that follows. */
+  /** Persists the view state. Later effects wait until it is durable. */
   readonly save: () => void;
   /** The checkpoint that the layer above was last told to get. */
   #outrunAt: SequenceNumber = -1;
@@ -44,7 +44,7 @@ export class Views {
     this.outrun(this.place.anchor);
   }
 
-  /** The state of this checkpoint must be got, if it is ahead of what is executed here. */
+  /** Asks the layer above to fetch the checkpoint's state if it is ahead of the slots decided here. */
   outrun(anchor: Anchor | null): void {
     if (anchor === null || anchor.seq <= this.#outrunAt) return;
     if (lowIn(this.place.law, anchor) <= this.ordering.decided) return;

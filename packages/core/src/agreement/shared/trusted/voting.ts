@@ -11,20 +11,20 @@ import { noteProposal, persistProposal, type TrustedSlot } from "./slot.ts";
 import { certifyTicket } from "./tickets.ts";
 import type { ViewPosition } from "./view-position.ts";
 
-/** What voting asks and tells the ordering that it is part of. */
+/** Callbacks from `Voting` to the `Ordering` that owns it. */
 export interface VotingEvents<Slot extends TrustedSlot> {
-  /** What our subsystem is to certify. */
+  /** The claim that the trusted subsystem must certify for this proposal. */
   claim(proposal: Proposal): SlotClaim | UniqueClaim;
-  /** We sign this slot. */
+  /** Called just before the subsystem is asked to certify the slot. */
   signing(slot: Slot): void;
-  /** Our vote is here. */
+  /** Called when the subsystem has certified the slot. */
   signed(slot: Slot, result: Certified): void;
   refused(): void;
-  /** No signature of ours is under way any more. */
+  /** All pending `certify` jobs for slots have finished. */
   idle(): void;
 }
 
-/** Signs slots in the base view, strictly in order: the counter forces it (hybster.md 4). */
+/** Signs slots in the base view in sequence order, because the trusted counter only grows (hybster.md 4). */
 export class Voting<Slot extends TrustedSlot> {
   readonly #context: AgreementContext;
   readonly #place: ViewPosition;
@@ -52,7 +52,7 @@ export class Voting<Slot extends TrustedSlot> {
     return this.#lastCertified;
   }
 
-  /** Whether signatures of ours are under way: until they are here, nobody knows where the counter is. */
+  /** Whether `certify` jobs are pending. The counter's value is unknown until they finish. */
   get busy(): boolean {
     return this.#underWay > 0;
   }
@@ -62,13 +62,16 @@ export class Voting<Slot extends TrustedSlot> {
     return Math.max(this.#signed, this.#floor) + 1;
   }
 
-  /** Another base, in which we have signed up to `lastCertified`: as its primary, or nothing. */
+  /**
+   * Resets for a new base view. `lastCertified` is the last slot that this replica re-proposed as the new
+   * primary, or 0.
+   */
   rebase(lastCertified: SequenceNumber): void {
     this.#lastCertified = lastCertified;
     this.#signed = Math.max(lastCertified, this.#floor);
   }
 
-  /** What need not be signed. Skipping it is harmless: the checkpoint that covers it is shown in its place. */
+  /** Slots up to this one need no signature: a ViewChange shows the checkpoint that covers them instead. */
   get #floor(): SequenceNumber {
     return Math.max(this.#place.stable, this.#slots.low);
   }
@@ -83,7 +86,7 @@ export class Voting<Slot extends TrustedSlot> {
     if (this.#underWay === 0) this.#events.idle();
   }
 
-  /** Signs what can be signed. */
+  /** Signs consecutive slots until one lacks its Prepare or value, or may not be signed. */
   advance(): void {
     if (!this.#place.active) return;
     this.#signed = Math.max(this.#signed, this.#floor);
@@ -102,7 +105,7 @@ export class Voting<Slot extends TrustedSlot> {
   #maySign(slot: Slot, proposal: Proposal): boolean {
     const { commit, signing, refused } = slot;
     if (this.#place.silent || signing || refused) return false;
-    // A later view decided something else: this one is over, we only have not heard.
+    // The slot was decided in a later view, so the proposal's view has ended.
     if (commit !== null && commit.view > proposal.view) return false;
     if (proposal.seq <= this.#place.base.standing.maximum) return true; // What a NewView proposes again is never judged.
     const verdict = this.#context.superior.judge(proposal);
@@ -113,7 +116,10 @@ export class Voting<Slot extends TrustedSlot> {
     return verdict === Verdict.Accept;
   }
 
-  /** The Prepare and its value are durable before the counter moves: a hole would be for good (hybster.md 10.2). */
+  /**
+   * Persists the Prepare and its value, then certifies it. In the other order, a crash could leave a counter
+   * value whose Prepare this replica can never show (hybster.md 10.2).
+   */
   sign(slot: Slot, proposal: Proposal): void {
     invariant(slot.seq === this.next, "signatures follow the counter");
     persistProposal(this.#context.port, slot, proposal);
@@ -130,9 +136,9 @@ export class Voting<Slot extends TrustedSlot> {
   }
 
   /**
-   * After a restart. The log holds every Prepare that we signed or were about to sign, so signing again is idempotent
-   * (hybster.md 10.2). Slots that others decided may have been passed over; the last one is signed all the same, and then we
-   * know where the counter is.
+   * Certifies logged Prepares again after a restart. The log holds every Prepare that this replica signed or
+   * was about to sign, so signing again is idempotent (hybster.md 10.2). Decided slots are skipped, except
+   * the last slot: signing it makes the counter's value known.
    */
   resume(): void {
     this.#signed = this.#floor;
@@ -149,7 +155,10 @@ export class Voting<Slot extends TrustedSlot> {
   }
 }
 
-/** Values of the counter only need to increase, and others have decided this one here or later. */
+/**
+ * Whether the slot needs no vote because this value was decided in the proposal's view or a later one.
+ * Skipping is allowed, since counter values only have to increase.
+ */
 function isSpared({ commit }: TrustedSlot, { digest, view }: Proposal): boolean {
   return commit !== null && commit.view >= view && commit.digest === digest;
 }

@@ -6,28 +6,33 @@ import { ackClaim } from "./claims.ts";
 import { ACK_TICKET } from "./tickets.ts";
 import type { Views } from "./views.ts";
 
-/** What we say of NewViews: that we hold them valid (hybster.md 6.2, 6.5). */
+/**
+ * Certifies and sends this replica's NewViewAcks, which state that a NewView is valid (hybster.md 6.2, 6.5).
+ */
 export class Vouching {
   readonly #views: Views;
-  /** Of our base, and of the newest view above it that rests on too much to be a base before it is established. */
+  /**
+   * Own acks by view: for the base, and for the newest later view that depends on too many unestablished
+   * NewViews to become a base before it is established itself.
+   */
   readonly #acks = new Map<View, NewViewAck>();
-  /** What is being certified. */
+  /** The NewView whose ack is being certified. */
   #about: NewView | null = null;
 
   constructor(views: Views) {
     this.#views = views;
   }
 
-  /** Asks for our ack of a valid NewView, unless it is here, or another is under way. */
+  /** Starts certifying an ack of a valid NewView, unless the ack exists or another one is being certified. */
   proceed(newView: NewView | null = this.#views.place.base.newView): void {
     if (this.#about !== null || newView === null || this.#acks.has(newView.view)) return;
-    if (!this.#views.place.counts) return; // Nobody could check it.
+    if (!this.#views.place.counts) return; // Peers could not verify the ack.
     this.#about = newView;
     const { port, instance } = this.#views.context;
     port.certify(ACK_TICKET, ackClaim(instance, newView));
   }
 
-  /** Our ack, which all get; null if our subsystem refused. */
+  /** Returns the certified ack for broadcast, or null if the subsystem refused. */
   complete(result: JobResult): NewViewAck | null {
     const { view, digest } = present(this.#about, "an ack that we asked for");
     this.#about = null;
@@ -40,13 +45,16 @@ export class Vouching {
     return ack;
   }
 
-  /** Says which view we are in, and proves that it is no invention: the peer may ask for its NewView. */
+  /** Sends the ack of the base view to a peer, which can then fetch that view's NewView. */
   tellBase(to: ReplicaId): void {
     const ack = this.#acks.get(this.#views.place.baseView);
     if (ack !== undefined) this.#views.context.port.send(to, ack);
   }
 
-  /** Says again what may be news: until f + 1 hold a NewView valid, all that it rests on must be kept. */
+  /**
+   * Rebroadcasts the acks of NewViews that are not established. Until f + 1 replicas acknowledge a NewView,
+   * all NewViews that it depends on must be kept.
+   */
   repeat(): void {
     for (const [view, ack] of this.#acks) {
       if (!this.#views.lineage.isEstablished(view)) this.#views.context.port.broadcast(ack);

@@ -3,23 +3,23 @@ import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
 import { type Message, type Proposal, Pull } from "../../../wire/messages.ts";
 import { FetchBodies, FetchNewView } from "../../../wire/view-change.ts";
 
-/** NewViews that are asked for at a time. */
+/** Maximum number of NewViews requested at a time. */
 const VIEWS_MAX = 32;
-/** Values that one replica is asked for at a time: together they fit into one answer. */
+/** Maximum number of values requested from one replica at a time, so that they fit into one answer. */
 const UNDER_WAY_MAX = 4;
 
 interface Want {
-  /** Who spoke of it, and should have it. */
+  /** The replica whose message referred to the item, and which should therefore have it. */
   readonly source: ReplicaId;
   tries: number;
 }
 
 interface BodyWant extends Want {
-  /** What the value is of. */
+  /** The headers that name this value. */
   readonly headers: Proposal[];
 }
 
-/** NewViews and values that are missed, asked for at those who spoke of them and then at all. */
+/** Fetches missing NewViews and values, first from the replica that referred to them and then from all. */
 export class Wants {
   readonly #port: Port;
   readonly #self: ReplicaId;
@@ -28,7 +28,7 @@ export class Wants {
   #bodies = new Map<Digest, BodyWant>();
   /** Values asked for since the last tick. */
   readonly #asked = new Set<Digest>();
-  /** Those wanted now, while they are being said. */
+  /** The missing values listed so far in the current pass. `settleBodies` moves them to `#bodies`. */
   #next = new Map<Digest, BodyWant>();
 
   constructor(port: Port, self: ReplicaId, n: number) {
@@ -46,12 +46,12 @@ export class Wants {
     return this.#views.has(view);
   }
 
-  /** The NewView of a view, at the next tick: it may come by itself. */
+  /** Requests a NewView at the next tick, since it may still arrive unrequested. */
   view(view: View, source: ReplicaId): void {
     if (this.#views.size < VIEWS_MAX && !this.#views.has(view)) this.#views.set(view, { source, tries: 0 });
   }
 
-  /** The same, at once. */
+  /** Requests a NewView immediately, unless it is already wanted. */
   viewNow(view: View, source: ReplicaId): void {
     const known = this.#views.has(view);
     this.view(view, source);
@@ -62,12 +62,12 @@ export class Wants {
     this.#views.delete(view);
   }
 
-  /** What was asked for up to a view is not needed any more, or will be asked for anew. */
+  /** Drops the requests for NewViews up to `upTo`. Any that are still needed will be requested again. */
   forgetViews(upTo: View): void {
     for (const view of this.#views.keys()) if (view <= upTo) this.#views.delete(view);
   }
 
-  /** A value that is missed. To be said anew each time, between two calls of {@link settleBodies}. */
+  /** Lists a missing value. It must be listed again before every call of {@link settleBodies}. */
   body(header: Proposal, source: ReplicaId): void {
     const { digest } = header;
     const said = this.#next.get(digest);
@@ -76,7 +76,7 @@ export class Wants {
     this.#next.set(digest, { source, tries, headers: [header] });
   }
 
-  /** All is said: asks for what is newly wanted, and forgets what is not wanted any more. */
+  /** Ends the pass that lists missing values: requests the new ones and forgets those no longer listed. */
   settleBodies(): void {
     this.#bodies = this.#next;
     this.#next = new Map();
@@ -84,7 +84,7 @@ export class Wants {
     this.#ask();
   }
 
-  /** A value came: what it was wanted for. Whoever serves one is asked for the next. */
+  /** Returns the headers that were waiting for a received value, and requests the next missing values. */
   gotBody(digest: Digest): readonly Proposal[] {
     const want = this.#bodies.get(digest);
     if (want === undefined) return [];
@@ -95,7 +95,10 @@ export class Wants {
     return want.headers;
   }
 
-  /** Asks again: first who spoke of it, then everybody; in the end it was a lie, or nobody has it any more. */
+  /**
+   * Retries the requests, first at the source and then at all replicas. Gives up after 2n ticks: the source
+   * lied, or no replica has the item any more.
+   */
   tick(): void {
     for (const [view, want] of this.#views) {
       want.tries += 1;
@@ -130,7 +133,10 @@ export class Wants {
     else this.#port.send(to, message);
   }
 
-  /** Everybody, also for what they know only as history: it may be decided. */
+  /**
+   * Asks all replicas for the first few values, by digest and also by slot: a value may be decided and remain
+   * only in their logs.
+   */
   #pull(): void {
     const some = [...this.#bodies].slice(0, UNDER_WAY_MAX);
     this.#port.broadcast(new FetchBodies(some.map(([digest]) => digest)));
