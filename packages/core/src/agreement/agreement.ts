@@ -18,35 +18,41 @@ import type { MessageTable } from "../wire/message-table.ts";
 import type { Evidence, Message, Proposal } from "../wire/messages.ts";
 import type { Hash, Value } from "../wire/value.ts";
 
-/** What the layer above says about a fresh proposal. */
+/** The superior's judgement of a new proposal: vote for it, hold it until `reconsider`, or reject it. */
 export const Verdict = { Accept: 1, Hold: 2, Fault: 3 } as const;
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
 /** A view that this replica has entered: its NewView is accepted. The same at every correct replica of the hybrid family. */
 export interface Standing {
   readonly view: View;
-  /** Highest slot that its NewView covers or re-proposes: fresh proposals lie above (C4). 0 for view 0. */
+  /**
+   * Highest slot that the view's NewView covers or re-proposes. New proposals lie above it (C4). 0 for view
+   * 0.
+   */
   readonly maximum: SequenceNumber;
-  /** Established view changes, faded by good work: what probation grows with (dqbft.md 4.2, `nvCount`). 0 for view 0. */
+  /**
+   * Number of established view changes, reduced as slots are decided (see {@link faded}). Probation grows
+   * with this number (dqbft.md 4.2, `nvCount`). 0 for view 0.
+   */
   readonly count: number;
   /** `x` of every proposal of the view: the last slot of its probation, `maximum + probation(count)`. 0 for view 0. */
   readonly extension: number;
-  /** Who proposes in it, each in its turn; absent where the primary alone does. */
+  /** The replicas that take turns proposing in the view. Absent if only the primary proposes. */
   readonly leaders?: readonly ReplicaId[];
 }
 
 /** The standing in which every instance starts. */
 export const FIRST_STANDING: Standing = { view: 0, maximum: 0, count: 0, extension: 0 };
 
-/** Agreement on a log of values: contract C1 to C10 of dqbft.md 1, and nothing about who asks. */
+/** Agreement on a log of values, independent of the layer that uses it: contract C1 to C10 of dqbft.md 1. */
 export interface Agreement {
-  /** The view that this replica is in, or on its way to. */
+  /** The current view, or the target view during a view change. */
   readonly view: View;
-  /** Whether it is in it: else it is changing views, and votes for nothing. */
+  /** Whether this replica has entered {@link view}. False during a view change, when it does not vote. */
   readonly active: boolean;
-  /** Of {@link view}. */
+  /** The primary of {@link view}. */
   readonly primary: ReplicaId;
-  /** The last view that it entered. */
+  /** The last view that this replica entered. */
   readonly standing: Standing;
   /** Whether this replica may propose now: it is the primary, in its view, and the next slot is in the window. */
   readonly mayPropose: boolean;
@@ -60,21 +66,29 @@ export interface Agreement {
   hasDecided(seq: SequenceNumber): boolean;
   /** Proposes at the next slot, which it returns. Only when {@link mayPropose}. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber;
-  /** The header of a proposal of ours that our signer is certifying: what refers to it may be certified together with it. */
+  /**
+   * The header of this replica's proposal while its signer is certifying it, otherwise null. A message that
+   * refers to the proposal can then be certified together with it.
+   */
   draft?(seq: SequenceNumber): Proposal | null;
-  /** A message that the edge found authentic: {@link AgreementProtocol.checks} passed. */
+  /** Handles a message that has passed {@link AgreementProtocol.checks}. */
   receive(from: ReplicaId, message: Message): void;
   expire(timer: TimerId): void;
   complete(ticket: Ticket, result: JobResult): void;
-  /** A proposal on hold may be acceptable now. */
+  /** Judges the proposals on hold again, because the superior's verdict may have changed. */
   reconsider(): void;
-  /** A peer says that slots up to `seq` are decided: get them. */
+  /** Starts fetching the slots up to `seq`, which a peer reports as decided. */
   pursue(seq: SequenceNumber): void;
-  /** Shows a peer that this replica is in its view; the peer may ask for what proves it. Nothing in view 0. */
+  /**
+   * Tells a peer which view this replica is in, so that the peer can obtain the NewView. No effect in view 0.
+   */
   show(to: ReplicaId): void;
-  /** Leaves for a higher view (C6); nothing if it is not higher. Views between are skipped. */
+  /** Starts a view change to `view`, skipping the views between (C6). No effect unless `view` is higher. */
   suspect(view: View): void;
-  /** {@link Members.executed} has grown: leaves for a view of it. Nothing in a protocol that relies on no trusted subsystem. */
+  /**
+   * Called when {@link Members.executed} has grown: starts a view change into that configuration. No effect
+   * in protocols without trusted subsystems.
+   */
   reconfigure(): void;
   /**
    * Sets the low watermark from outside (C5): slots up to `low` are covered by a stable checkpoint, which the anchor
@@ -83,21 +97,30 @@ export interface Agreement {
   advance(low: SequenceNumber, anchor: Anchor): void;
   /** The low watermark. */
   readonly low: SequenceNumber;
-  /** Transferable proof that a slot is decided, or can be, if it is here (dqbft.md 2, Committed). */
+  /**
+   * Transferable proof that a slot is decided or can be decided, or null if this replica has none (dqbft.md
+   * 2, Committed).
+   */
   certificate(seq: SequenceNumber): Evidence | null;
-  /** Before {@link recover}: slots up to `low` are covered by the anchor, null if low is 0; all up to `executed` executed. */
+  /**
+   * Sets the starting point before {@link recover}. The anchor covers the slots up to `low` and is null if
+   * `low` is 0. All slots up to `executed` have been executed.
+   */
   startFrom(low: SequenceNumber, anchor: Anchor | null, executed: SequenceNumber): void;
-  /** Before {@link resume}: takes back one record of the log, in any order. */
+  /** Restores one log record, before {@link resume}. Records may come in any order. */
   recover(record: LogRecord): void;
-  /** After a start or restart, once all records are back: completes what was under way. */
+  /** Continues interrupted work after a start or restart, once all log records are restored. */
   resume(): void;
 }
 
-/** The layer above an instance. It must not call the instance back from a notice: it queues them. */
+/** The layer above an instance. Its methods must queue notifications and not call back into the instance. */
 export interface Superior {
-  /** Pure; fresh proposals only, never re-proposals of a new view. */
+  /** Judges a new proposal, without side effects. Never called for the re-proposals of a NewView. */
   judge(proposal: Proposal): Verdict;
-  /** What goes out as evidence with a proposal of ours, now that it is certified; absent if that is what it was proposed with. */
+  /**
+   * The evidence to send with this replica's proposal once it is certified. Without this method, the evidence
+   * that was passed to `propose` is sent.
+   */
   evidence?(proposal: Proposal): readonly Evidence[];
   /** A certified proposal of the present view was accepted into the log, re-proposals too; its header is transferable. */
   proposed(proposal: Proposal): void;
@@ -107,7 +130,7 @@ export interface Superior {
   committed(seq: SequenceNumber, value: Value): void;
   /** A view was entered, the first one after a restart too. Proposals of earlier views that it does not re-propose are gone. */
   entered(standing: Standing): void;
-  /** It left its view for {@link Agreement.view}, and changes views. */
+  /** The instance has left its view and is changing to {@link Agreement.view}. */
   left(): void;
   /** The instance has moved to a stable checkpoint above what is executed here: the state must be transferred. */
   outrun(anchor: Anchor): void;
@@ -129,17 +152,20 @@ export interface AgreementParameters {
 export interface Members {
   /** The newest configuration whose key table is known. */
   readonly configuration: Configuration;
-  /** The newest one whose admission is executed here. */
+  /** The newest configuration whose admission this replica has executed. */
   readonly executed: Configuration;
-  /** The configuration that first has our own identity; infinite if none has. */
+  /** The configuration that admitted this replica's identity, or infinity if none has. */
   readonly ownSince: Configuration;
-  /** The configuration that first has the identity which a replica has in this one. */
+  /** The configuration that admitted the identity which `replica` has in `configuration`. */
   since(replica: ReplicaId, configuration: Configuration): Configuration;
-  /** Digest of its key table; null of that of the genesis, which the preamble names, and of one that is not known yet. */
+  /**
+   * Digest of a configuration's key table. Null for the genesis configuration, which the preamble already
+   * names, and for a configuration that is not known yet.
+   */
   table(configuration: Configuration): Digest | null;
 }
 
-/** Nobody is ever admitted again. */
+/** The members of a cluster in which no new identity is ever admitted. */
 export const GENESIS_MEMBERS: Members = {
   configuration: 0,
   executed: 0,
@@ -148,27 +174,33 @@ export const GENESIS_MEMBERS: Members = {
   table: () => null,
 };
 
-/** What the edge must know of an instance to authenticate its messages. */
+/** The facts about an instance that are needed to authenticate its messages. */
 export interface InstanceAddress {
   readonly instance: InstanceId;
   /** Primary of view 0; that of view v is `(home + v) mod n`. */
   readonly home: ReplicaId;
   readonly faults: FaultModel;
   readonly members: Members;
-  /** How far this instance is in an anchor's part of the state; null if the anchor does not open. Its certificate is not looked at. */
+  /**
+   * The last slot of this instance that an anchor covers, or null if the anchor's page is invalid. Does not
+   * verify the anchor's certificate.
+   */
   readonly lowOf: (anchor: Anchor) => SequenceNumber | null;
-  /** Slots of probation after so many view changes (dqbft.md 4.2): 0 where there is none. */
+  /** The number of probation slots after `count` view changes, or 0 without probation (dqbft.md 4.2). */
   readonly probation: (count: number) => number;
   readonly hash: Hash;
-  /** Present where one log has many leaders: all on whose view changes a view rests. */
+  /** Present if the log has several leaders: the replicas whose view changes the NewView names. */
   readonly leadership?: Leadership;
 }
 
-/** What a log with many leaders asks the layer above when its view changes. */
+/** Questions that an instance with several leaders asks the layer above during a view change. */
 export interface Leadership {
-  /** Whether a replica had better not lead, never this one itself: the next view does without its view change, if there are enough others. */
+  /**
+   * Whether a replica should not lead; never true of this replica. The next NewView omits that replica's view
+   * change if there are enough others.
+   */
   doubts(replica: ReplicaId): boolean;
-  /** Whether this NewView is the only one by which a correct replica enters its view. It is not entered before. */
+  /** Whether this NewView is agreed to be the only one for its view. The view is not entered before that. */
   isAgreed(view: View, newView: Digest): boolean;
 }
 
@@ -178,8 +210,9 @@ export interface AgreementContext extends InstanceAddress {
   readonly superior: Superior;
   readonly parameters: AgreementParameters;
   /**
-   * Replicas that have left an instance waiting for their part lately: one set for all instances of this replica, so that it waits for
-   * a dead one once, and not once in each. Only a hint: who is in it wrongly costs messages, and nothing else.
+   * Replicas that recently kept an instance waiting. All instances of this replica share the set, so that a
+   * dead peer causes one timeout rather than one per instance. Only a hint: a wrong entry costs extra
+   * messages.
    */
   readonly silent: Set<ReplicaId>;
 }
@@ -191,11 +224,11 @@ export interface AgreementProtocol {
   /** Whether votes go to the primary alone. Another replica can then collect them instead, by sending a Pull to all. */
   readonly primaryCollects?: boolean;
   create(context: AgreementContext): Agreement;
-  /** What must hold for the message to be authentic, or null if it is none of this protocol's. */
+  /** The checks that authenticate the message, or null if it does not belong to this protocol. */
   checks(address: InstanceAddress, message: Message): readonly Check[] | null;
 }
 
-/** The primary of a view of an instance: from its home on, one replica after the other. */
+/** The primary of a view: the instance's home in view 0, then round robin. */
 export function primaryOf(
   address: { readonly home: ReplicaId; readonly faults: { readonly n: number } },
   view: View,
@@ -203,21 +236,27 @@ export function primaryOf(
   return (address.home + view) % address.faults.n;
 }
 
-/** `c(x)` of dqbft.md 4.2: view changes fade as probations' worth of slots are decided; without probation nothing does. */
+/**
+ * `c(x)` of dqbft.md 4.2: the view change count, reduced by one for each probation length of slots decided
+ * after the probation ended. Without probation the count is not reduced.
+ */
 export function faded({ maximum, count, extension }: Standing, reached: SequenceNumber): number {
   const length = extension - maximum;
   if (length <= 0) return count;
   return Math.max(0, count - Math.floor(Math.max(0, reached - extension) / length));
 }
 
-/** Hands a vote to an instance. False if the instance is where it was: most votes are only counted, and the layer above need not look. */
+/**
+ * Passes a vote to an instance and returns whether its view or progress changed. Most votes change neither,
+ * so the layer above can skip its own work.
+ */
 export function movesByVote(agreement: Agreement, from: ReplicaId, vote: Message): boolean {
   const { view, active, known, decided } = agreement;
   agreement.receive(from, vote);
   return hasMoved(agreement, { view, active, known, decided });
 }
 
-/** The same for the result of a job. */
+/** Like {@link movesByVote}, for the result of a job. */
 export function movesByResult(agreement: Agreement, ticket: Ticket, result: JobResult): boolean {
   const { view, active, known, decided } = agreement;
   agreement.complete(ticket, result);

@@ -1,11 +1,11 @@
 import type { ReplicaId, SequenceNumber } from "../kernel/ids.ts";
 
-/** Who proposes in this slot, where these replicas lead one log together. */
+/** The leader that proposes in slot `seq`, when `leaders` take turns in one log. */
 export function leaderAt(leaders: readonly ReplicaId[], seq: SequenceNumber): ReplicaId {
   return leaders[(seq - 1) % leaders.length] as ReplicaId;
 }
 
-/** The first slot after this one that is the replica's; infinite if it does not lead. */
+/** The first slot after `after` in which `replica` proposes, or infinity if it is not a leader. */
 export function nextTurn(
   leaders: readonly ReplicaId[],
   replica: ReplicaId,

@@ -6,9 +6,9 @@ import { viewChecks } from "../shared/trusted/checks.ts";
 import { slotClaim } from "./claims.ts";
 
 /**
- * What must hold for a message to be authentic; null if it is none of this protocol's, or of no possible form. Who may
- * propose is decided by the role: only the individual certificate of the view's primary makes a Prepare
- * (linear-hybster.md 2). A CommitSig is authentic by its channel; its share is checked when shares are combined.
+ * Returns the checks that authenticate a message, or null if it is malformed or not of this protocol. A
+ * Prepare needs the individual certificate of the view's primary (linear-hybster.md 2). A CommitSig is
+ * authenticated by its channel, and its share is verified when shares are combined.
  */
 export function checks(address: InstanceAddress, message: Message): readonly Check[] | null {
   if (message instanceof Proposal && message.kind === MessageKind.Prepare) {

@@ -3,7 +3,7 @@ import type { SlotClaim } from "../../wire/claim.ts";
 import type { Proposal, SlotContent } from "../../wire/messages.ts";
 import { Writer } from "../../wire/writer.ts";
 
-const SLOT_TAG = 0x4c48; // "LH": no message of another kind is one of these.
+const SLOT_TAG = 0x4c48; // "LH": separates these claims from those of other message kinds.
 
 /**
  * `T = ("LH", v, o, d, x)` at `[v|o]` (linear-hybster.md 2): phase-free, so that the Prepare doubles as the primary's
@@ -20,7 +20,7 @@ export function slotClaim(instance: InstanceId, content: SlotContent): SlotClaim
   };
 }
 
-/** The same of a proposal, which remembers it. */
+/** The {@link slotClaim} of a proposal, cached on the proposal. */
 export function claimOf(instance: InstanceId, proposal: Proposal): SlotClaim {
   const known = proposal.claim as SlotClaim | null;
   if (known?.type === "slot" && known.instance === instance) return known;

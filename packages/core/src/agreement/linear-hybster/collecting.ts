@@ -9,15 +9,15 @@ import type { ViewPosition } from "../shared/trusted/view-position.ts";
 import { slotClaim } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
-/** So many slots ago a peer may have signed last and still count as one that signs. */
+/** A peer counts as an active signer if it sent a share within this many slots. */
 const LATELY = 8;
 
-/** The work of a collector: shares into commit certificates (linear-hybster.md 4). */
+/** The collector's role: combines shares into commit certificates (linear-hybster.md 4). */
 export class Collecting {
   readonly #context: AgreementContext;
   readonly #place: ViewPosition;
   readonly #committed: (commit: Certificate) => void;
-  /** The last slot of which each peer has sent us its share; kept where who signs needs no certificate of ours. */
+  /** The last slot for which each peer sent a share. Kept only if two shares are a quorum (`pairDecides`). */
   readonly #shared = new Map<ReplicaId, SequenceNumber>();
 
   constructor(context: AgreementContext, place: ViewPosition, committed: (commit: Certificate) => void) {
@@ -26,7 +26,10 @@ export class Collecting {
     this.#committed = committed;
   }
 
-  /** A share in the base view, unverified: the one result is verified (dependencies: 151 times cheaper). */
+  /**
+   * Stores a share of the base view unverified. Only the combined result is verified, which is far cheaper
+   * (dependencies: 151 times cheaper).
+   */
   onCommitSig(from: ReplicaId, slot: Slot, vote: Vote): void {
     slot.collecting = true;
     if (this.#context.faults.pairDecides) this.#shared.set(from, slot.seq);
@@ -34,7 +37,10 @@ export class Collecting {
     this.combine(slot);
   }
 
-  /** Who was sent shares collects; and whoever signs, where the primary's share and its own are a quorum. */
+  /**
+   * Combines a quorum of shares if this replica is a collector of the slot. If two shares are a quorum, every
+   * replica combines its own share with the primary's.
+   */
   combine(slot: Slot): void {
     const { faults, instance, port } = this.#context;
     if (!faults.pairDecides && !this.#isCollector(slot)) return;
@@ -65,7 +71,10 @@ export class Collecting {
     return slot.collecting || this.#place.primary(this.#place.baseView) === this.#context.self;
   }
 
-  /** Where a pair decides, whoever has signed of late makes the certificate itself: it is for the others. */
+  /**
+   * Sends the certificate to all peers. If two shares are a quorum, skips the active signers, because they
+   * build the certificate themselves.
+   */
   #publish(commit: Certificate): void {
     const { self, faults, port } = this.#context;
     if (!faults.pairDecides) return port.broadcast(commit);

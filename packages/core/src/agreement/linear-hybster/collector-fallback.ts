@@ -5,11 +5,14 @@ import { type AgreementContext, primaryOf } from "../agreement.ts";
 import { type CatchUpRules, sendProposal } from "../shared/catch-up.ts";
 import type { Slot } from "./slot.ts";
 
-/** Collectors, one after the other: who gets our shares, and who is asked for what they make of them (linear-hybster.md 4). */
+/**
+ * Chooses the collectors that get this replica's shares and Pulls, and falls back to further collectors when
+ * a slot stalls (linear-hybster.md 4).
+ */
 export class CollectorFallback implements CatchUpRules<Slot> {
   readonly #context: AgreementContext;
   readonly #place: { readonly baseView: View };
-  /** Rank of the collector that gave us the last certificate: it gets our next share. */
+  /** Rank of the collector that gets the next share: one that recently sent a certificate. */
   #lead = 0;
 
   constructor(context: AgreementContext, place: { readonly baseView: View }) {
@@ -17,32 +20,40 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     this.#place = place;
   }
 
-  /** The base has moved: other collectors. */
+  /** Returns to rank 0, because a new base view has different collectors. */
   rebase(): void {
     this.#lead = 0;
   }
 
-  /** A certificate came, the first of its slot or not. Of several that serve, the lowest rank: all come to agree on it. */
+  /**
+   * Updates the preferred collector when a certificate arrives. If several collectors send one, the lowest
+   * rank wins, so that all replicas converge on the same collector.
+   */
   onServed(from: ReplicaId, { view }: Certificate, first: boolean): void {
     const { n, f, pairDecides } = this.#context.faults;
-    // Where a pair decides, the primary alone needs our share: who signs makes the certificate itself.
+    // If two shares are a quorum, only the primary needs the share: backups build their own certificates.
     if (pairDecides || view !== this.#place.baseView) return;
     const rank = (from - primaryOf(this.#context, view) + n) % n;
     if (rank < this.#lead || (first && rank <= f)) this.#lead = rank;
   }
 
-  /** Our share for the collector that served us last. */
+  /** Sends this replica's share to the preferred collector. */
   sendShare(slot: Slot): void {
     this.#sendShare(slot, this.#lead);
   }
 
-  /** Our share for the collector of this rank; our own bucket has it already. */
+  /**
+   * Sends the share to the collector of this rank, unless that is this replica, whose slot has it already.
+   */
   #sendShare(slot: Slot, rank: number): void {
     const collector = this.#collector(rank);
     if (collector !== this.#context.self) this.#context.port.send(collector, ownVote(slot));
   }
 
-  /** linear-hybster.md 4, onPull: the Commit if held, any role; else our own share, if issued; and the Prepare. */
+  /**
+   * linear-hybster.md 4, onPull. Sends the Prepare (if `values`) and the Commit, or else this replica's
+   * share. Returns the number of value bytes sent.
+   */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     const { proposal, shown, commit, share } = slot;
     const bytes = values ? sendProposal(this.#context.port, to, shown) : 0;
@@ -52,9 +63,10 @@ export class CollectorFallback implements CatchUpRules<Slot> {
   }
 
   /**
-   * The fallback: share and Pull to the collectors in groups that double, ranks 1, 2 and 3, 4 to 7, and so on; past rank f to
-   * everybody, again and again. Pulling from all is needed: faulty low ranks may serve all but one, who may be the only
-   * correct collector (linear-hybster.md 4).
+   * Retries a stalled slot. Sends the share to groups of collectors that double with each tick (rank 1, ranks
+   * 2 and 3, 4 to 7, and so on) and pulls from all ranks so far. Past rank f, broadcasts both on every tick.
+   * Pulling from all is necessary: faulty collectors may serve every replica but the only correct collector
+   * (linear-hybster.md 4).
    */
   help(slot: Slot, age: number): void {
     const { f } = this.#context.faults;
@@ -69,7 +81,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     for (let rank = 0; rank <= last; rank += 1) {
       const collector = this.#collector(rank);
       if (collector === this.#context.self) continue;
-      // Rank 0 stands for the one that was tried first, whichever it was.
+      // If the share first went to another collector, rank 0 has not had it yet.
       const due = rank >= first || (age === 1 && rank === 0 && this.#lead > 0);
       if (slot.share !== null && due) this.#sendShare(slot, rank);
       this.#context.port.send(collector, pull);

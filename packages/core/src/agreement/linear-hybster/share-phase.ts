@@ -34,7 +34,9 @@ export class SharePhase implements Phase<Slot> {
     return new Proposal({ ...draft, share, certificate });
   }
 
-  /** The share is not covered by the certificate: only from the primary itself is it the primary's word. */
+  /**
+   * Counts the Prepare's share only if the primary itself sent it, because the certificate does not cover it.
+   */
   onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (from === this.#primary) slot.addShare(from, proposal.digest, proposal.share);
   }
@@ -53,7 +55,7 @@ export class SharePhase implements Phase<Slot> {
     this.#collecting.combine(slot);
   }
 
-  /** A share of the base view: those of others are of no use here. */
+  /** Collects a share of the base view. Shares of other views are not counted. */
   onVote(from: ReplicaId, vote: Vote): void {
     const { context, place, slots } = this.#around;
     const { view, seq } = vote;
@@ -62,7 +64,7 @@ export class SharePhase implements Phase<Slot> {
     if (!slots.contains(seq)) return context.port.report(from, Misbehaviour.OutsideWatermarks);
     const slot = slots.claim(seq);
     if (slot.commit !== null) return;
-    // Whoever signed has the Prepare. We do not: the one that was for us is lost, and nothing else would tell us.
+    // The voter has a Prepare that this replica lacks. The share may be the only sign that it was lost.
     if (slot.proposal === null && this.#primary !== context.self) this.#around.pursue(seq);
     this.#collecting.onCommitSig(from, slot, vote);
   }

@@ -4,7 +4,7 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Proposal } from "../../wire/messages.ts";
 import { TrustedSlot } from "../shared/trusted/slot.ts";
 
-/** What a replica keeps of one order number. */
+/** Linear Hybster's state for one sequence number. */
 export class Slot extends TrustedSlot {
   /** A peer has sent us its share: we are a collector of this slot. */
   collecting = false;
@@ -26,7 +26,7 @@ export class Slot extends TrustedSlot {
     this.#shares.condemn([culprit]);
   }
 
-  /** The shares that support the proposal, in the order of their signers, once there may be so many; none before. */
+  /** The shares for the proposal in order of signer, or an empty list while a quorum is not yet possible. */
   supporting(quorum: number): Share[] {
     return this.proposal === null ? [] : this.#shares.supporting(this.proposal.digest, quorum);
   }

@@ -4,7 +4,7 @@ import { sendProposal } from "../shared/catch-up.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Slot } from "./slot.ts";
 
-/** What peers get who missed something: our own messages, and values, which speak for themselves (pbft.md 10.4). */
+/** Retransmits for stalled slots: only this replica's own votes, and signed proposals (pbft.md 10.4). */
 export class Answers {
   readonly #instance: Instance<Slot>;
 
@@ -23,13 +23,15 @@ export class Answers {
     return bytes;
   }
 
-  /** A slot waits: what we said of it goes out again, and everybody is asked. */
+  /** Retransmits this replica's messages for a stalled slot and pulls from all replicas. */
   help(slot: Slot): void {
     this.#resend(slot);
     this.#instance.context.port.broadcast(new Pull(slot.seq, slot.seq, needsValue(slot)));
   }
 
-  /** What we said to all, with the header alone: who lacks the value asks for it. */
+  /**
+   * Rebroadcasts this replica's votes and its proposal's header. A replica that lacks the value will pull it.
+   */
   #resend(slot: Slot): void {
     const { port } = this.#instance.context;
     const { proposal } = slot;
@@ -43,12 +45,12 @@ export class Answers {
   }
 }
 
-/** A slot that is decided and waits lacks its value. */
+/** Whether a stalled slot lacks its value, which is always so if the slot is already decided. */
 function needsValue({ decision, proposal }: Slot): boolean {
   return decision !== null || proposal === null || proposal.value === null;
 }
 
-/** "This digest is decided here." */
+/** The message by which a replica states that it has decided `digest` at `seq`. */
 export function claimOf(seq: SequenceNumber, digest: string): Vote {
   return new Vote({ kind: MessageKind.PbftDecided, view: 0, seq, digest, share: NOTHING });
 }

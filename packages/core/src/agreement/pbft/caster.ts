@@ -11,7 +11,7 @@ import type { Authentication } from "./checks.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
-/** Sends votes of ours to all, signed if this variant wants that. */
+/** Broadcasts this replica's votes, signing them first in the signature variant. */
 export class Caster {
   readonly #authentication: Authentication;
   readonly #instance: Instance<Slot>;

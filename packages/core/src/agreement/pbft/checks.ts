@@ -20,13 +20,15 @@ import { identity, newViewChecks, proposalChecks } from "../shared/untrusted/che
 import { headerClaim } from "../shared/untrusted/claims.ts";
 import { commitClaim, prepareClaim, viewChangeClaim } from "./claims.ts";
 
-/** Who answers for a message: the channel that it came through, or a signature that can be shown to others. */
+/** How messages are authenticated: by their channel, or by a signature that other replicas can verify too. */
 export type Authentication = "mac" | "signature";
 
 /** Messages that are authentic by their channel in both variants. */
 const PLAIN = [PbftViewChangeAck, Pull, PbftStatus, FetchStatement, FetchBodies, Body, FetchNewView];
 
-/** What must hold for a message of PBFT to be authentic beyond its channel; null if it is none, or none of this variant. */
+/**
+ * The checks that authenticate a PBFT message beyond its channel; null if it is not valid in this variant.
+ */
 export function checks(
   authentication: Authentication,
   address: InstanceAddress,
@@ -40,7 +42,7 @@ export function checks(
   return signedChecks(address, message);
 }
 
-/** Of messages that are signed in both variants, and of those that never are. */
+/** The checks for messages that both variants treat alike: always signed, or never signed. */
 function signedChecks(address: InstanceAddress, message: Message): readonly Check[] | null {
   if (message instanceof Proposal) return proposalChecks(address, message);
   if (message instanceof Certificate) return evidenceChecks(address, message);
@@ -66,7 +68,9 @@ function voteChecks(
   return [identity(opened.signer, claim, opened.signature)];
 }
 
-/** One correct replica, at least, has sent Commit: what `f + 1` of them say any of them may say (dqbft.md H30). */
+/**
+ * Evidence needs `f + 1` commit statements, which prove that a correct replica sent Commit (dqbft.md H30).
+ */
 function evidenceChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {
   if (message.kind !== MessageKind.PbftEvidence) return null;
   const statements = decodeStatements(message);
@@ -103,7 +107,10 @@ function viewChangeChecks(
   return checksOfAll;
 }
 
-/** A pre-prepare's header and enough signed Prepares: not the primary's, whose pre-prepare is its Prepare (pbft.md 12.4). */
+/**
+ * A prepared certificate needs the pre-prepare's header and quorum − 1 signed Prepares of backups. The
+ * pre-prepare counts as the primary's Prepare (pbft.md 12.4).
+ */
 function preparedChecks(address: InstanceAddress, prepared: PreparedCertificate): readonly Check[] | null {
   const { instance, faults } = address;
   const primary = primaryOf(address, prepared.view);
@@ -115,7 +122,7 @@ function preparedChecks(address: InstanceAddress, prepared: PreparedCertificate)
   return [header, ...votes.map(({ signer, signature }) => identity(signer, claim, signature))];
 }
 
-/** In ascending order of signers, all of them replicas of the cluster. */
+/** Whether the signers are replicas of the cluster in strictly ascending order. */
 function distinct(signed: readonly Pick<Signed, "signer">[], n: number): boolean {
   return signed.every(({ signer }, i) => signer < n && signer > (signed[i - 1]?.signer ?? -1));
 }

@@ -22,7 +22,9 @@ export function commitClaim(instance: InstanceId, subject: SlotDigest): Statemen
   return voteClaim(instance, Tag.Commit, subject);
 }
 
-/** Of its digest: its certificates are many, and signers take short messages only. */
+/**
+ * The claim of a view change. It covers a digest of the content, because signers accept only short messages.
+ */
 export function viewChangeClaim({ instance, hash }: Signing, message: PbftViewChange): StatementClaim {
   return statement(instance, new Writer(34).u16(Tag.ViewChange).digest(hash(viewChangeContent(message))));
 }

@@ -3,7 +3,7 @@ import type { PbftViewChange } from "../../wire/pbft.ts";
 import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
 import type { Authentication } from "./checks.ts";
 
-/** What a decision on a new view depends on, besides the view changes. */
+/** The inputs of the new-view decision procedure other than the view changes. */
 export interface Rules extends Ground {
   readonly authentication: Authentication;
 }
@@ -45,10 +45,13 @@ function reportOf(change: PbftViewChange): Report {
   return { prepared: new Map(change.prepared.map((each) => [each.seq, each])), preprepared };
 }
 
-/** A: prepared, as far as `f + 1` say and a quorum does not contradict. B: a quorum has prepared nothing. */
+/**
+ * The safe digests for a slot. Condition A admits a prepared digest that `f + 1` replicas pre-prepared and a
+ * quorum does not contradict. Condition B admits the no-op if a quorum has prepared nothing.
+ */
 function admit(reports: readonly Report[], seq: SequenceNumber, rules: Rules): readonly Digest[] {
   const { authentication, faults, noop } = rules;
-  // With proofs, the highest view is what counts.
+  // With signed prepared certificates, the one of the highest view wins.
   if (authentication === "signature") return [claims(reports, seq)[0]?.digest ?? noop];
   const found: Digest[] = [];
   for (const { digest, view } of claims(reports, seq)) {
@@ -65,7 +68,7 @@ function admit(reports: readonly Report[], seq: SequenceNumber, rules: Rules): r
   return found;
 }
 
-/** What was prepared at this slot, as the view changes say: highest view first. */
+/** The digests that the view changes report as prepared at this slot, highest view first. */
 function claims(
   reports: readonly Report[],
   seq: SequenceNumber,

@@ -27,7 +27,12 @@ import type { Slot } from "./slot.ts";
 import { Statements } from "./statements.ts";
 import { PbftChanges } from "./view-changes.ts";
 
-/** Prepare and Commit among all, and what decides without them (pbft.md 4 and 12.5). */
+/**
+ * PBFT's voting phase (pbft.md 4 and 12.5). `onAccepted` broadcasts a backup's Prepare. With a quorum of
+ * Prepares, `#checkPrepared` persists the prepared certificate and broadcasts a Commit. With a quorum of
+ * Commits, `#checkCommitted` decides. A replica that missed the votes decides on `f + 1` PbftDecided
+ * messages.
+ */
 export class NormalCase implements Phase<Slot, PbftViewChange> {
   readonly changes: PbftChanges;
   readonly #authentication: Authentication;
@@ -88,12 +93,15 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     }
   }
 
-  /** A trade of liveness only (pbft.md 7): A2 gets harder. */
+  /**
+   * Limits the digests in `Q` per slot. This affects only liveness: condition A2 gets harder to meet (pbft.md
+   * 7).
+   */
   mayAccept({ preprepared }: Slot, { digest }: Proposal): boolean {
     return preprepared.size < DIGESTS_PER_SLOT_MAX || preprepared.has(digest);
   }
 
-  /** Entered into `Q` before the Prepare leaves (pbft.md 3). */
+  /** Adds the proposal to `Q` before the Prepare is sent (pbft.md 3). */
   onAccepted(slot: Slot, proposal: Proposal): void {
     slot.preprepared.set(proposal.digest, proposal.view);
     if (!this.#instance.leads(slot.seq)) this.#sendPrepare(slot, proposal);
@@ -133,7 +141,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     }
   }
 
-  /** After a restart: says again what we said in the present view. */
+  /** Resends this replica's votes of the current view after a restart. */
   repeat(slot: Slot): void {
     const { proposal, prepared, decision } = slot;
     const { view } = this.#instance;
@@ -144,15 +152,15 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     if (prepared !== null && prepared.view === view) this.#sendCommit(slot, prepared);
   }
 
-  // With signatures a vote is its signer's, whoever passed it on.
+  // In the signature variant, a vote counts for its signer, whichever replica relayed it.
   #onVote(from: ReplicaId, vote: Vote): void {
     const { slots, low, view, active } = this.#instance;
     if (vote.seq <= low) return;
-    // No fault: the stable checkpoint of whoever sends it may be newer than ours.
+    // This is not misbehaviour: the sender may have a newer stable checkpoint.
     if (!slots.contains(vote.seq)) return this.#around.pursue(vote.seq);
     const sender = this.#authentication === "mac" ? from : (openShare(vote.share)?.signer ?? from);
     if (vote.view > view || (vote.view === view && !active)) this.#around.ahead(from, vote.view);
-    // A quorum's Commits decide, of whatever view they are: a replica that has left alone learns what the others decide.
+    // Commits of any view count, so a replica that left its view alone still learns the decisions.
     if (vote.kind === MessageKind.PbftCommit) return this.#onCommit(sender, slots.claim(vote.seq), vote);
     if (vote.view < view) return;
     const slot = slots.claim(vote.seq);
@@ -162,7 +170,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   #onPrepare(sender: ReplicaId, slot: Slot, vote: Vote): void {
     const { context } = this.#instance;
     const { port } = context;
-    // The pre-prepare is the primary's Prepare (pbft.md 12.4). Where many lead, who does is known when its proposal is.
+    // The pre-prepare counts as the primary's Prepare (pbft.md 12.4). With several leaders, the slot's leader
+    // may not be known yet, so no sender is rejected.
     const isPrimary = sender === this.#instance.primaryOf(vote.view);
     if (isPrimary && context.leadership === undefined) return port.report(sender, Misbehaviour.NotForUs);
     const counted = slot.prepares.add(sender, vote);
@@ -173,7 +182,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#checkPrepared(slot);
   }
 
-  /** Who votes for another digest has another proposal of the primary, or lies: with ours it can prove that there are two. */
+  /**
+   * Sends the proposal's header to a replica that voted for another digest. Unless that replica lies, it can
+   * then prove that the primary equivocated.
+   */
   #compare(sender: ReplicaId, { proposal }: Slot, { view, digest }: Vote): void {
     if (proposal === null || proposal.view !== view || proposal.digest === digest) return;
     if (proposal.certificate.length > 0 && !this.#instance.leads(proposal.seq)) {
@@ -190,7 +202,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#checkCommitted(slot);
   }
 
-  /** `f + 1` replicas that say so include a correct one (pbft.md 12.5). */
+  /** Decides once `f + 1` replicas, and so a correct one, report the same decision (pbft.md 12.5). */
   #onDecided(from: ReplicaId, claim: Vote): void {
     const { slots, low, context } = this.#instance;
     if (claim.view !== 0 || claim.seq <= low) return;
@@ -221,7 +233,11 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#sendCommit(slot, slot.prepared);
   }
 
-  /** The proposal is a Prepare of who leads. Where many do, it may have sent another one, before we knew whose slot it is. */
+  /**
+   * Whether a quorum has prepared, counting the proposal as the leader's Prepare. With several leaders, an
+   * explicit Prepare of the leader may have been counted before the slot's leader was known, and must not
+   * count twice.
+   */
   #hasPrepares({ seq, prepares }: Slot, { view, digest }: Proposal): boolean {
     const { faults, leadership } = this.#instance.context;
     if (leadership === undefined) return prepares.count(view, digest) >= faults.quorumBeside(1);
@@ -239,7 +255,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     });
   }
 
-  /** Commits of a quorum decide, whether we have prepared or not: `f + 1` correct replicas have (pbft.md 4). */
+  /**
+   * A quorum of Commits decides even if this replica has not prepared, because `f + 1` correct replicas have
+   * (pbft.md 4).
+   */
   #checkCommitted(slot: Slot): void {
     if (slot.decision !== null) return;
     const agreed = slot.commits.reached(this.#instance.context.faults.quorum);
@@ -250,7 +269,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#around.decide(slot, decided, claimOf(slot.seq, decided.digest));
   }
 
-  /** One vote may be a lie; with `f + 1` a correct replica has the proposal (dqbft.md H22). */
+  /**
+   * Treats the slot as existing only after `f + 1` votes, which prove that a correct replica has the proposal
+   * (dqbft.md H22).
+   */
   #noticeExistence(slot: Slot): void {
     if (slot.proposal?.view === this.#instance.view) return;
     const { oneCorrect } = this.#instance.context.faults;

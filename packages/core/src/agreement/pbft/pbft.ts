@@ -5,7 +5,7 @@ import { type Authentication, checks } from "./checks.ts";
 import { NormalCase } from "./normal-case.ts";
 import { Slot } from "./slot.ts";
 
-/** Who answers for PBFT's messages. */
+/** Selects how PBFT's messages are authenticated. */
 export interface PbftOptions {
   readonly authentication: Authentication;
 }
@@ -19,7 +19,8 @@ export function pbft({ authentication }: PbftOptions): AgreementProtocol {
       new UntrustedInstance({
         context,
         makeSlot: (seq) => new Slot(seq, authentication === "signature"),
-        // A claim of one peer decides nothing: what is decided long since is had from f + 1 at once (pbft.md 10.4 and 12.5).
+        // One peer's report of a decision proves nothing, so catch-up asks f + 1 peers at once (pbft.md 10.4
+        // and 12.5).
         witnesses: context.faults.oneCorrect,
         phaseOf: (around) => new NormalCase(authentication, around),
       }),

@@ -9,15 +9,18 @@ import { commitClaim } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
 /**
- * Evidence of decisions (dqbft.md 2, H30): `f + 1` signed "I sent Commit for this digest", of any views. With signatures the
- * Commits themselves are that. With MACs a replica signs for slots of probation at once, and for others when it is asked.
+ * Collects evidence of decisions (dqbft.md 2, H30): `f + 1` signed statements "I sent Commit for this
+ * digest", of any views. In the signature variant, the Commits are the statements. With MACs, a replica signs
+ * a statement at once for slots on probation, and for other slots on request.
  */
 export class Statements {
   readonly #authentication: Authentication;
   readonly #instance: Instance<Slot>;
   /** Slots whose evidence the layer above waits for. */
   readonly #wanted = new Set<SequenceNumber>();
-  /** Slots that we are just signing a statement for: who else asks asks again. */
+  /**
+   * Slots whose statement is being signed. Further requests are dropped meanwhile, and their senders retry.
+   */
   readonly #signing = new Set<SequenceNumber>();
 
   constructor(authentication: Authentication, instance: Instance<Slot>) {
@@ -31,7 +34,7 @@ export class Statements {
     else if (slot.seq <= standing.extension) this.#sign(slot, commit, null);
   }
 
-  /** A Commit that is its own statement. */
+  /** Records a signed Commit as a commit statement. */
   onSignedCommit(slot: Slot, commit: Vote): void {
     const opened = openShare(commit.share);
     if (opened === null) return;
@@ -53,7 +56,7 @@ export class Statements {
     else if (slot.ownCommit !== null) this.#sign(slot, slot.ownCommit, from);
   }
 
-  /** The evidence, if it is here; else it is asked for, and will be here soon if the slot is decided. */
+  /** Returns the evidence of a decided slot. If it is incomplete, requests statements and returns null. */
   evidence(seq: SequenceNumber): Evidence | null {
     const { slots, context } = this.#instance;
     const slot = slots.find(seq);
@@ -67,7 +70,7 @@ export class Statements {
     return null;
   }
 
-  /** Asks again for what has not come. */
+  /** Requests statements again for the slots whose evidence is still missing. */
   tick(): void {
     for (const seq of this.#wanted) {
       const slot = this.#instance.slots.find(seq);
@@ -87,7 +90,7 @@ export class Statements {
     this.#instance.context.port.broadcast(new FetchStatement(slot.seq));
   }
 
-  /** To one peer, or to all. */
+  /** Signs a commit statement and sends it to `to`, or to all replicas if `to` is null. */
   #sign(slot: Slot, commit: Vote, to: ReplicaId | null): void {
     const { context, jobs, self } = this.#instance;
     const { view, seq, digest } = commit;
@@ -104,7 +107,7 @@ export class Statements {
     });
   }
 
-  /** One of each signer: of the decided digest, once that is known. */
+  /** Keeps one statement per signer, and replaces it only with one for the decided digest. */
   #add(slot: Slot, statement: CommitStatement): void {
     if (slot.evidence !== null) return;
     const before = slot.statements.get(statement.signer);

@@ -26,7 +26,10 @@ const KINDS = {
   state: MessageKind.PbftViewState,
 } as const;
 
-/** A view change can be large, and a new primary needs the digest of its own one for each that it gets. */
+/**
+ * Caches digests: a view change can be large, and a new primary needs the digest of its own view change each
+ * time another arrives.
+ */
 const DIGESTS = new WeakMap<PbftViewChange, Digest>();
 
 /** How PBFT changes views: with MACs by vouching, with signatures by proofs (pbft.md 7 and 8). */
@@ -66,7 +69,7 @@ export class PbftChanges implements ChangeRules<PbftViewChange> {
       const digests = [...slot.preprepared].sort(([a], [b]) => (a < b ? -1 : 1));
       for (const [digest, of] of digests) preprepared.push({ seq: slot.seq, digest, view: of });
     }
-    // Deviation: the new view's maximum is not known yet, so what is decided here takes its place.
+    // Deviation: the new view's maximum is not known yet, so the last slot decided here is used instead.
     const count = faded(standing, decided);
     return new PbftViewChange({
       view,
@@ -116,7 +119,7 @@ export class PbftChanges implements ChangeRules<PbftViewChange> {
   }
 }
 
-/** Whether a correct replica can have sent this view change, whatever the log holds (pbft.md 7). */
+/** Whether a correct replica could have sent this view change, judged from the message alone (pbft.md 7). */
 function isValidViewChange(message: PbftViewChange, context: AgreementContext): boolean {
   const low = message.anchor === null ? 0 : context.lowOf(message.anchor);
   if (low === null) return false;
@@ -132,7 +135,7 @@ function isValidViewChange(message: PbftViewChange, context: AgreementContext): 
   );
 }
 
-/** One spelling, and a bound for each slot. */
+/** Whether `Q` is in canonical order and has at most `DIGESTS_PER_SLOT_MAX` digests per slot. */
 function isOrdered({ preprepared }: PbftViewChange): boolean {
   let digests = 0;
   return preprepared.every(({ seq, digest }, i) => {

@@ -9,10 +9,12 @@ import type { InstanceAddress } from "../agreement.ts";
 import { identity, newViewChecks, proposalChecks } from "../shared/untrusted/checks.ts";
 import { fastClaim, preparedClaim, proposalClaim, viewChangeClaim } from "./claims.ts";
 
-/** Messages that are authentic by their channel. Shares among them: they are checked when they are combined. */
+/** Messages authenticated by their channel alone. Shares are verified later, when they are combined. */
 const PLAIN = [SbftShare, Pull, PbftStatus, FetchBodies, Body, FetchNewView];
 
-/** What must hold for a message of SBFT to be authentic beyond its channel; null if it is none. */
+/**
+ * The checks that authenticate an SBFT message beyond its channel; null if it is not a valid SBFT message.
+ */
 export function checks(address: InstanceAddress, message: Message): readonly Check[] | null {
   if (message instanceof Proposal) return proposalChecks(address, message);
   if (message instanceof Certificate) return certificateChecks(address, message);
@@ -25,7 +27,7 @@ export function checks(address: InstanceAddress, message: Message): readonly Che
 
 function certificateChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {
   const claim = claimOf(address, message);
-  // Nothing signs the extension.
+  // No signature covers the extension, so it must be 0.
   if (claim === null || message.extension !== 0) return null;
   return [{ type: "certificate", claim, aggregate: message.aggregate }];
 }
@@ -43,7 +45,7 @@ function claimOf({ instance }: InstanceAddress, message: Certificate): Claim | n
   }
 }
 
-/** Every certificate and every single share in it: before anything is compared or chosen (sbft.md 10.2). */
+/** Checks every certificate and share in a view change before any of them is used (sbft.md 10.2). */
 function viewChangeChecks(address: InstanceAddress, message: SbftViewChange): readonly Check[] | null {
   const { instance, faults } = address;
   const { sender: signer, anchor, slots, signature } = message;

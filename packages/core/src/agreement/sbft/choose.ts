@@ -2,15 +2,16 @@ import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { SbftViewChange, SlotReport } from "../../wire/sbft.ts";
 import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
 
-/** What speaks for a digest, and of which view it is: the higher one wins. */
+/** A candidate digest and the view of its evidence. The candidate with the higher view wins. */
 interface Support {
   readonly view: View;
   readonly digest: Digest;
 }
 
 /**
- * What follows from exactly as many view changes as can be waited for (sbft.md 7), a pure function of them; null if there are
- * more or fewer: among more, two digests might seem to have been decided on the fast path (sbft.md 10.4).
+ * The new-view decision procedure (sbft.md 7), a pure function. Returns null unless there are exactly
+ * `faults.available` view changes: among more, two digests could both appear to have been decided on the fast
+ * path (sbft.md 10.4).
  */
 export function decide(changes: readonly SbftViewChange[], ground: Ground): Decision | null {
   const { faults, noop } = ground;
@@ -31,14 +32,14 @@ function lastOf({ slots }: SbftViewChange): SequenceNumber {
 }
 
 /**
- * The digest that may have been decided at a slot: that of the highest prepare certificate, or what so many have voted for in
- * later views; null if nothing can have been (`choose` of sbft.md 7).
+ * The digest that may have been decided at a slot: that of the highest prepare certificate, or one for which
+ * `witnesses` replicas voted in later views. Null if none can have been decided (`choose` of sbft.md 7).
  */
 export function choose(reports: readonly SlotReport[], witnesses: number): Digest | null {
   const slow = preparedIn(reports);
   const fast = votedIn(reports, witnesses);
   if (fast === null) return slow?.digest ?? null;
-  // Of the same view, the certificate counts (sbft.md 10.1).
+  // If both are of the same view, the prepare certificate wins (sbft.md 10.1).
   return slow !== null && slow.view >= fast.view ? slow.digest : fast.digest;
 }
 
@@ -50,7 +51,7 @@ function preparedIn(reports: readonly SlotReport[]): Support | null {
   return highest;
 }
 
-/** The one digest that enough have voted for; of their views the lowest, leaving out who is not needed. */
+/** The digest with at least `witnesses` votes, and the lowest view among its `witnesses` newest votes. */
 function votedIn(reports: readonly SlotReport[], witnesses: number): Support | null {
   const views = new Map<Digest, View[]>();
   for (const { fast } of reports) {

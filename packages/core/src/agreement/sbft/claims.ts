@@ -16,14 +16,14 @@ export function fastClaim(instance: InstanceId, subject: SlotDigest): FastClaim 
   return { type: "fast", instance, message: contentOf(Tag.Proposal, subject) };
 }
 
-/** `h` under tau: a quorum does. */
+/** `h` under tau: a quorum has the proposal, and has voted for nothing else in its view. */
 export function proposalClaim(instance: InstanceId, subject: SlotDigest): VoteClaim {
   return { type: "vote", instance, message: contentOf(Tag.Proposal, subject) };
 }
 
 /**
- * `h2`: a quorum holds a prepare certificate. Deviation: it speaks of slot and digest, not of the certificate's bytes, as those of
- * two collectors may differ in who signed.
+ * `h2`: a quorum holds a prepare certificate. Deviation: the claim covers slot and digest rather than the
+ * certificate's bytes, because the certificates of two collectors may have different signers.
  */
 export function preparedClaim(instance: InstanceId, subject: SlotDigest): VoteClaim {
   return { type: "vote", instance, message: contentOf(Tag.Prepared, subject) };
@@ -33,7 +33,7 @@ export function viewChangeClaim(instance: InstanceId, { digest }: SbftViewChange
   return statement(instance, new Writer(34).u16(Tag.ViewChange).digest(digest));
 }
 
-/** The same bytes for all signers. */
+/** The signed bytes, which are the same for all signers so that shares can be combined. */
 function contentOf(tag: number, { view, seq, digest }: SlotDigest): Uint8Array {
   return new Writer(46).u16(tag).u48(view).u48(seq).digest(digest).finish();
 }

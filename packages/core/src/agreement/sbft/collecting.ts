@@ -15,7 +15,7 @@ const WAIT_TIMER: TimerId = 4;
 /** Ticks after which the wait for the one missing share of the fast path counts as long. */
 const LONG_WAIT_TICKS = 3;
 
-/** What comes of shares. */
+/** Callbacks for the certificates that this collector builds. */
 export interface CollectingEvents {
   /** A prepare certificate was made here, and sent to all. */
   prepared(prepare: Certificate): void;
@@ -23,13 +23,16 @@ export interface CollectingEvents {
   decided(slot: Slot, proof: Certificate): void;
 }
 
-/** The work of a collector: shares into certificates, by the fast path if all come in time, else by the slow one (sbft.md 4). */
+/**
+ * The collector's role: combines shares into certificates, on the fast path if enough shares arrive in time
+ * and otherwise on the slow path (sbft.md 4).
+ */
 export class Collecting {
   readonly #around: Around<Slot>;
   readonly #instance: Instance<Slot>;
   readonly #events: CollectingEvents;
   readonly #patience: Patience;
-  /** Slots that wait for the last shares, and how many ticks they have. */
+  /** The slots that wait for the remaining fast path shares, with the ticks that each has waited. */
   readonly #waiting = new Map<SequenceNumber, number>();
   #timing = false;
 
@@ -46,7 +49,7 @@ export class Collecting {
     slot.collection ??= new Collection();
     const counted = slot.collection.shares.add(from, message);
     if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
-    // It sends it again: it does not know.
+    // A repeated share means that the sender has not learned the decision.
     if (counted === "known") return this.#answer(from, slot);
     this.#noticeLateness(from, slot, slot.collection);
     if (slot.proof !== null || message.view < this.#instance.view) return;
@@ -60,13 +63,19 @@ export class Collecting {
     return this.#instance.context.silent.has(collector) || this.#patience.late.has(collector);
   }
 
-  /** A slot of this collector has waited for a pull delay. A late proof ends its silence, and only a timely share its lateness. */
+  /**
+   * Marks a collector as silent and late after one of its slots has stalled. Any proof from it clears the
+   * silent mark, but only a timely share clears the late mark.
+   */
   onOverdue(collector: ReplicaId): void {
     this.#instance.context.silent.add(collector);
     this.#patience.late.add(collector);
   }
 
-  /** The primary's share travels with its proposal, so it is in time however slow the primary is. */
+  /**
+   * Updates whether a share's sender is late. The primary is exempt: its share travels with its proposal, so
+   * it is in time however slow the primary is.
+   */
   #noticeLateness(from: ReplicaId, { proof }: Slot, { afterManyMisses }: Collection): void {
     const instance = this.#instance;
     if (from === instance.self || from === instance.primaryOf(instance.view)) return;
@@ -76,8 +85,8 @@ export class Collecting {
   }
 
   /**
-   * Who votes for another digest has another proposal of the primary, or lies: with ours it can prove that there are two. Our own vote
-   * can only differ if the disk has changed it.
+   * Sends the proposal's header to a replica that voted for another digest. Unless that replica lies, it can
+   * then prove that the primary equivocated. This replica's own vote differs only after disk corruption.
    */
   #compare(from: ReplicaId, { proposal }: Slot, { view, digest }: SbftShare): void {
     const { self, isPrimary, context } = this.#instance;
@@ -94,7 +103,7 @@ export class Collecting {
     if (counted === "counted") this.#conclude(slot, slot.collection);
   }
 
-  /** Goes on as far as the shares allow. */
+  /** Builds the fast path proof or the prepare certificate if the shares allow it. */
   collect(slot: Slot): void {
     const { view, active, context } = this.#instance;
     const { collection, seq } = slot;
@@ -107,7 +116,7 @@ export class Collecting {
     if (this.#mayHurry(slot, collection)) this.#combinePrepare(slot, collection, subject);
   }
 
-  /** Says again what we have collected of a slot that does not move on. */
+  /** Rebroadcasts the prepare certificate that this collector built for a stalled slot. */
   repeat({ collection }: Slot): void {
     const { view, context } = this.#instance;
     if (collection?.made?.view === view) context.port.broadcast(collection.made);
@@ -120,11 +129,11 @@ export class Collecting {
     // A late replica is in time for its own proposals, which says nothing about other slots.
     if (this.#patience.late.has(this.#instance.primaryOf(view))) return;
     this.#patience.hit();
-    // There is a prepare certificate: who collected had given up, and both paths were paid for.
+    // A prepare certificate shows that a collector stopped waiting too early, so both paths were run.
     if (prepared?.view === view) this.#patience.gaveUpTooSoon();
   }
 
-  /** Nothing waits any more: it was for a view that is over. */
+  /** Stops waiting for fast path shares, because their view has ended. */
   restart(): void {
     this.#waiting.clear();
     this.#rest();
@@ -151,19 +160,19 @@ export class Collecting {
     return collection.ticksForLastShare === LONG_WAIT_TICKS && this.#patience.triesSlowPath();
   }
 
-  /** The slow path begins. */
+  /** Stops waiting for the fast path and starts the slow path. */
   #giveUp(slot: Slot, collection: Collection): void {
     this.#waiting.delete(slot.seq);
     collection.hurriedView = this.#instance.view;
     this.collect(slot);
   }
 
-  /** A slot that a vote is about, if it is one of ours; who is ahead of us is asked for its view. */
+  /** The slot of a vote, or null outside the window. Asks a sender in a later view for its NewView. */
   #slotOf(from: ReplicaId, { seq, view }: { seq: SequenceNumber; view: number }): Slot | null {
     const { slots, low, active } = this.#instance;
     if (seq <= low) return null;
     if (!slots.contains(seq)) {
-      // No fault: the stable checkpoint of whoever sends it may be newer than ours.
+      // This is not misbehaviour: the sender may have a newer stable checkpoint.
       this.#around.pursue(seq);
       return null;
     }
@@ -176,21 +185,27 @@ export class Collecting {
     if (proof !== null && to !== this.#instance.self) this.#instance.context.port.send(to, proof);
   }
 
-  /** One share may be a lie; with `f + 1` a correct replica has the proposal (dqbft.md H22). */
+  /**
+   * Treats the slot as existing only after `f + 1` shares, which prove that a correct replica has the
+   * proposal (dqbft.md H22).
+   */
   #noticeExistence({ proposal, seq }: Slot, { shares }: Collection): void {
     if (proposal?.view === this.#instance.view) return;
     if (shares.size >= this.#instance.context.faults.oneCorrect) this.#around.see(seq);
     else this.#around.pursue(seq);
   }
 
-  /** Collectors of ranks 1 to c act one after the other, while nothing is heard of those before (sbft.md 1). */
+  /**
+   * Whether this replica may collect now. Ranks 1 to c act only after a delay that grows with the rank
+   * (sbft.md 1).
+   */
   #isDue({ seq, age }: Slot): boolean {
     const { context, self, view } = this.#instance;
     const rank = collectorsOf(context, view, seq).indexOf(self);
     return rank < 1 || rank > context.faults.c || age > rank;
   }
 
-  /** Whether all shares that the fast path needs are here. */
+  /** Starts combining the fast path proof if enough shares are present, and returns whether they are. */
   #combineFast(slot: Slot, collection: Collection, subject: SlotDigest): boolean {
     const { combining, culprits } = collection;
     const { context, jobs } = this.#instance;
@@ -242,7 +257,7 @@ export class Collecting {
     });
   }
 
-  /** A quorum holds a prepare certificate, of whatever view: decided. */
+  /** Builds the slow path proof once a quorum has sent commit shares in one view, whichever view that is. */
   #conclude(slot: Slot, collection: Collection): void {
     const { combining, culprits, commits } = collection;
     const { context, jobs } = this.#instance;
@@ -304,7 +319,7 @@ function certificate(
   return new Certificate({ kind, view, seq, digest, extension: 0, aggregate });
 }
 
-/** The shares for a subject, but those of culprits; `of` chooses the path. */
+/** The shares for a subject, excluding those of culprits. `of` selects the fast or the slow path's share. */
 function sharesOf<Ballot extends { readonly view: View; readonly digest: Digest }>(
   votes: Votes<Ballot>,
   { digest, view }: SlotDigest,

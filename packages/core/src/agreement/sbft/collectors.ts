@@ -3,14 +3,14 @@ import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { strideOf } from "../../kernel/stride.ts";
 import { primaryOf } from "../agreement.ts";
 
-/** Steps of this part of a circle are spread over it evenly, however many they are. */
+/** Strides of this fraction of a circle spread evenly over the circle, for any number of strides. */
 const GOLDEN_SECTION: number = (Math.sqrt(5) - 1) / 2;
 
 /**
- * Who collects the shares of a slot, in the order of ranks: c + 1 replicas, of which every slot has others, and last the primary
- * (sbft.md 1). Deviation: they take turns, in strides; a permutation drawn from a digest would leave it to luck how evenly. With strides
- * a few slots in a row meet collectors from all over the cluster: whoever has stopped is noticed at once, and not, where they are
- * neighbours, one wave of slots after the other.
+ * The collectors of a slot in order of rank: c + 1 backups that vary with the slot, and last the primary
+ * (sbft.md 1). Deviation: collectors rotate in strides, because a permutation drawn from a digest may be
+ * uneven. With strides, a few consecutive slots use collectors from all over the cluster, so stopped
+ * neighbours are detected together rather than one after the other.
  */
 export function collectorsOf(
   address: { readonly home: ReplicaId; readonly faults: FaultModel },

@@ -19,7 +19,12 @@ import type { Slot } from "./slot.ts";
 import { SbftChanges } from "./view-changes.ts";
 import { Voting } from "./voting.ts";
 
-/** Shares to collectors, and certificates from them: the fast path and the slow one (sbft.md 4). */
+/**
+ * SBFT's voting phase (sbft.md 4). `Voting` signs shares for an accepted proposal, and `#sendVote` sends them
+ * to the collectors. On the fast path, `Collecting` combines them directly into a proof. On the slow path it
+ * broadcasts a prepare certificate, `Voting` answers with commit shares, and these make the proof. Either
+ * proof decides the slot in `#decide`.
+ */
 export class NormalCase implements Phase<Slot, SbftViewChange> {
   readonly changes: SbftChanges;
   readonly votesAreLogged: boolean = true;
@@ -84,7 +89,9 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     this.#collecting.collect(slot);
   }
 
-  /** Primaries that were given up are slow to collect, too, until they show otherwise. */
+  /**
+   * Marks the abandoned primaries as silent, so they are presumed to be slow collectors until they respond.
+   */
   onLeft(): void {
     const { standing, view, self, context } = this.#instance;
     for (const over of [standing.view, view - 1]) {
@@ -99,7 +106,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     return proof === null ? null : { instance: this.#instance.context.instance, message: proof };
   }
 
-  /** What proves the decision, and its value; before there is one our own shares: who asks may collect. */
+  /**
+   * Answers a Pull with the proposal (if `values`) and the proof. Without a proof, sends this replica's
+   * shares, because the requester may be a collector. Returns the number of value bytes sent.
+   */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     const { port } = this.#instance.context;
     const { decision, proposal, proof, vote } = slot;
@@ -110,7 +120,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     return bytes;
   }
 
-  /** The collectors and the primary are asked and get our shares again, then everybody: faulty ones may serve all but one. */
+  /**
+   * Retries a stalled slot by sending a Pull and the shares, first to the collectors and the primary, then to
+   * all replicas: faulty collectors may have served every replica but one.
+   */
   help(slot: Slot, age: number): void {
     const { context, view, self } = this.#instance;
     const { proof, proposal, seq, vote } = slot;
@@ -140,7 +153,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
         const fields = { ...slow, kind: MessageKind.SbftPrepare, seq, extension: 0 };
         restorePrepared(slot, new Certificate(fields));
       }
-      // Without its share of the slow path: that view is over.
+      // The slow path share is not restored, because the vote's view has ended.
       if (fast !== null) restoreVote(slot, new SbftShare({ ...fast, seq, fast: fast.share, share: NOTHING }));
     }
   }
@@ -166,7 +179,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     else this.#voting.vote(slot, proposal);
   }
 
-  /** Of whatever view: it is final (sbft.md 10.7). */
+  /** Accepts a proof of any view, because a decision is final (sbft.md 10.7). */
   #onProof(from: ReplicaId, proof: Certificate): void {
     const { slots, low, view, context } = this.#instance;
     if (proof.seq <= low) return;
@@ -183,7 +196,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     this.#around.decide(slot, proof, proof);
   }
 
-  /** To the first c + 1 collectors; to the last at once only where the first has left some instance of ours waiting. */
+  /**
+   * Sends the shares to the c + 1 collectors, and also to the primary if the first collector is silent or
+   * late.
+   */
   #sendVote(slot: Slot): void {
     const { context, view } = this.#instance;
     const collectors = collectorsOf(context, view, slot.seq);
@@ -199,7 +215,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     else context.port.send(to, vote);
   }
 
-  /** Who lacks our proposal asks for it. */
+  /** The primary rebroadcasts its proposal's header, so that replicas that lack the proposal pull it. */
   #showHeader(proposal: Proposal | null): void {
     const { isPrimary, view, context } = this.#instance;
     if (!isPrimary || proposal === null || proposal.view !== view || proposal.certificate.length === 0)

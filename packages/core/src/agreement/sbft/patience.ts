@@ -1,18 +1,21 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 
-/** Slots in a row that have to miss the fast path before nobody waits for it; and from then on, one in so many is a probe. */
+/**
+ * After this many consecutive slots miss the fast path, collectors wait for it in only one of this many
+ * slots.
+ */
 export const MISSES_MAX = 8;
-/** Ticks that a slot waits at most: a pull delay. */
+/** Maximum number of ticks that a slot waits for the fast path. Together they equal one pull delay. */
 export const TICKS_MAX = 16;
-/** Of so many slots that wait long for a single replica, one tries the slow path. */
+/** One in this many slots that wait long for a single replica tries the slow path. */
 const LONG_WAITS_PER_TRIAL = 12;
 
 /**
- * Whether a collector that has a quorum's shares waits for the rest, and how long (sbft.md 4, 10.9). It counts slots and ticks, and
- * reads no clock: one slow replica costs the wait at eight slots, and then at one in eight. The first slot that is decided fast
- * ends that. Slots of other collectors count too, and count alike whether they say to wait less or longer: of hundreds of collectors
- * each has a slot of its own too rarely to find out by itself, and would be told to wait less far more often than longer. So all
- * instances of one replica have the same one ({@link patienceOf}).
+ * Decides whether, and how long, a collector with a quorum of shares waits for the fast path (sbft.md 4,
+ * 10.9). It counts slots and ticks and reads no clock. One slow replica delays eight slots and then one slot
+ * in eight, until a slot is decided on the fast path again. Slots of other collectors adjust the wait too, in
+ * both directions: among hundreds of collectors, each collects too rarely to adapt by itself. All instances
+ * of one replica share one `Patience` ({@link patienceOf}).
  */
 export class Patience {
   /** Peers that were overdue as collectors or whose share arrived after the whole slow path, until a share of theirs is in time. */
@@ -24,7 +27,7 @@ export class Patience {
   #ticks = 1;
   #longWaits = 0;
 
-  /** To be asked once for each slot. */
+  /** Whether to wait for the fast path. Call it once per slot, because it counts the calls. */
   waits(): boolean {
     if (this.#misses < MISSES_MAX) return true;
     this.#asked = (this.#asked + 1) % MISSES_MAX;
@@ -50,14 +53,14 @@ export class Patience {
     return this.#ticks;
   }
 
-  /** A slot was decided by the shares of all. */
+  /** Records that a slot was decided on the fast path. */
   hit(): void {
     this.#surplus = Math.max(0, this.#surplus - 1);
     this.#misses = 0;
     this.#asked = 0;
   }
 
-  /** So it was, but its collector had given up: replicas are further apart, or slower, than it thought. */
+  /** Doubles the wait, because a slot was decided on the fast path after a collector had stopped waiting. */
   gaveUpTooSoon(): void {
     this.#ticks = Math.min(TICKS_MAX, this.#ticks * 2);
   }
@@ -70,12 +73,13 @@ export class Patience {
   }
 }
 
-/** By the set of silent peers, which all instances of one replica share too. */
+/** Each replica's `Patience`, keyed by its set of silent peers, which all its instances share. */
 const PATIENCES = new WeakMap<ReadonlySet<ReplicaId>, Patience>();
 
 /**
- * The patience of the replica that has this set of silent peers. Who does not answer one instance answers none: with a patience for each,
- * every coordinator of a large cluster would have to wait in vain in eight slots of its own, and the order of all waits for each of these.
+ * The `Patience` of the replica that owns this set of silent peers. A peer that ignores one instance ignores
+ * all. With one `Patience` per instance, every coordinator would wait in vain in eight slots, and each wait
+ * would delay the global order.
  */
 export function patienceOf(silent: ReadonlySet<ReplicaId>): Patience {
   let patience = PATIENCES.get(silent);

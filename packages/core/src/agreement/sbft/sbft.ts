@@ -13,7 +13,7 @@ export const sbft: AgreementProtocol = {
     new UntrustedInstance({
       context,
       makeSlot: (seq) => new Slot(seq),
-      // Its certificates prove themselves.
+      // A certificate proves a decision by itself, so one peer suffices.
       witnesses: 1,
       phaseOf: (around) => new NormalCase(around),
     }),

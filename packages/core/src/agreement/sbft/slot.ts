@@ -7,7 +7,7 @@ import { Votes } from "../shared/votes.ts";
 /** What a collector makes of shares: a proof of the fast path, a prepare certificate, or a proof of the slow path. */
 type Product = "fast" | "prepare" | "commit";
 
-/** What a collector keeps of one order number. */
+/** A collector's state for one sequence number. */
 export class Collection {
   /** Whether the slot was decided when most recent slots had missed the fast path. */
   afterManyMisses = false;
@@ -15,27 +15,27 @@ export class Collection {
   ticksForLastShare = 0;
   readonly shares: Votes<SbftShare> = new Votes();
   readonly commits: Votes<Vote> = new Votes();
-  /** Whose shares were bad. */
+  /** For each product, the replicas whose shares were invalid. */
   readonly culprits: Record<Product, Set<ReplicaId>> = {
     fast: new Set(),
     prepare: new Set(),
     commit: new Set(),
   };
-  /** The view of which each is being made; -1 if none. */
+  /** For each product, the view for which a `combine` job is pending; -1 if none. */
   readonly combining: Record<Product, View> = { fast: -1, prepare: -1, commit: -1 };
-  /** The view in which it waits for the last shares; -1 if in none. */
+  /** The view in which the collector waits for the remaining fast path shares; -1 if none. */
   waitingView: View = -1;
-  /** The view in which it has taken the slow path; -1 if in none. */
+  /** The view in which the collector has taken the slow path; -1 if none. */
   hurriedView: View = -1;
   /** The prepare certificate that we made last. */
   made: Certificate | null = null;
 }
 
-/** What a replica keeps of one order number. */
+/** SBFT's state for one sequence number. */
 export class Slot extends UntrustedSlot {
   /** The prepare certificate of the newest view: `prepareCert` of sbft.md 3. */
   override prepared: Certificate | null = null;
-  /** What we voted for last, with our shares: `fastVote` of sbft.md 3. */
+  /** This replica's last vote, with its shares: `fastVote` of sbft.md 3. */
   vote: SbftShare | null = null;
   /** The view in which our shares are being signed. */
   voting: View = -1;
@@ -43,11 +43,13 @@ export class Slot extends UntrustedSlot {
   commit: Vote | null = null;
   /** The view in which our commit share is being signed. */
   committing: View = -1;
-  /** Who has shown us the prepare certificate of the present view: they collect commit shares. */
+  /**
+   * The collectors that sent the current view's prepare certificate and await this replica's commit share.
+   */
   readonly askers: Set<ReplicaId> = new Set();
-  /** That it is decided. */
+  /** The certificate that proves the slot's decision. */
   proof: Certificate | null = null;
-  /** Only of those who were sent shares. */
+  /** The collector's state; null until this replica receives a share for the slot. */
   collection: Collection | null = null;
 
   override mayReport(digest: Digest): boolean {

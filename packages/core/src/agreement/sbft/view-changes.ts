@@ -32,7 +32,7 @@ export class SbftChanges implements ChangeRules<SbftViewChange> {
     return this.#instance.context.faults.available;
   }
 
-  /** Exactly as many (sbft.md 10.4). */
+  /** A NewView must name exactly `needed` view changes (sbft.md 10.4). */
   get allowed(): number {
     return this.needed;
   }
@@ -45,7 +45,7 @@ export class SbftChanges implements ChangeRules<SbftViewChange> {
       const fast = vote === null ? null : { view: vote.view, digest: vote.digest, share: vote.fast };
       slots.push({ seq, slow: prepared, fast });
     }
-    // Deviation: the new view's maximum is not known yet, so what is decided here takes its place.
+    // Deviation: the new view's maximum is not known yet, so the last slot decided here is used instead.
     const count = faded(standing, decided);
     return SbftViewChange.of({ view, sender: self, anchor, slots, count, signature: NOTHING }, context.hash);
   }
@@ -81,7 +81,10 @@ export class SbftChanges implements ChangeRules<SbftViewChange> {
   }
 }
 
-/** Whether a correct replica can have sent this view change, whose certificates and shares hold (sbft.md 7). */
+/**
+ * Whether a correct replica could have sent this view change. Its certificates and shares are already
+ * verified (sbft.md 7).
+ */
 export function isValidViewChange(
   { anchor, slots, view }: SbftViewChange,
   { lowOf, parameters }: Pick<AgreementContext, "lowOf" | "parameters">,

@@ -7,15 +7,15 @@ import type { Around } from "../shared/untrusted/phase.ts";
 import { fastClaim, preparedClaim, proposalClaim } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
-/** Where our votes go. */
+/** Callbacks that send this replica's votes. */
 export interface VotingEvents {
-  /** Our shares are here, and durable before anything that follows. */
+  /** The shares are signed and persisted. Later effects wait until they are durable. */
   voted(slot: Slot, vote: SbftShare): void;
-  /** Our commit share is here, for who has shown us the certificate. */
+  /** Sends the commit share to a collector that sent the prepare certificate. */
   committed(to: ReplicaId, vote: Vote): void;
 }
 
-/** What this replica signs: shares for proposals that it has accepted, and for prepare certificates (sbft.md 4). */
+/** Signs this replica's shares for accepted proposals and for prepare certificates (sbft.md 4). */
 export class Voting {
   readonly #around: Around<Slot>;
   readonly #instance: Instance<Slot>;
@@ -27,7 +27,7 @@ export class Voting {
     this.#events = events;
   }
 
-  /** Votes for what we have accepted, its value included (sbft.md 10.8): once in a view. */
+  /** Votes, at most once per view, for an accepted proposal whose value is present (sbft.md 10.8). */
   vote(slot: Slot, { view, digest }: Proposal): void {
     if (slot.voting === view || slot.vote?.view === view || slot.proof !== null) return;
     slot.voting = view;
@@ -49,7 +49,7 @@ export class Voting {
     });
   }
 
-  /** A quorum has voted for this digest, as its certificate proves. */
+  /** Handles a prepare certificate: persists it and answers with a commit share. */
   onPrepare(from: ReplicaId, prepare: Certificate): void {
     const { self, context, slots, low, view, active, votes } = this.#instance;
     const { seq } = prepare;
@@ -68,7 +68,10 @@ export class Voting {
     this.#commit(slot, prepare);
   }
 
-  /** Durable before the commit share leaves: a view change must show it. The body may be missing: it can be had by its digest. */
+  /**
+   * Persists the prepare certificate before the commit share is sent, because a view change must show it. The
+   * value may be missing, since it can be fetched by digest.
+   */
   #keep(slot: Slot, prepare: Certificate): void {
     const { prepared } = slot;
     if (prepared !== null && prepared.view >= prepare.view) {

@@ -5,7 +5,7 @@ import type { Proposal } from "../../wire/messages.ts";
 import type { Value } from "../../wire/value.ts";
 import { Body, type FetchBodies } from "../../wire/view-change.ts";
 
-/** Bytes of values that one answer holds at most, plus the value that crosses it: 2 MiB. */
+/** An answer ends with the value that takes its size beyond this limit: 2 MiB. */
 const BODIES_BYTES_MAX = 2_097_152;
 
 /** A slot that keeps values. */
@@ -15,7 +15,7 @@ export interface BodySlot {
   body(digest: Digest): Proposal | null;
 }
 
-/** Serves the values of live slots by their digests: who lacks one may know no more of it than that. */
+/** Serves the values of slots in the window by digest, since a requester may know only the digest. */
 export class Bodies {
   readonly #port: Port;
   readonly #slots: SlotRing<BodySlot>;

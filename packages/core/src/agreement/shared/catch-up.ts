@@ -5,23 +5,25 @@ import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 
 const PULL_TIMER: TimerId = 1;
-/** Slots that one Pull asks for, and that one answer holds at most. */
+/** Maximum number of slots in one Pull and in its answer. */
 const PULL_SLOTS_MAX = 64;
-/** Bytes of values that one answer to a Pull holds at most: 1 MiB, plus the slot that crosses it. */
+/** An answer to a Pull ends with the slot that takes its value bytes beyond this limit: 1 MiB. */
 const RANGE_BYTES_MAX = 1_048_576;
-/** Waiting slots that one tick looks after, the lowest first. */
+/** Maximum number of stalled slots handled per tick, lowest first. */
 const SLOTS_PER_TICK = 16;
 
-/** What catching up needs to know of a slot. */
+/** The fields of a slot that `CatchUp` uses. */
 export interface WaitingSlot {
   readonly seq: SequenceNumber;
   /** Decided, and its value handed to the layer above. */
   readonly delivered: boolean;
-  /** Ticks of the pull timer since it has been waiting for something; set back to 0 by whoever knows that it moved. */
+  /**
+   * Pull timer ticks for which the slot has been stalled. The protocol resets it when the slot progresses.
+   */
   age: number;
 }
 
-/** How far an instance is. */
+/** The progress of an instance. */
 export interface Progress<Slot extends WaitingSlot> {
   readonly slots: SlotRing<Slot>;
   /** Every slot up to this one is decided here. */
@@ -30,30 +32,30 @@ export interface Progress<Slot extends WaitingSlot> {
   readonly known: SequenceNumber;
 }
 
-/** What a protocol sends when a slot is missed, here or at a peer. */
+/** The protocol-specific messages for a slot that this replica or a peer is missing. */
 export interface CatchUpRules<Slot extends WaitingSlot> {
-  /** Sends a peer what is here of a slot, its value too if that is wanted. Returns bytes of values. */
+  /** Sends a peer the messages held for a slot, with the value if `values`. Returns the value bytes sent. */
   answer(to: ReplicaId, slot: Slot, values: boolean): number;
-  /** A slot has been waiting for so many ticks, at least one: does what may help it. */
+  /** Retransmits or requests messages for a slot that has been stalled for `age` ticks, at least one. */
   help(slot: Slot, age: number): void;
-  /** Whether anything but a slot waits, so that the timer must run. */
+  /** Whether the protocol needs the timer to keep running even if no slot is stalled. */
   readonly waiting?: boolean;
-  /** Helps that. */
+  /** Called on each tick, to retry the work for which `waiting` is true. */
   tick?(): void;
 }
 
 /**
- * Gets what the normal case left out, and answers peers that missed something. One timer for the instance, running only while
- * a known slot is undecided; a slot's age counts its ticks.
+ * Fetches messages that were lost in the normal case, and answers the Pulls of peers. Each instance has one
+ * timer, which runs while a slot is outstanding or `rules.waiting` is true. A slot's age counts its ticks.
  */
 export class CatchUp<Slot extends WaitingSlot> {
   readonly #context: AgreementContext;
   readonly #progress: Progress<Slot>;
   readonly #witnesses: number;
   readonly #rules: CatchUpRules<Slot>;
-  /** Slots up to here exist somewhere, as a peer said. */
+  /** The highest slot that a peer has claimed to exist. */
   #target: SequenceNumber = 0;
-  /** The target when the timer was started: what was spoken of since may be under way still. */
+  /** The value of `#target` when the timer started. Later slots may still be in transit. */
   #due: SequenceNumber = 0;
   /** End of the last range asked for while catching up. */
   #asked: SequenceNumber = 0;
@@ -62,10 +64,13 @@ export class CatchUp<Slot extends WaitingSlot> {
   #fruitless = 0;
   /** Something was decided since the last tick. */
   #moved = false;
-  /** Whom to ask first for the next range. */
+  /** The peer to ask first for the next range, modulo n. */
   #source: number;
 
-  /** `witnesses`: how many peers must speak of a decision for it to be believed; the first of them is asked for values too. */
+  /**
+   * `witnesses` is the number of peers that must report a decision for it to be believed. That many peers are
+   * asked for each range, and only the first of them for values.
+   */
   constructor(
     context: AgreementContext,
     progress: Progress<Slot>,
@@ -106,18 +111,21 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#armed = false;
   }
 
-  /** A peer says that slots up to `seq` exist. What is under way has until the next tick to come by itself. */
+  /**
+   * Notes a peer's claim that slots up to `seq` exist. They are not pulled before the next tick, because they
+   * may be in transit.
+   */
   pursue(seq: SequenceNumber): void {
     this.#target = Math.max(this.#target, seq);
     this.arm();
   }
 
-  /** Whether this expiry is its own. */
+  /** Handles the pull timer. Returns false for any other timer. */
   expire(timer: TimerId): boolean {
     if (timer !== PULL_TIMER) return false;
     this.#armed = false;
     if (!this.#moved) this.#fruitless += 1;
-    // Everybody was asked, twice: the peer that spoke of these slots was wrong, or nobody has them any more.
+    // Give up after 2n ticks without progress: the peer's claim was wrong, or no replica has the slots.
     if (this.#fruitless > 2 * this.#context.faults.n) {
       this.#target = 0;
       this.#due = 0;
@@ -133,7 +141,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     return true;
   }
 
-  /** A peer misses slots. Below the watermark the log answers. */
+  /** Answers a peer's Pull. Slots up to the low watermark are served from the log. */
   onPull(from: ReplicaId, pull: Pull): void {
     const { slots } = this.#progress;
     const last = Math.min(pull.last, pull.first + PULL_SLOTS_MAX - 1);
@@ -158,11 +166,14 @@ export class CatchUp<Slot extends WaitingSlot> {
       helped += 1;
       const { age } = slot;
       slot.age += 1;
-      if (age > 0) this.#rules.help(slot, age); // Else it may have come just before the tick.
+      if (age > 0) this.#rules.help(slot, age); // At age 0 the slot may be brand new.
     }
   }
 
-  /** As many peers as it takes, others each time; after f tries in vain all of them, for less. */
+  /**
+   * Pulls the next range from `#witnesses` peers, rotating after each failure. After more than f failures,
+   * pulls a shorter range from all peers.
+   */
   #askRange(): void {
     const { faults, port, self } = this.#context;
     const { decided, slots } = this.#progress;
@@ -197,10 +208,10 @@ export function sendProposal(port: Port, to: ReplicaId, proposal: Proposal | nul
   return proposal.value.bytes.length;
 }
 
-/** The pause doubles up to 2^this. */
+/** Maximum number of times that the retry delay doubles. */
 const DOUBLINGS_MAX = 4;
 
-/** How long to wait before asking again: the pull delay, doubled for each time in a row that nothing came of it, up to a bound. */
+/** The retry delay: the pull delay, doubled for each consecutive failed attempt, up to a bound. */
 export function pullPause({ parameters }: Pick<AgreementContext, "parameters">, fruitless: number): Micros {
   return parameters.pullDelay * 2 ** Math.min(fruitless, DOUBLINGS_MAX);
 }

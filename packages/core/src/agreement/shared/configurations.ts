@@ -4,7 +4,9 @@ import { type InstanceAddress, primaryOf } from "../agreement.ts";
 
 type Address = Pick<InstanceAddress, "faults" | "members">;
 
-/** Whether a view is of a configuration whose admission is not known here: nothing of it can be judged yet. */
+/**
+ * Whether a view belongs to a configuration that is not known here, so its messages cannot be verified yet.
+ */
 export function isOfLaterConfiguration({ faults, members }: Address, view: View): boolean {
   return configurationOf(view, faults.n) > members.configuration;
 }
@@ -15,8 +17,9 @@ export function tableOf({ faults, members }: Address, view: View): Digest | null
 }
 
 /**
- * Where to go from a view once another configuration is executed, null if there is none: the same view of that one. Its primary
- * is the same, unless it cannot be: who was just admitted departs on no older base, and so can open nothing.
+ * The view to change to after a newer configuration was executed, or null if there is none. This is the
+ * corresponding view of the new configuration, with the same primary, unless that primary was just admitted:
+ * it cannot send a ViewChange on an older base and so cannot build a NewView. Then the next view is used.
  */
 export function successorOf(address: Address & Pick<InstanceAddress, "home">, view: View): View | null {
   const { faults, members } = address;

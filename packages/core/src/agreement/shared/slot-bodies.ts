@@ -1,17 +1,17 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Proposal } from "../../wire/messages.ts";
 
-/** Values that one slot keeps by their digests, at most, those that are pinned among them: these are two. */
+/** Maximum number of values that one slot keeps by digest, including up to two pinned ones. */
 export const BODIES_PER_SLOT = 4;
-/** Proposals that a slot names: of its view, of an earlier and of a later one. */
+/** Proposals that a slot holds in its own fields: of the current, an earlier and a later view. */
 const NAMED_PER_SLOT = 3;
-/** Values that one slot holds, at most, with one that a new primary has fetched. */
+/** Maximum number of values in one slot, including one that a new primary has fetched. */
 export const VALUES_PER_SLOT: number = NAMED_PER_SLOT + BODIES_PER_SLOT + 1;
 
 /**
- * Proposals with their values, by digest: those that view changes speak of. What was kept first goes first: in a view change that
- * comes to an end, correct replicas speak of one or two digests, and what is dropped is asked for again. A value that was decided
- * or prepared here is pinned, for nobody else may have it.
+ * A bounded map from digest to proposal, for values that view changes refer to. The oldest entry is evicted
+ * first: in a view change that completes, correct replicas refer to one or two digests, and an evicted value
+ * can be fetched again. A value decided or prepared here is pinned, because no other replica may have it.
  */
 export class SlotBodies extends Map<Digest, Proposal> {
   readonly #isPinned: (digest: Digest) => boolean;

@@ -4,8 +4,9 @@ import { CHAIN_MAX } from "../../wire/view-change.ts";
 import type { AgreementContext } from "../agreement.ts";
 
 /**
- * The time grows at least this often. Deviation: dqbft.md 8 has it double per round of all primaries, which at hundreds of
- * replicas is so rare that the steps of a counter, of which there is room for {@link CHAIN_MAX}, would be spent within days.
+ * The timeout grows at least once per this many failed view changes. Deviation: dqbft.md 8 doubles it once
+ * per round of all primaries. With hundreds of replicas that is so rare that the {@link CHAIN_MAX} counter
+ * steps would be used up within days.
  */
 const ROUND_MAX: number = CHAIN_MAX / 16;
 
@@ -13,7 +14,7 @@ const ROUND_MAX: number = CHAIN_MAX / 16;
 export class ViewChangeTimer {
   readonly #context: Pick<AgreementContext, "faults" | "parameters" | "port">;
   readonly #timer: TimerId;
-  /** View changes that took too long, and were not made up for. */
+  /** Number of view changes that timed out, less one for each entered view that decided a slot. */
   #failures = 0;
   /** A view was entered, and nothing was decided in it yet. */
   #fresh = false;
@@ -24,7 +25,10 @@ export class ViewChangeTimer {
     this.#timer = timer;
   }
 
-  /** Enough others are on their way too: the time begins, unless it runs. Replicas that run ahead alone would never meet. */
+  /**
+   * Starts the timer unless it is running. Call it only when enough replicas have joined the view change, or
+   * replicas that time out alone would never meet in one view.
+   */
   start(): void {
     if (this.#running) return;
     this.#running = true;
@@ -38,14 +42,14 @@ export class ViewChangeTimer {
     this.#running = false;
   }
 
-  /** Whether this expiry is its own: the view was not opened in time. */
+  /** Returns true if `timer` is the view change timer, which means that no NewView came in time. */
   expire(timer: TimerId): boolean {
     if (timer !== this.#timer) return false;
     this.#running = false;
     return true;
   }
 
-  /** The view that was tried is given up. */
+  /** Records that a view change timed out. */
   failed(): void {
     this.#failures += 1;
   }
@@ -55,7 +59,7 @@ export class ViewChangeTimer {
     this.stop();
   }
 
-  /** The first decision of a view halves the time again (C10). */
+  /** The first decision in a view cancels one earlier failure, so the timeout shrinks again (C10). */
   decided(): void {
     if (this.#fresh) this.#failures = Math.max(0, this.#failures - 1);
     this.#fresh = false;

@@ -2,17 +2,17 @@ import type { Digest, ReplicaId, View } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { ReplicaSet } from "../../kernel/replica-set.ts";
 
-/** What of a vote counts. */
+/** The fields of a vote that are used for counting. */
 interface Ballot {
   readonly view: View;
   readonly digest: Digest;
 }
 
-/** Who votes for one digest in one view. */
+/** The replicas that vote for one digest in one view. */
 class Tally extends ReplicaSet {
   readonly view: View;
   readonly digest: Digest;
-  /** That of another view or digest, which came later. Without faults there is none. */
+  /** The next tally in the list, for another view or digest. Null in runs without faults. */
   next: Tally | null = null;
 
   constructor(view: View, digest: Digest) {
@@ -26,17 +26,17 @@ class Tally extends ReplicaSet {
   }
 }
 
-/** What became of a vote that came in. */
+/** The result of adding a vote. */
 export type Counted = "counted" | "known" | "conflict";
 
 /**
- * One vote of each sender, that of the newest view, whatever this replica's view is: bounded by n (pbft.md 0). The votes
- * themselves are kept only if they are to be shown to others.
+ * Counts one vote per sender, that of its newest view, regardless of this replica's view. So memory is
+ * bounded by n (pbft.md 0). The votes themselves are stored only if they must be shown to other replicas.
  */
 export class Votes<Vote extends Ballot> {
-  /** By sender; null if they are not kept. */
+  /** The votes by sender, or null if they are not stored. */
   #votes: (Vote | undefined)[] | null;
-  /** The first of a list with one entry for each view and digest that somebody votes for. */
+  /** Head of a linked list with one tally for each view and digest that has votes. */
   #first: Tally | null = null;
   #size = 0;
 
@@ -44,12 +44,12 @@ export class Votes<Vote extends Ballot> {
     this.#votes = keeps ? [] : null;
   }
 
-  /** Different senders. */
+  /** Number of distinct senders. */
   get size(): number {
     return this.#size;
   }
 
-  /** The first vote of a sender in a view stays. */
+  /** Adds a vote. A sender's first vote in a view stands, until a vote of a later view replaces it. */
   add(from: ReplicaId, vote: Vote): Counted {
     const first = this.#first;
     if (first !== null && first.next === null && first.isOf(vote.view, vote.digest)) {
@@ -68,7 +68,7 @@ export class Votes<Vote extends Ballot> {
     return this.#find(view, digest)?.size ?? 0;
   }
 
-  /** A digest that so many senders support in the same view: in this one, if one is given. */
+  /** A view and digest with at least `threshold` votes, restricted to `view` if given; otherwise null. */
   reached(threshold: number, view: View | null = null): Ballot | null {
     for (let tally = this.#first; tally !== null; tally = tally.next) {
       if (tally.size >= threshold && (view === null || tally.view === view)) return tally;
@@ -76,7 +76,7 @@ export class Votes<Vote extends Ballot> {
     return null;
   }
 
-  /** Who supports a digest, of the view if one is given, in ascending order. */
+  /** The senders and votes for a digest, restricted to `view` if given, in ascending order of sender. */
   supporting(digest: Digest, view: View | null): readonly (readonly [ReplicaId, Vote])[] {
     invariant(this.#votes !== null, "votes that are kept");
     const found: (readonly [ReplicaId, Vote])[] = [];
@@ -87,7 +87,7 @@ export class Votes<Vote extends Ballot> {
     return found;
   }
 
-  /** Those that are kept are needed no more, nor any that come. */
+  /** Frees the stored votes and stops storing new ones. Counting continues. */
   close(): void {
     this.#votes = null;
   }
@@ -123,7 +123,7 @@ export class Votes<Vote extends Ballot> {
     if (tally.size === 0) this.#relink(tally, tally.next);
   }
 
-  /** Makes the link to one tally, or to the end of the list, point to another. */
+  /** Redirects the link that points to `old` (null for the end of the list) to `other`. */
   #relink(old: Tally | null, other: Tally | null): void {
     let before = this.#first === old ? null : this.#first;
     while (before !== null && before.next !== old) before = before.next;

@@ -14,17 +14,18 @@ interface Acknowledged {
 }
 
 /**
- * View changes of others, and what others say of them. Of each sender one for the view that this replica is changing to, and
- * the newest of those above (dqbft.md 5); acknowledgements likewise; vouchers only for what a NewView names.
+ * Stores other replicas' view changes, with their acknowledgements and vouchers. Per sender it keeps the view
+ * change for this replica's target view and the newest one above it (dqbft.md 5), and the newest
+ * acknowledgement from each replica. Vouchers are kept only for view changes that a NewView names.
  */
 export class ChangeStore<C extends Change> {
   readonly #vouchersNeeded: number;
   #view: View = 0;
   #current = new Map<ReplicaId, Held<C>>();
   readonly #newer = new Map<ReplicaId, Held<C>>();
-  /** By whom it is about, then by whom it is from. */
+  /** Acknowledgements by the sender of the view change, then by the acknowledging replica. */
   readonly #acks = new Map<ReplicaId, Map<ReplicaId, Acknowledged>>();
-  /** By sender: its acknowledgements as last counted, until another one comes. */
+  /** Cached acknowledgement counts by sender. A new acknowledgement invalidates the entry. */
   readonly #counted = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
   readonly #vouched = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
 
@@ -33,7 +34,7 @@ export class ChangeStore<C extends Change> {
     this.#vouchersNeeded = vouchersNeeded;
   }
 
-  /** This replica changes to another view. */
+  /** Sets the view to which this replica is changing, and drops the view changes for lower views. */
   moveTo(view: View): void {
     this.#view = view;
     this.#current = new Map([...this.#newer].filter(([, { message }]) => message.view === view));
@@ -41,7 +42,10 @@ export class ChangeStore<C extends Change> {
     this.#vouched.clear();
   }
 
-  /** The first of a sender for a view stays: what is held afterwards; null if it is of no use. */
+  /**
+   * Adds a view change. Returns the stored one for that sender and view, which is the first that arrived, or
+   * null if the view change is obsolete.
+   */
   add(held: Held<C>): Held<C> | null {
     const { sender, view } = held.message;
     if (view < this.#view) return null;
@@ -57,14 +61,17 @@ export class ChangeStore<C extends Change> {
     return this.#current;
   }
 
-  /** Senders that ask for this replica's view or a higher one. */
+  /** Number of senders that ask for this replica's view or a higher one. */
   get askers(): number {
     let count = this.#current.size;
     for (const sender of this.#newer.keys()) if (!this.#current.has(sender)) count += 1;
     return count;
   }
 
-  /** The lowest view above ours that anybody asks for, if so many do (pbft.md 7, join rule). */
+  /**
+   * The lowest requested view above this replica's, if `threshold` senders ask for such views (pbft.md 7,
+   * join rule).
+   */
   joinable(threshold: number): View | null {
     if (this.#newer.size < threshold) return null;
     return Math.min(...[...this.#newer.values()].map(({ message }) => message.view));
@@ -77,7 +84,7 @@ export class ChangeStore<C extends Change> {
     if ((about.get(from)?.view ?? -1) < view) about.set(from, { view, digest });
   }
 
-  /** Whether so many replicas other than its sender and this one have found it authentic. */
+  /** Whether `needed` replicas, besides the sender and this replica, have acknowledged the view change. */
   isAcknowledged(held: Held<C>, self: ReplicaId, needed: number): boolean {
     const { sender } = held.message;
     if ((this.#acks.get(sender)?.size ?? 0) < needed) return false;
@@ -105,7 +112,7 @@ export class ChangeStore<C extends Change> {
     known.by.add(from);
   }
 
-  /** The view change of this name, if it is authentic here: by its own channel, or by enough vouchers. */
+  /** The named view change, if it came directly from its sender or has enough vouchers. */
   find({ sender, digest }: ViewChangeName, view: View): Held<C> | null {
     for (const held of [this.#current.get(sender), this.#newer.get(sender)]) {
       if (held !== undefined && held.digest === digest && held.message.view === view) return held;

@@ -5,14 +5,14 @@ import type { Message, MessageKind } from "../../../wire/messages.ts";
 import type { PbftNewView } from "../../../wire/pbft.ts";
 import type { Decision } from "./decision.ts";
 
-/** A replica leaves its view for a higher one: what every protocol's view change has. */
+/** The fields common to the view change messages of all protocols without trusted subsystems. */
 export interface Change extends Message {
-  /** The view that it asks for. */
+  /** The view that the sender asks for. */
   readonly view: View;
   readonly sender: ReplicaId;
-  /** The newest stable checkpoint that it knows; null before the first. */
+  /** The newest stable checkpoint that the sender knows; null before the first. */
   readonly anchor: Anchor | null;
-  /** `c` of dqbft.md 4.2: established view changes, faded by good work. */
+  /** `c` of dqbft.md 4.2: the number of established view changes, reduced as slots are decided. */
   readonly count: number;
   /** Empty where view changes are not signed, and in drafts. */
   readonly signature: Uint8Array;
@@ -23,39 +23,46 @@ export interface Forward<C extends Change> extends Message {
   readonly viewChange: C;
 }
 
-/** In the log only: where a replica is in its views. */
+/** A log record of a replica's position in its views. Never sent to peers. */
 export interface ViewState<C extends Change> extends Message {
-  /** Its own view change for the view that it is in or on its way to. */
+  /** The replica's own view change for its current or target view. */
   readonly viewChange: C;
-  /** Of the last view that it entered; null for view 0. */
+  /** The NewView of the last view that the replica entered; null for view 0. */
   readonly newView: PbftNewView | null;
 }
 
-/** How one protocol changes views: what its view changes say, who believes them, and what follows from enough of them. */
+/**
+ * The protocol-specific part of a view change: the content, the authentication and the decision procedure.
+ */
 export interface ChangeRules<C extends Change> {
   readonly kinds: {
     readonly change: MessageKind;
     readonly forward: MessageKind;
     readonly state: MessageKind;
   };
-  /** View changes are signed: whoever has one can show it to others. Else each is believed for those who vouch for it. */
+  /** Whether view changes are signed and so transferable. If not, a relayed one needs f + 1 vouchers. */
   readonly signed: boolean;
-  /** Few peers speak to us in a view that we are not in: when one of them does, all are asked how to come there. */
+  /**
+   * Whether to ask all peers for the NewView when one peer is seen in a higher view. Needed in protocols in
+   * which a replica hears from few peers.
+   */
   readonly asksAll: boolean;
-  /** View changes that open a view, at least. */
+  /** Minimum number of view changes in a NewView. */
   readonly needed: number;
-  /** And at most: a NewView rests on so many. */
+  /** Maximum number of view changes in a NewView. */
   readonly allowed: number;
-  /** What we must not let be forgotten when we leave for this view; not signed yet. */
+  /**
+   * Builds this replica's unsigned view change for `view`, with the state that the new view must preserve.
+   */
   make(view: View): C;
-  /** Whether a correct replica can have sent it. */
+  /** Whether a correct replica could have sent this view change. */
   isValid(change: C): boolean;
-  /** The name by which a NewView calls it: a digest of what it says. */
+  /** The digest of the content, by which a NewView refers to the view change. */
   digest(change: C): Digest;
   claim(change: C): StatementClaim;
   withSignature(change: C, signature: Uint8Array): C;
   forward(change: C): Forward<C>;
   state(change: C, newView: PbftNewView | null): ViewState<C>;
-  /** What follows from these, of different senders; null if it takes more of them. Pure. */
+  /** Computes the new view's content from view changes of distinct senders; null if more are needed. Pure. */
   decide(changes: readonly C[]): Decision | null;
 }

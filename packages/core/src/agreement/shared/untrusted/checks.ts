@@ -8,15 +8,15 @@ import { type InstanceAddress, primaryOf } from "../../agreement.ts";
 import { openShare } from "../signed-share.ts";
 import { headerClaim, newViewClaim } from "./claims.ts";
 
-/** Only who leads makes a proposal; anybody may pass it on. */
+/** The checks that a proposal is signed by a replica that may propose. Any replica may relay it. */
 export function proposalChecks(address: InstanceAddress, message: Proposal): readonly Check[] | null {
   if (message.kind !== MessageKind.PrePrepare) return null;
   const claim = headerClaim(address.instance, message);
-  // A draft in our own log is not signed yet. Of a peer it fails.
+  // An unsigned draft is legitimate only in this replica's own log. From a peer it fails this check.
   if (address.leadership === undefined || message.certificate.length === 0) {
     return [identity(primaryOf(address, message.view), claim, message.certificate)];
   }
-  // Whether the signer leads there is for the instance to say: it knows the view.
+  // The instance checks whether the signer leads this slot, because only it knows the view's leaders.
   const opened = openShare(message.certificate);
   if (opened === null || opened.signer >= address.faults.n) return null;
   return [identity(opened.signer, claim, opened.signature)];
@@ -35,7 +35,7 @@ export function newViewChecks(address: InstanceAddress, message: PbftNewView): r
   return found;
 }
 
-/** A replica has signed this. */
+/** The check that `signer` has signed `claim`. */
 export function identity(signer: ReplicaId, claim: StatementClaim, certificate: Uint8Array): Check {
   return { type: "identity", signer, claim, certificate };
 }

@@ -4,10 +4,10 @@ import { type Anchor, newestAnchor } from "../../../wire/anchor.ts";
 import type { PbftNewView } from "../../../wire/pbft.ts";
 import type { AgreementContext } from "../../agreement.ts";
 
-/** What a decision on a new view depends on, besides the view changes. */
+/** The inputs of the new-view decision procedure other than the view changes. */
 export interface Ground {
   readonly faults: FaultModel;
-  /** How far an anchor covers the instance; it was looked at when the view change came in. */
+  /** The last slot that an anchor covers. The anchor was verified when its view change arrived. */
   readonly lowOf: (anchor: Anchor) => SequenceNumber | null;
   readonly probation: (count: number) => number;
   /** Slots above a checkpoint that may be in use. */
@@ -16,15 +16,15 @@ export interface Ground {
   readonly noop: Digest;
 }
 
-/** What the decision reads of every protocol's view changes. */
+/** The fields that the decision procedure reads from any protocol's view change. */
 interface Departure {
   readonly anchor: Anchor | null;
   readonly count: number;
 }
 
-/** What follows from a set of view changes. */
+/** The content of a new view, computed from a set of view changes. */
 export interface Decision {
-  /** The highest among them; null before the first checkpoint. */
+  /** The newest anchor among the view changes; null before the first checkpoint. */
   readonly anchor: Anchor | null;
   readonly covered: SequenceNumber;
   /** For each slot from `covered + 1` on, the digests that it may get: any of them is safe. Best first. */
@@ -35,8 +35,9 @@ export interface Decision {
 }
 
 /**
- * What follows from view changes, of which each speaks of slots up to `lastOf` and which together admit these digests at a slot.
- * Null if nothing is admitted somewhere, or if one speaks of slots beyond the window: our own may, if the disk has changed it.
+ * Computes a decision. `lastOf` gives the last slot that a view change reports, and `admit` the safe digests
+ * for a slot. Returns null if a slot has no safe digest or lies beyond the window, which can happen if disk
+ * corruption has altered this replica's own view change.
  */
 export function decideSlots<C extends Departure>(
   changes: readonly C[],
@@ -59,7 +60,7 @@ export function decideSlots<C extends Departure>(
   return { anchor, covered, candidates, count, extension: last + probation(count) };
 }
 
-/** Whether a NewView says what follows from its view changes: recomputed, never believed (pbft.md 12.9). */
+/** Whether a NewView matches the decision recomputed from its view changes (pbft.md 12.9). */
 export function follows(newView: PbftNewView, decision: Decision): boolean {
   const { anchor, selections, count, extension } = newView;
   const { covered, candidates } = decision;
@@ -71,7 +72,10 @@ export function follows(newView: PbftNewView, decision: Decision): boolean {
   );
 }
 
-/** Whether a NewView that rests on so many view changes has the form of one: what it says is another matter. */
+/**
+ * Whether a NewView is well formed and names `needed` to `allowed` view changes. {@link follows} checks its
+ * content.
+ */
 export function isWellFormedNewView(
   message: PbftNewView,
   context: AgreementContext,

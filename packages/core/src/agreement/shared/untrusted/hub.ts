@@ -14,12 +14,15 @@ import { type Installer, ViewChanger } from "./view-changer.ts";
 export interface UntrustedOptions<Slot extends UntrustedSlot, C extends Change> {
   readonly context: AgreementContext;
   readonly makeSlot: (seq: SequenceNumber) => Slot;
-  /** Peers that must speak of a decision for it to be believed. */
+  /** Number of peers that must report a decision for it to be believed. */
   readonly witnesses: number;
   readonly phaseOf: (around: Around<Slot>) => Phase<Slot, C>;
 }
 
-/** What the parts of one instance tell each other goes through here: one object instead of a function for each, as instances are many. */
+/**
+ * Connects the parts of one instance. It implements their callback interfaces as methods rather than closures
+ * to save memory, because there can be many instances.
+ */
 export class Hub<Slot extends UntrustedSlot, C extends Change>
   implements Around<Slot>, ProposalListener<Slot>, CatchUpRules<Slot>, Installer<C>
 {
@@ -89,7 +92,10 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
     this.phase.onLeft?.();
   }
 
-  /** What is not of the view that was entered does not exist any more (C4). */
+  /**
+   * Installs the re-proposals of the view just entered. Undecided slots beyond them no longer count as known
+   * (C4).
+   */
   install(newView: PbftNewView, opening: Opening<C>): void {
     const { slots, standing, decided, low } = this.instance;
     let known = Math.max(decided, low, standing.maximum);
@@ -105,7 +111,7 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
     this.catchUp.arm();
   }
 
-  /** What a NewView proposes again, from this slot on. */
+  /** Installs a NewView's re-proposals from slot `first` on, and pulls missing values from the primary. */
   installFrom(first: SequenceNumber, { selections }: PbftNewView, opening: Opening<C>): void {
     const { slots, isPrimary, primary, context } = this.instance;
     const missing: SequenceNumber[] = [];

@@ -11,7 +11,7 @@ import { leaderAt, nextTurn } from "../../leaders.ts";
 import { makeShare, openShare } from "../signed-share.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
-/** What the parts of one instance share: where it is in its views and in its log. */
+/** The state shared by the parts of one instance: the view, the slots and the stable checkpoint. */
 export class Instance<Slot extends UntrustedSlot> {
   readonly context: AgreementContext;
   readonly slots: SlotRing<Slot>;
@@ -23,12 +23,19 @@ export class Instance<Slot extends UntrustedSlot> {
   proposed: SequenceNumber = 0;
   decided: SequenceNumber = 0;
   known: SequenceNumber = 0;
-  /** The newest stable checkpoint known, and how far it covers this instance: perhaps further than the ring's low. */
+  /**
+   * The newest stable checkpoint known. `covered` is its last slot, which may lie above the low watermark.
+   */
   anchor: Anchor | null = null;
   covered: SequenceNumber = 0;
-  /** We have lost memory of what we did in views up to this one, and sit them out (pbft.md 12.10); -1 if not. */
+  /**
+   * After a loss of data, this replica does not vote in views up to this one (pbft.md 12.10); otherwise -1.
+   */
   #mutedView: View = -1;
-  /** And no earlier than when a stable checkpoint covers all that we may have voted on. */
+  /**
+   * After a loss of data, voting also waits until the low watermark reaches this slot, the highest in which
+   * this replica may have voted.
+   */
   #mutedSlot: SequenceNumber = 0;
   #noop: Value | null = null;
 
@@ -41,7 +48,7 @@ export class Instance<Slot extends UntrustedSlot> {
     this.standing = leadership === undefined ? FIRST_STANDING : { ...FIRST_STANDING, leaders: all() };
   }
 
-  /** What is proposed where nothing can have been decided. */
+  /** The no-op, which a NewView proposes for slots in which nothing can have been decided. */
   get noop(): Value {
     this.#noop ??= noop(this.context.hash);
     return this.#noop;
@@ -65,7 +72,9 @@ export class Instance<Slot extends UntrustedSlot> {
     return leaders === undefined ? this.proposed + 1 : nextTurn(leaders, this.self, this.proposed);
   }
 
-  /** Who proposes in this slot of the present view: what its NewView covers, the primary does. */
+  /**
+   * The replica that proposes this slot in the current view. Slots that the NewView covers are the primary's.
+   */
   leaderOf(seq: SequenceNumber): ReplicaId {
     const { leaders, maximum } = this.standing;
     return leaders === undefined || seq <= maximum ? this.primary : leaderAt(leaders, seq);
@@ -75,12 +84,14 @@ export class Instance<Slot extends UntrustedSlot> {
     return this.leaderOf(seq) === this.self;
   }
 
-  /** A proposal's certificate: where many lead, it names who has signed. */
+  /**
+   * Builds a proposal's certificate: the signature, with the signer in front if there are several leaders.
+   */
   certificateOf(signer: ReplicaId, signature: Uint8Array): Uint8Array {
     return this.standing.leaders === undefined ? signature : makeShare(signer, signature);
   }
 
-  /** Who has signed a proposal. */
+  /** The replica that signed a proposal. */
   signerOf({ view, certificate }: Proposal): ReplicaId {
     if (this.standing.leaders === undefined) return this.primaryOf(view);
     return openShare(certificate)?.signer ?? this.self;
@@ -100,8 +111,8 @@ export class Instance<Slot extends UntrustedSlot> {
   }
 
   /**
-   * Slots in use above this one, in ascending order. It may be far below all of them: a saved state that the disk has changed can claim
-   * any number of executed slots.
+   * The slots in use above `above`, in ascending order. Iteration starts no lower than the low watermark,
+   * which may be far above `above` if a corrupt saved state claims too many executed slots.
    */
   *live(above: SequenceNumber = this.low): Iterable<Slot> {
     for (let seq = Math.max(above, this.low) + 1; seq <= this.slots.high; seq += 1) {
@@ -110,7 +121,7 @@ export class Instance<Slot extends UntrustedSlot> {
     }
   }
 
-  /** Whether we are in that view, or past it. */
+  /** Whether this replica has entered `view` or moved past it. */
   isLate(view: View): boolean {
     return view < this.view || (view === this.view && this.active);
   }
@@ -119,7 +130,10 @@ export class Instance<Slot extends UntrustedSlot> {
     return primaryOf(this.context, view);
   }
 
-  /** A peer has shown us what we signed and our log does not hold. The operator has to know. */
+  /**
+   * Stops voting and reports to the operator. Called when this replica has evidently lost data, for example
+   * when a peer shows a message that it signed but that its log lacks.
+   */
   mute(): void {
     if (this.muted) return;
     this.#mutedView = this.view;
@@ -127,7 +141,7 @@ export class Instance<Slot extends UntrustedSlot> {
     this.context.port.report(this.self, Misbehaviour.CounterAhead);
   }
 
-  /** A stable checkpoint: the newest counts. */
+  /** Adopts a stable checkpoint if it is newer than the present one. */
   adopt(anchor: Anchor): void {
     if (this.anchor !== null && anchor.seq <= this.anchor.seq) return;
     const covered = this.context.lowOf(anchor);

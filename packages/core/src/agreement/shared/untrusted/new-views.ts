@@ -4,7 +4,7 @@ import { newViewContent } from "../../../wire/pbft-codec.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { isWellFormedNewView } from "./decision.ts";
 
-/** A NewView that was sent to us, and by how many. */
+/** A received NewView, with the number of peers that sent it. */
 export interface Offer {
   readonly newView: PbftNewView;
   readonly digest: Digest;
@@ -12,8 +12,9 @@ export interface Offer {
 }
 
 /**
- * NewViews of views that we are not in, the newest of each peer. A correct replica passes on only what it has entered, so
- * `f + 1` copies say that it is valid: a replica that was away needs no view changes that nobody may have any more.
+ * Holds each peer's newest NewView for a view that this replica has not entered. A correct replica relays
+ * only a NewView that it has entered, so `f + 1` copies prove it valid. A replica that was offline can thus
+ * enter the view even if the view changes are no longer available.
  */
 export class NewViews {
   readonly #context: AgreementContext;
@@ -21,13 +22,13 @@ export class NewViews {
 
   readonly #size: { readonly needed: number; readonly allowed: number };
 
-  /** `size`: on how many view changes a NewView rests. */
+  /** `size` bounds the number of view changes that a NewView may name. */
   constructor(context: AgreementContext, size: { readonly needed: number; readonly allowed: number }) {
     this.#context = context;
     this.#size = size;
   }
 
-  /** False if no correct replica sends such a thing. */
+  /** Stores a peer's NewView. Returns false if it is malformed. */
   offer(from: ReplicaId, newView: PbftNewView): boolean {
     if (!isWellFormedNewView(newView, this.#context, this.#size)) return false;
     const before = this.#offers.get(from);
@@ -36,7 +37,7 @@ export class NewViews {
     return true;
   }
 
-  /** Different ones, the highest view first. */
+  /** The distinct NewViews, highest view first. */
   offers(): readonly Offer[] {
     const found = new Map<Digest, { newView: PbftNewView; digest: Digest; copies: number }>();
     for (const { newView, digest } of this.#offers.values()) {
@@ -47,7 +48,7 @@ export class NewViews {
     return [...found.values()].sort((a, b) => b.newView.view - a.newView.view);
   }
 
-  /** Whether one of this view rests on this view change. */
+  /** Whether a stored NewView of `view` names this view change. */
   names(sender: ReplicaId, digest: Digest, view: View): boolean {
     const isNamed = (name: ViewChangeName): boolean => name.sender === sender && name.digest === digest;
     return [...this.#offers.values()].some(
@@ -55,7 +56,7 @@ export class NewViews {
     );
   }
 
-  /** That view is entered. */
+  /** Drops the NewViews up to `view`, which has been entered. */
   forget(view: View): void {
     for (const [from, { newView }] of this.#offers) if (newView.view <= view) this.#offers.delete(from);
   }

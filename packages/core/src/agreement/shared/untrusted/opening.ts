@@ -15,12 +15,15 @@ interface Draft<C extends Change> {
   readonly newView: PbftNewView;
 }
 
-/** The new primary's work: decide, get the bodies (A3), sign every header and the whole (pbft.md 7). */
+/**
+ * Builds the new primary's NewView: runs the decision procedure, fetches missing values (A3), and signs each
+ * header and then the NewView (pbft.md 7).
+ */
 export class Opening<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #decide: (changes: readonly C[]) => Decision | null;
   readonly #done: (newView: PbftNewView, changes: readonly Held<C>[]) => void;
-  /** What is being signed. */
+  /** The NewView that is being signed. */
   #draft: Draft<C> | null = null;
   /** Digests of values that the decision may need and that are not here. */
   #wanted: ReadonlySet<Digest> = new Set();
@@ -36,14 +39,14 @@ export class Opening<C extends Change> {
     this.#done = done;
   }
 
-  /** We are not on our way to that view any more. */
+  /** Discards the work in progress, because this replica is changing to another view. */
   abandon(): void {
     this.#draft = null;
     this.#wanted = new Set();
     this.#fetched.clear();
   }
 
-  /** Tries with the view changes that are believed by now. */
+  /** Tries to build the NewView from the view changes authenticated so far. */
   consider(changes: readonly Held<C>[]): void {
     if (this.#draft !== null) return;
     const decision = this.#decide(changes.map(({ message }) => message));
@@ -69,7 +72,10 @@ export class Opening<C extends Change> {
     this.#instance.context.port.broadcast(new FetchBodies([...this.#wanted].slice(0, BODIES_MAX)));
   }
 
-  /** The best candidate of every slot that we have the body of; null, and bodies are asked for, if one has none. */
+  /**
+   * Picks for each slot the best candidate whose value is present. If a slot has none, requests the values
+   * and returns null.
+   */
   #choose({ covered, candidates }: Decision): readonly Digest[] | null {
     const missing = new Set<Digest>();
     const chosen: Digest[] = [];

@@ -6,50 +6,53 @@ import type { Instance } from "./instance.ts";
 import type { Decided, UntrustedSlot } from "./slot.ts";
 
 /**
- * From an accepted proposal to its decision, and what must be shown of it when a view ends: all in which protocols differ that
- * rely on no trusted subsystem.
+ * The part that differs between protocols without trusted subsystems: the voting that leads from an accepted
+ * proposal to a decision, and the content of view changes.
  */
 export interface Phase<Slot extends UntrustedSlot, C extends Change> extends CatchUpRules<Slot> {
   readonly changes: ChangeRules<C>;
-  /** Its votes are records of the log themselves: what is proposed to us need not be durable before we vote, only before that. */
+  /**
+   * Whether the protocol persists its votes. A backup then logs a proposal without waiting, because the
+   * durable vote follows it in the log.
+   */
   readonly votesAreLogged?: boolean;
-  /** Whether we may stand by a proposal. */
+  /** Whether the protocol allows this replica to accept the proposal. */
   mayAccept(slot: Slot, proposal: Proposal): boolean;
-  /** We stand by the slot's proposal, which is durable: votes for it. A draft of our own is not signed yet. */
+  /** Votes for the slot's proposal, which was accepted and logged. An own proposal is still unsigned here. */
   onAccepted(slot: Slot, proposal: Proposal): void;
-  /** Our own proposal is signed, and on its way to all. */
+  /** Called when this replica's own proposal has been signed and broadcast. */
   onCertified(slot: Slot): void;
-  /** A view was entered: votes of it that were here already may count. */
+  /** Called for a slot after a view is entered: votes that arrived early may count now. */
   onEntered(slot: Slot): void;
   /** We have left our view. */
   onLeft?(): void;
-  /** A message that only this protocol knows. False if it is none of its own. */
+  /** Handles a protocol-specific message. Returns false if the message is not of this protocol. */
   receive(from: ReplicaId, message: Message): boolean;
   /** Proof that a slot is decided. */
   certificate(seq: SequenceNumber): Evidence | null;
-  /** Before {@link restore}: what our view change said when we left the view before. */
+  /** Restores the state reported in this replica's last view change. Called before {@link restore}. */
   restoreViews(change: C): void;
-  /** From the log: the slot's proposal, which we may have stood by. */
+  /** Restores a logged proposal, which this replica may have accepted. */
   restoreProposal(slot: Slot, proposal: Proposal): void;
-  /** From the log: a record that only this protocol knows. */
+  /** Restores a protocol-specific log record. */
   restore(slot: Slot, message: Message): void;
-  /** After a restart: says again what we said in the present view. */
+  /** Resends this replica's votes of the current view after a restart. */
   repeat(slot: Slot): void;
-  /** A timer has run out, perhaps one of this protocol alone. */
+  /** Handles an expired timer, which may or may not belong to this protocol. */
   expire?(timer: TimerId): void;
 }
 
-/** What a phase knows of the instance around it. */
+/** The parts of the enclosing instance that a phase may use. */
 export interface Around<Slot extends UntrustedSlot> {
   readonly instance: Instance<Slot>;
-  /** A slot exists: it is proposed, or enough vote for it. */
+  /** Records that a slot exists, because it has a proposal or enough votes. */
   see(seq: SequenceNumber): void;
-  /** A peer speaks of slots up to `seq`: get them. */
+  /** Starts catching up to `seq`, which a peer's message has mentioned. */
   pursue(seq: SequenceNumber): void;
-  /** A peer is in a higher view than we. */
+  /** Reports that a peer is in a view that this replica has not entered. */
   ahead(from: ReplicaId, view: number): void;
-  /** Something is decided; the record says so, to the log. */
+  /** Marks the slot as decided and writes `record` to the log. */
   decide(slot: Slot, decided: Decided, record: Message): void;
-  /** Hands a decided value up, if it is here, once. */
+  /** Reports the decided value to the layer above, once, if the value is present. */
   deliver(slot: Slot): void;
 }

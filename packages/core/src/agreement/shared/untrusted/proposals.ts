@@ -12,20 +12,26 @@ import type { Instance } from "./instance.ts";
 import type { Around, Phase } from "./phase.ts";
 import type { Decided, UntrustedSlot } from "./slot.ts";
 
-/** What proposals tell the other parts of their instance. */
+/** Notifications from `Proposals` to the other parts of the instance. */
 export interface ProposalListener<Slot extends UntrustedSlot>
   extends Pick<Around<Slot>, "see" | "pursue" | "ahead"> {
-  /** A value was handed up. */
+  /** A decided value was reported to the layer above. */
   delivered(): void;
 }
 
-/** What the protocol says of a proposal, and is told of it. */
+/** The protocol's hooks for accepting and voting on a proposal. */
 type ProposalRules<Slot extends UntrustedSlot> = Pick<
   Phase<Slot, Change>,
   "mayAccept" | "onAccepted" | "onCertified" | "votesAreLogged"
 >;
 
-/** What is proposed, whether we stand by it, and how a decided value reaches the layer above (pbft.md 4). */
+/**
+ * Makes and accepts proposals, and delivers decided values (pbft.md 4). A proposal arrives at `onProposal`,
+ * `#take` stores it, and `#consider` has the superior (the layer above) judge it. `#support` logs it and
+ * calls `Phase.onAccepted`, which votes. When the phase has enough votes it calls `decide`, and `deliver`
+ * reports the value to the superior. On the primary, `propose` starts at `#support` and then signs and
+ * broadcasts.
+ */
 export class Proposals<Slot extends UntrustedSlot> {
   readonly #instance: Instance<Slot>;
   readonly #listener: ProposalListener<Slot>;
@@ -72,7 +78,8 @@ export class Proposals<Slot extends UntrustedSlot> {
     });
   }
 
-  // Its signature speaks for it, so anybody may pass it on; what the slot wants is its value, whoever's view it is of.
+  // Any replica may relay a proposal, because it is signed. A proposal of any view may supply a decided
+  // value.
   onProposal(from: ReplicaId, proposal: Proposal): void {
     const { slots, low, view, active } = this.#instance;
     const { seq } = proposal;
@@ -86,24 +93,24 @@ export class Proposals<Slot extends UntrustedSlot> {
     }
     if (proposal.view > view) this.#listener.ahead(from, proposal.view);
     if (proposal.view === view && active) return this.#onCurrent(from, slot, proposal);
-    // Once its view is entered it passes for the primary's own.
+    // After its view is entered, a kept proposal is treated as if its signer had sent it.
     if (proposal.view >= view && this.#isSpoilt(from, slot, proposal)) return;
     if (slot.spare === null || slot.spare.view <= proposal.view) slot.spare = proposal;
     this.deliver(slot);
   }
 
-  /** A view was just entered: takes what came of it before. */
+  /** After a view is entered, processes the slot's proposal of that view if it arrived early. */
   enter(slot: Slot): void {
     const { spare } = slot;
     if (spare?.view === this.#instance.view) this.#onCurrent(this.#instance.signerOf(spare), slot, spare);
   }
 
-  /** A proposal on hold may be acceptable now. */
+  /** Judges the proposals on hold again, because the superior's verdict may have changed. */
   reconsider(): void {
     for (const slot of this.#instance.live()) this.#consider(slot);
   }
 
-  /** What a new view proposes at this slot; the value is null as long as it is missing. */
+  /** Installs a NewView's re-proposal for one slot. `value` is null while the value is missing. */
   install(selection: Selection, value: Value | null): void {
     const { slots, view, standing } = this.#instance;
     const slot = slots.claim(selection.seq);
@@ -115,7 +122,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#take(slot, new Proposal({ ...header, ...rest, value }));
   }
 
-  /** Of whatever view. The record says so to the log. */
+  /** Marks the slot as decided, in any view, and writes `record` to the log. */
   decide(slot: Slot, { digest, view }: Decided, record: Message): void {
     invariant(slot.decision === null || slot.decision === digest, "one decision per slot");
     if (slot.decision !== null) return;
@@ -145,21 +152,24 @@ export class Proposals<Slot extends UntrustedSlot> {
     const known = slot.proposal?.view === view ? slot.proposal : null;
     if (known !== null && known.digest !== proposal.digest) return this.#onContradiction(known, proposal);
     if (known !== null) return known.value === null ? this.#take(slot, proposal) : undefined;
-    if (proposal.seq <= standing.maximum) return; // Its NewView proposes nothing there.
+    if (proposal.seq <= standing.maximum) return; // The NewView does not propose this slot.
     const leader = this.#instance.leaderOf(proposal.seq);
     if (proposal.extension !== standing.extension) return context.port.report(leader, Misbehaviour.BadValue);
-    if (leader === this.#instance.self) this.#instance.mute(); // Ours, and we do not remember it.
+    if (leader === this.#instance.self) this.#instance.mute(); // Own proposal, but missing from the log.
     if (!this.#isSpoilt(from, slot, proposal)) this.#take(slot, proposal);
   }
 
-  /** Whether somebody else than who leads in its slot has signed it. */
+  /** Whether the signer is not the slot's leader. If so, reports the sender. */
   #isStolen(from: ReplicaId, proposal: Proposal): boolean {
     if (this.#instance.signerOf(proposal) === this.#instance.leaderOf(proposal.seq)) return false;
     this.#instance.context.port.report(from, Misbehaviour.NotForUs);
     return true;
   }
 
-  /** Who leads there has signed both. If that is us, we do not remember one of them. */
+  /**
+   * Handles two different proposals that the slot's leader has signed. If this replica is the leader, it has
+   * lost data and stops voting.
+   */
   #onContradiction(known: Proposal, other: Proposal): void {
     const { active, context } = this.#instance;
     const leader = this.#instance.leaderOf(known.seq);
@@ -168,7 +178,10 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (active) context.superior.contradicted(known, other);
   }
 
-  /** No signature covers the evidence: a relay may have damaged it, so only the primary's own fault counts (dqbft.md H29). */
+  /**
+   * Whether a relayed proposal is judged faulty and must be dropped. No signature covers the evidence, so the
+   * relay may have corrupted it and the primary is not blamed (dqbft.md H29).
+   */
   #isSpoilt(from: ReplicaId, slot: Slot, proposal: Proposal): boolean {
     const { context } = this.#instance;
     const relayed = from !== this.#instance.signerOf(proposal) && slot.decision !== proposal.digest;
@@ -208,7 +221,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#support(slot, proposal);
   }
 
-  /** Durable before any vote leaves (pbft.md 3). */
+  /** Accepts a proposal and votes for it. The proposal is durable before any vote is sent (pbft.md 3). */
   #support(slot: Slot, proposal: Proposal): void {
     if (!this.#rules.mayAccept(slot, proposal)) return;
     this.#record(slot, proposal);
@@ -217,7 +230,10 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#rules.onAccepted(slot, proposal);
   }
 
-  /** What a NewView re-proposes is durable with it, and needs no record if the log holds the value. */
+  /**
+   * Logs a proposal. A re-proposal needs no record if the log holds its value, because the NewView is
+   * durable.
+   */
   #record(slot: Slot, proposal: Proposal): void {
     const fresh = slot.seq > this.#instance.standing.maximum;
     if (!fresh && slot.logged === proposal.digest) return;
@@ -228,7 +244,9 @@ export class Proposals<Slot extends UntrustedSlot> {
     slot.logged = proposal.digest;
   }
 
-  /** The log is about to hold another value at this slot: what was prepared is kept beside it, for views to come. */
+  /**
+   * Logs the prepared value separately before another proposal replaces it, since a later view may need it.
+   */
   #keepPrepared(slot: Slot, next: string): void {
     const { prepared, logged } = slot;
     if (prepared === null || prepared.digest === next || logged !== prepared.digest) return;
@@ -236,7 +254,10 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (value !== null) this.#instance.context.port.persist(slot.seq, new Body(value));
   }
 
-  /** Hands a decided value up, once. A value that we never voted for is logged too: peers may pull it from us. */
+  /**
+   * Reports a decided value to the superior, once. Logs it even if this replica never voted for it, because
+   * peers may pull it.
+   */
   deliver(slot: Slot): void {
     if (slot.decision === null || slot.delivered) return;
     const body = slot.body(slot.decision);
@@ -254,8 +275,8 @@ export class Proposals<Slot extends UntrustedSlot> {
 }
 
 /**
- * Whether a view that proposes this digest keeps what the slot has decided. A view that was slow to open may propose what was not
- * decided before it, when another one after it has already decided something else.
+ * Whether proposing `digest` in `view` is consistent with the slot's decision. A different digest is allowed
+ * if the decision is, or may be, of a later view: a delayed NewView cannot know about that decision.
  */
 function keeps({ decision, decidedIn }: UntrustedSlot, digest: Digest, view: View): boolean {
   return decision === null || decision === digest || decidedIn === null || decidedIn > view;

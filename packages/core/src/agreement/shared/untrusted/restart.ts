@@ -6,7 +6,7 @@ import type { Instance } from "./instance.ts";
 import type { Phase } from "./phase.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
-/** Takes back the records of one instance's log, in any order, and then makes slots of them (pbft.md 12.10). */
+/** Buffers an instance's log records in any order and then rebuilds its slots (pbft.md 12.10). */
 export class Restart<Slot extends UntrustedSlot, C extends Change> {
   readonly #instance: Instance<Slot>;
   readonly #phase: Phase<Slot, C>;
@@ -24,12 +24,12 @@ export class Restart<Slot extends UntrustedSlot, C extends Change> {
     else this.#records.push(record);
   }
 
-  /** Where this replica was in its views; null if it never left the first. */
+  /** The logged view state; null if this replica never left view 0. */
   get viewState(): ViewState<C> | null {
     return this.#viewState;
   }
 
-  /** What the log holds of single slots. After the views are known. */
+  /** Rebuilds the slots from the buffered records. The view state must have been restored first. */
   restoreSlots(): void {
     const own = this.#viewState?.viewChange;
     if (own !== undefined) this.#phase.restoreViews(own);
@@ -44,7 +44,10 @@ export class Restart<Slot extends UntrustedSlot, C extends Change> {
     }
   }
 
-  /** What was logged because others had decided it is no promise of ours: it does no harm to think so. */
+  /**
+   * Treats a logged proposal of the current view as accepted. It may have been logged only because others
+   * decided it, but accepting a decided value is harmless.
+   */
   #restoreProposal(slot: Slot, proposal: Proposal): void {
     const { view, standing } = this.#instance;
     slot.logged = proposal.digest;
@@ -56,7 +59,7 @@ export class Restart<Slot extends UntrustedSlot, C extends Change> {
   }
 }
 
-/** Only its value matters: whoever proposes it again signs it anew. */
+/** Restores a bare value under a placeholder header. A primary that re-proposes it signs a new header. */
 function restoreBody(slot: UntrustedSlot, { value }: Body): void {
   if (slot.bodies.has(value.digest)) return;
   const header = { kind: MessageKind.PrePrepare, view: 0, seq: slot.seq, digest: value.digest, extension: 0 };

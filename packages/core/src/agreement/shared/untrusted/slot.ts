@@ -2,44 +2,49 @@ import type { Digest, SequenceNumber, View } from "../../../kernel/ids.ts";
 import type { Proposal } from "../../../wire/messages.ts";
 import { SlotBodies } from "../slot-bodies.ts";
 
-/** What a slot is decided to hold, and by which view; null if nobody has said which. */
+/** The decided digest of a slot and the deciding view, which is null if unknown. */
 export interface Decided {
   readonly digest: Digest;
   readonly view: View | null;
 }
 
-/** What a replica keeps of one order number, in protocols that rely on no trusted subsystem. */
+/** The state of one sequence number in protocols without trusted subsystems. */
 export abstract class UntrustedSlot {
   readonly seq: SequenceNumber;
-  /** Of the newest view that had one here. Without a value while the body is missing; a draft until it is signed. */
+  /**
+   * The proposal of the newest view. Its value may be missing, and an own proposal is a draft until signed.
+   */
   proposal: Proposal | null = null;
-  /** We stand by it: it is durable, and we vote for it. */
+  /** Whether this replica has logged the proposal and votes for it. */
   accepted = false;
-  /** The layer above found the value at fault: a function of its bytes, so for good. */
+  /** The layer above judged the value faulty. That verdict depends only on the bytes, so it is final. */
   refused = false;
-  /** A proposal that could not be taken when it came: of a view to come, or perhaps the decided one. The last such. */
+  /**
+   * The newest proposal from a view that was not active when it arrived. Its view may be entered later, or
+   * its value may be the decided one.
+   */
   spare: Proposal | null = null;
-  /** Proposals with their values, by digest: those that view changes may come back to. */
+  /** Proposals with their values by digest, kept because a view change may select them. */
   readonly bodies: SlotBodies = new SlotBodies((digest) => this.#isNeeded(digest));
-  /** What the log holds a proposal of. */
+  /** The digest of the proposal that the log holds for this slot. */
   logged: Digest | null = null;
   /** The decided digest. */
   decision: Digest | null = null;
-  /** The view that decided it; null if nobody has said which. */
+  /** The view that decided the slot; null if unknown. */
   decidedIn: View | null = null;
   /** The value was handed to the layer above. */
   delivered = false;
-  /** Ticks of the pull timer since this slot has been waiting for something. */
+  /** Number of pull timer ticks for which this slot has been stalled. */
   age = 0;
 
   constructor(seq: SequenceNumber) {
     this.seq = seq;
   }
 
-  /** What was prepared here, in the newest view. */
+  /** The view and digest that this replica prepared most recently. */
   abstract prepared: { readonly view: View; readonly digest: Digest } | null;
 
-  /** Whether a view change of ours may speak of this digest. */
+  /** Whether this replica's view change may report this digest. */
   abstract mayReport(digest: Digest): boolean;
 
   #isNeeded(digest: Digest): boolean {

@@ -22,12 +22,15 @@ import type { Instance } from "./instance.ts";
 import { Restart } from "./restart.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
-/** One instance of a protocol that relies on no trusted subsystem: its proposals, its views, and how it catches up (pbft.md). */
+/**
+ * An agreement instance without trusted subsystems (pbft.md). It dispatches messages, timers and job results
+ * to the parts in its `Hub`: proposals, the voting phase, view changes and catch-up.
+ */
 export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> implements Agreement {
   readonly #hub: Hub<Slot, C>;
   readonly #instance: Instance<Slot>;
   readonly #bodies: Bodies;
-  /** Until all records are back. */
+  /** Collects log records during recovery; null after `resume`. */
   #restart: Restart<Slot, C> | null;
 
   constructor(options: UntrustedOptions<Slot, C>) {
@@ -89,7 +92,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
   }
 
   receive(from: ReplicaId, message: Message): void {
-    // Votes first: in a large cluster hardly anything else comes.
+    // Test for votes first, because in a large cluster nearly all messages are votes.
     if (message instanceof Vote && this.#hub.phase.receive(from, message)) return;
     const { kinds } = this.#hub.phase.changes;
     switch (message.kind) {
@@ -150,7 +153,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     this.#hub.changer?.show(to);
   }
 
-  /** Nothing that it relies on is forgotten with a trusted subsystem. */
+  /** Does nothing: these protocols do not depend on the state of a trusted subsystem. */
   reconfigure(): void {}
 
   suspect(view: View): void {

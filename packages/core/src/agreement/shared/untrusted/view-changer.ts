@@ -19,15 +19,20 @@ import { ViewHelp } from "./view-help.ts";
 const VIEW_CHANGE_TIMER: TimerId = 2;
 const RESEND_TIMER: TimerId = 3;
 
-/** What a view change does to the rest of the instance. */
+/** Callbacks by which a view change updates the rest of the instance. */
 export interface Installer<C extends Change> {
-  /** A view was entered, and the instance's standing says which: its slots follow. */
+  /** Installs the NewView's re-proposals in the slots. The instance's standing is already updated. */
   install(newView: PbftNewView, opening: Opening<C>): void;
   /** A view was left. */
   left(): void;
 }
 
-/** Leaves views and enters them (pbft.md 7, 8 and 11). */
+/**
+ * Runs view changes (pbft.md 7, 8 and 11). `start` persists and broadcasts this replica's view change.
+ * `ChangeStore` collects those of the others. On the new primary, `#tryOpen` passes them to `Opening`, which
+ * builds and signs the NewView. A backup keeps received NewViews in `NewViews` until `#tryEnter` has verified
+ * one. `#enter` persists the NewView and installs its re-proposals. `#advance` drives these steps.
+ */
 export class ViewChanger<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #installer: Installer<C>;
@@ -35,12 +40,12 @@ export class ViewChanger<C extends Change> {
   readonly #store: ChangeStore<C>;
   readonly #newViews: NewViews;
   readonly #opening: Opening<C>;
-  /** Our own view change for the view that we are in or on our way to; null in view 0. */
+  /** This replica's view change for its current or target view; null in view 0. */
   #own: C | null = null;
   readonly #help: ViewHelp<C>;
   readonly #timer: ViewChangeTimer;
   #resends = 0;
-  /** Our own, until it is agreed to be the only one of its view. */
+  /** This replica's NewView, while it waits to be agreed as the only one of its view. */
   #opened: PbftNewView | null = null;
 
   constructor(instance: Instance<UntrustedSlot>, rules: ChangeRules<C>, installer: Installer<C>) {
@@ -61,7 +66,7 @@ export class ViewChanger<C extends Change> {
     });
   }
 
-  /** Leaves for a higher view; nothing if it is not higher. */
+  /** Starts a view change to `view`. No effect unless `view` is higher than the current one. */
   start(view: View): void {
     if (view <= this.#instance.view) return;
     this.#leave(view);
@@ -69,7 +74,7 @@ export class ViewChanger<C extends Change> {
     this.#advance();
   }
 
-  /** Where this replica was when it stopped: its view is set, and its slots are not restored yet. */
+  /** Restores the view state from the log. Runs before the slots are restored. */
   restore({ viewChange, newView }: ViewState<C>): void {
     this.#own = viewChange;
     this.#instance.view = viewChange.view;
@@ -80,7 +85,7 @@ export class ViewChanger<C extends Change> {
     this.#stand(newView);
   }
 
-  /** After a restart, with all slots restored. */
+  /** Continues after a restart, once all slots are restored. */
   resume(): void {
     const { active, standing, context } = this.#instance;
     if (active) {
@@ -93,13 +98,15 @@ export class ViewChanger<C extends Change> {
     this.#announce();
   }
 
-  /** The window has moved, and the present view may propose something in it. */
+  /** The active view's NewView, or null. Used to install further re-proposals when the window moves. */
   get present(): { readonly newView: PbftNewView; readonly opening: Opening<C> } | null {
     const { newView } = this.#help;
     return newView === null || !this.#instance.active ? null : { newView, opening: this.#opening };
   }
 
-  /** A value was decided: half of the patience goes that failed view changes brought (pbft.md 11, C10). */
+  /**
+   * Tells the timer of a decision, which shortens the timeout after failed view changes (pbft.md 11, C10).
+   */
   delivered(): void {
     this.#timer.decided();
   }
@@ -128,13 +135,15 @@ export class ViewChanger<C extends Change> {
   }
 
   /**
-   * Who is still on its way here gets our view change too: if nobody is left to vouch for what the NewView rests on, it can only
-   * go on to the next view, and its timer runs when it has heard of a quorum.
+   * Answers a peer that is still changing to a view that this replica has entered. The peer also gets this
+   * replica's view change: if too few replicas can vouch for the NewView's view changes, the peer must move
+   * to the next view, and its timer starts only with a quorum of view changes.
    */
   #answerLate(from: ReplicaId, view: View): void {
     this.#help.answerLate(from, view);
     if (this.#own?.view !== view || this.#isDraft) return;
-    // Not as a view change: who has entered the view meanwhile would answer it with its own, and so on for ever.
+    // Send a Forward: if the peer has entered the view by now, a plain view change would be answered in turn,
+    // without end.
     this.#instance.context.port.send(from, this.#rules.forward(this.#own));
   }
 
@@ -144,7 +153,7 @@ export class ViewChanger<C extends Change> {
     const held = this.#store.current.get(ack.sender);
     const isAwaited = held !== undefined && !this.#isBelieved(held);
     this.#store.acknowledge(from, ack);
-    // A new primary gets n² acknowledgements, and n of them change anything.
+    // A new primary gets n² acknowledgements, but only the n that reach a threshold can enable a step.
     if (isAwaited && this.#isBelieved(held)) this.#advance();
   }
 
@@ -163,7 +172,9 @@ export class ViewChanger<C extends Change> {
     if (!this.#instance.isLate(newView.view)) this.#askMissing();
   }
 
-  /** A peer lacks view changes that a NewView rests on: those that we found authentic, it gets. */
+  /**
+   * Forwards the requested view changes that this replica has authenticated, for a peer to verify a NewView.
+   */
   onStatus(from: ReplicaId, { view, wanted }: PbftStatus): void {
     for (const name of wanted) {
       const entered = this.#help.change(view, name.digest);
@@ -176,7 +187,7 @@ export class ViewChanger<C extends Change> {
   onForward(from: ReplicaId, { viewChange }: Forward<C>): void {
     const { context, view, active } = this.#instance;
     if (active || viewChange.view !== view) return;
-    // Its own, said again: no other voucher is needed, and after a crash there may be none.
+    // A view change forwarded by its own sender needs no other voucher. After a crash there may be none.
     if (viewChange.sender === from) return this.onViewChange(from, viewChange);
     const held = this.#hold(viewChange);
     if (!this.#newViews.names(viewChange.sender, held.digest, view)) return;
@@ -185,7 +196,7 @@ export class ViewChanger<C extends Change> {
     this.#advance();
   }
 
-  /** The NewView of our view, for a peer that it may have passed by. */
+  /** Sends the last entered view's NewView to a peer that may have missed it. */
   show(to: ReplicaId): void {
     this.#help.show(to);
   }
@@ -209,12 +220,12 @@ export class ViewChanger<C extends Change> {
     this.#help.ahead(from, view);
   }
 
-  /** Asks again those that are ahead. */
+  /** Asks the peers in higher views for their NewView again. */
   tick(): void {
     this.#help.tick();
   }
 
-  /** Whatever has become possible: to join a higher view, to open ours, to enter one. */
+  /** Takes each step that is possible now: joining a higher view, building a NewView, or entering a view. */
   #advance(): void {
     const { context, active, view } = this.#instance;
     const joined = this.#store.joinable(context.faults.oneCorrect);
@@ -241,7 +252,7 @@ export class ViewChanger<C extends Change> {
     context.superior.left();
   }
 
-  /** Our view change goes to all, once it is signed where this variant signs. */
+  /** Broadcasts this replica's view change, after signing it if the protocol requires that. */
   #announce(): void {
     const own = this.#own;
     invariant(own !== null, "a view change of our own");
@@ -262,7 +273,10 @@ export class ViewChanger<C extends Change> {
     for (const held of this.#store.current.values()) this.#acknowledge(held);
   }
 
-  /** To the new primary, which believes a view change that enough others have found authentic too (pbft.md 7). */
+  /**
+   * Acknowledges an unsigned view change to the new primary, which uses it only with enough acknowledgements
+   * (pbft.md 7).
+   */
   #acknowledge({ message, digest }: Held<C>): void {
     const { active, primary, isPrimary, context } = this.#instance;
     const { view, sender } = message;
@@ -278,7 +292,7 @@ export class ViewChanger<C extends Change> {
   #resend(): void {
     this.#resends += 1;
     this.#setResendTimer();
-    // Without acknowledgements: each is repeated when its view change comes again (pbft.md 7).
+    // Acknowledgements are not resent here, but whenever their view change arrives again (pbft.md 7).
     if (this.#own !== null && !this.#isDraft) this.#instance.context.port.broadcast(this.#own);
     this.#opening.askBodies();
     this.#askMissing();
@@ -287,7 +301,10 @@ export class ViewChanger<C extends Change> {
     if (this.#instance.context.leadership !== undefined) this.#advance();
   }
 
-  /** Only once a quorum is on its way: replicas that run ahead alone would never meet (pbft.md 11). */
+  /**
+   * Starts the timer only when a quorum has joined the view change. Replicas that time out alone would never
+   * meet in one view (pbft.md 11).
+   */
   #startTimer(): void {
     if (this.#store.askers + 1 >= this.#rules.needed) this.#timer.start();
   }
@@ -303,8 +320,8 @@ export class ViewChanger<C extends Change> {
   }
 
   /**
-   * Whose view changes the view rests on, they lead in it. So who is not here yet has until the first repetition, and who is doubted is
-   * left out, until the second.
+   * Selects the view changes for the NewView, whose senders become the leaders. Waits for all undoubted
+   * replicas until the first retransmission, and excludes doubted replicas until the second.
    */
   #chooseLeaders(all: readonly Held<C>[], leadership: Leadership): readonly Held<C>[] {
     const { n } = this.#instance.context.faults;
@@ -315,7 +332,10 @@ export class ViewChanger<C extends Change> {
     return this.#resends < 2 ? trusted : all;
   }
 
-  /** Recomputed from the view changes that it names (pbft.md 12.9); or `f + 1` replicas, so a correct one, have entered it. */
+  /**
+   * Enters a view if its NewView can be recomputed from the view changes that it names (pbft.md 12.9), or if
+   * `f + 1` replicas, and so a correct one, have sent that NewView.
+   */
   #tryEnter(): void {
     for (const { newView, digest, copies } of this.#newViews.offers()) {
       if (this.#instance.isLate(newView.view)) continue;
@@ -329,7 +349,7 @@ export class ViewChanger<C extends Change> {
     }
   }
 
-  /** Whether the NewView says what follows from the view changes that it names. */
+  /** Whether the NewView matches the decision recomputed from the view changes that it names. */
   #isDue(newView: PbftNewView, changes: readonly Held<C>[]): boolean {
     const decision = this.#rules.decide(changes.map(({ message }) => message));
     return decision !== null && follows(newView, decision);
@@ -345,7 +365,7 @@ export class ViewChanger<C extends Change> {
     });
   }
 
-  /** Asks everybody for the view changes that an offered view of ours rests on and that are not here. */
+  /** Asks all replicas for the missing view changes that the offered NewViews of the target view name. */
   #askMissing(): void {
     const { view, active, context } = this.#instance;
     if (active) return;
@@ -375,7 +395,7 @@ export class ViewChanger<C extends Change> {
     this.#advance();
   }
 
-  /** The standing that a NewView gives. */
+  /** Adopts a NewView's anchor and sets the instance's standing from the NewView. */
   #stand({ view, anchor, selections, count, extension, changes }: PbftNewView): void {
     if (anchor !== null) this.#instance.adopt(anchor);
     const low = anchor === null ? 0 : (this.#instance.context.lowOf(anchor) ?? 0);

@@ -5,17 +5,21 @@ import type { Change } from "./changes.ts";
 import type { Instance } from "./instance.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
-/** Replicas that are in different views: those behind are shown the NewView that they missed, those ahead are asked for it. */
+/**
+ * Synchronizes views: sends the NewView to peers that are behind, and requests it from peers that are ahead.
+ */
 export class ViewHelp<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #asksAll: boolean;
-  /** Of the last view entered. */
+  /** The NewView of the last view entered. */
   #newView: PbftNewView | null = null;
-  /** What it rests on, by digest, as far as that was looked at. */
+  /** The view changes that `#newView` names, by digest, as far as this replica had them. */
   #changes: ReadonlyMap<Digest, C> = new Map();
-  /** In which view we saw a peer that was ahead of us. */
+  /** For each peer that is ahead, the view in which it was seen. */
   readonly #ahead = new Map<ReplicaId, View>();
-  /** Peers whose late view change for a view that we are in we have seen once. */
+  /**
+   * For each peer, the view of its last view change that arrived after this replica had entered that view.
+   */
   readonly #late = new Map<ReplicaId, View>();
 
   constructor(instance: Instance<UntrustedSlot>, asksAll: boolean) {
@@ -32,7 +36,7 @@ export class ViewHelp<C extends Change> {
     this.#changes = changes;
   }
 
-  /** A view change that the view which we entered rests on. */
+  /** One of the view changes that the entered view's NewView names. */
   change(view: View, digest: Digest): C | undefined {
     return this.#newView?.view === view ? this.#changes.get(digest) : undefined;
   }
@@ -46,14 +50,20 @@ export class ViewHelp<C extends Change> {
     if (this.#newView !== null && this.#newView.view >= view) this.show(to);
   }
 
-  /** A peer wants to leave for a view that we are in: at its second try, as the first may have crossed the NewView. */
+  /**
+   * Sends the NewView in answer to a late view change. For the current view, waits for the peer's second
+   * attempt, because the first may have crossed the NewView in transit.
+   */
   answerLate(from: ReplicaId, view: View): void {
     const again = this.#late.get(from) === view || view < this.#instance.standing.view;
     this.#late.set(from, view);
     if (again) this.answer(from, view);
   }
 
-  /** A peer is in a view that we are not in: it knows its NewView. Our own log says so of ourselves if the disk has changed it. */
+  /**
+   * Requests the NewView from a peer that is in a view not entered here. `from` can be this replica if its
+   * log is corrupt; that case is ignored.
+   */
   ahead(from: ReplicaId, view: View): void {
     const { self, context } = this.#instance;
     if (from === self || this.#instance.isLate(view) || (this.#ahead.get(from) ?? -1) >= view) return;
@@ -64,7 +74,7 @@ export class ViewHelp<C extends Change> {
     else port.send(from, new FetchNewView(view));
   }
 
-  /** Asks again those that are ahead. */
+  /** Asks the peers in higher views for their NewView again. */
   tick(): void {
     for (const [peer, view] of this.#ahead) {
       if (this.#instance.isLate(view)) this.#ahead.delete(peer);
