@@ -12,7 +12,7 @@ import { until } from "../support/until.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Both pages begin with a program. */
-const MANUAL = "packages/destiny/README.md";
+const MANUAL = "docs/quick-start.md";
 const README = "README.md";
 const HANG_MILLIS = 1_200_000;
 const TYPESCRIPT = ["--import", "destiny/typescript"];
