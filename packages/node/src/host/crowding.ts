@@ -2,11 +2,11 @@ import { performance } from "node:perf_hooks";
 
 /** Shortest time over which the load is measured. */
 const PERIOD_MILLIS = 2_000;
-/** Part of a processor from which on a replica counts as crowded, and below which it does not any more. */
+/** Processor utilisation above which a replica becomes crowded; it stays crowded until it falls to `FREE`. */
 const CROWDED = 0.85;
 const FREE = 0.6;
 
-/** Where the load is read from, in milliseconds since some moment: the time that passed, and the processor time of this process. */
+/** Clocks for measuring load, in milliseconds: elapsed time, and the processor time of this process. */
 export interface LoadSource {
   elapsed(): number;
   processor(): number;
@@ -24,8 +24,9 @@ const PROCESS: LoadSource = {
 };
 
 /**
- * Whether the event loop has hardly any time left. It has to be busy and to have had a processor: one that waits for a processor,
- * since others use them all, would not serve its clients better if it had fewer.
+ * Detects a saturated event loop. Load is the smaller of event-loop activity and processor time: a replica
+ * that waits for a processor because other processes use them all would gain nothing from having fewer
+ * clients.
  */
 export class Crowding {
   readonly #source: LoadSource;
@@ -41,7 +42,7 @@ export class Crowding {
     this.#active = source.active();
   }
 
-  /** Measured since it was last asked, but not again within {@link PERIOD_MILLIS}. */
+  /** Whether the load since the last measurement is high. Measured at most once per {@link PERIOD_MILLIS}. */
   get crowded(): boolean {
     const at = this.#source.elapsed();
     const span = at - this.#at;

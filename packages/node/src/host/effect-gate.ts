@@ -5,29 +5,32 @@ export interface Durability {
   /** The position of everything written so far. */
   barrier(): number;
   readonly durablePosition: number;
-  /** Everything up to here is durable before anything that the trusted signer certifies from now on. */
+  /**
+   * Records up to this position become durable before any certificate requested from the signer from now on.
+   */
   readonly entrustedPosition: number;
 }
 
 interface Held {
   readonly effect: Effect;
-  /** What must be durable before. */
+  /** Store position that must be durable before the effect is performed. */
   readonly position: number;
 }
 
 /**
- * Holds back what must not leave before an earlier `persist` is durable, in order (the contract of every driver). What
- * never leaves this machine, and what asks for no durability, does not come here.
+ * Delays outgoing effects, in order, until every earlier `persist` is durable (the contract of every driver).
+ * Local effects, such as timers and writes to the store, bypass the gate.
  */
 export class EffectGate {
   readonly #durability: Durability;
   readonly #perform: (effect: Effect) => void;
-  /** Position that must be durable before anything leaves that was asked for now. */
+  /** Store position of the latest `persist`. Effects that arrive now wait until this position is durable. */
   #position = 0;
   #held: Held[] = [];
   /**
-   * What is to be certified waits only until the signer has our records too: it makes them durable before its own counter. In
-   * a queue of its own, for a counter that has moved on refuses what comes too late.
+   * Waiting `certify` effects. They wait only until the earlier records are handed to the signer, which makes
+   * the records durable before its counter. All of them pass through this queue in order, because a trusted
+   * counter that has advanced refuses lower values.
    */
   #certifying: Held[] = [];
 
@@ -36,12 +39,12 @@ export class EffectGate {
     this.#perform = perform;
   }
 
-  /** Effects that wait. */
+  /** Number of effects that are waiting. */
   get held(): number {
     return this.#held.length + this.#certifying.length;
   }
 
-  /** A record that gates was appended: all that follows waits for it. */
+  /** Called after a `persist` record was appended: all later effects wait until that record is durable. */
   close(): void {
     this.#position = this.#durability.barrier();
   }
@@ -56,13 +59,13 @@ export class EffectGate {
     } else this.#held.push(held);
   }
 
-  /** The store made more durable. */
+  /** Called when the store's durable position advances; performs the effects that no longer have to wait. */
   open(): void {
     this.#certifying = this.#release(this.#certifying, this.#durability.entrustedPosition);
     this.#held = this.#release(this.#held, this.#durability.durablePosition);
   }
 
-  /** Performs the first of them, up to this position, and returns the others. */
+  /** Performs the queued effects whose position is at most `reached`, and returns the rest of the queue. */
   #release(queue: Held[], reached: number): Held[] {
     let released = 0;
     for (const { effect, position } of queue) {

@@ -1,24 +1,26 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 
-/** What waits, of one peer. */
+/** The queue of one peer. */
 interface Line {
   readonly frames: Uint8Array[];
-  /** Index of the first that waits: what is before it is gone. */
+  /** Index of the first waiting frame; earlier frames have been taken. */
   head: number;
-  /** What its frames have cost so far, brought up to the others' when it had nothing to do. */
+  /** Total cost charged to the peer. Raised to the virtual time when the peer resumes after being idle. */
   spent: number;
 }
 
-/** Frames taken before the array is made anew. */
+/** Number of taken frames above which they are removed from the array. */
 const COMPACT_FRAMES = 1_024;
 
 /**
- * Frames of several peers, each served as much as the others as long as it has any: who sends more waits longer itself, and keeps
- * nobody else waiting. Costs are in any unit. What waits is not bounded here.
+ * Fair queuing of frames: the peer with the lowest accumulated cost is served next, so a peer that sends more
+ * delays only its own frames. Costs are in any unit. The caller must bound the size of the queue.
  */
 export class FairQueue {
   readonly #lines = new Map<ReplicaId, Line>();
-  /** What the last that was served had spent before: who comes back starts there, and has saved nothing. */
+  /**
+   * Virtual time: the accumulated cost of the peer served last. An idle peer resumes here, without credit.
+   */
   #now = 0;
 
   push(from: ReplicaId, frame: Uint8Array): void {
@@ -31,7 +33,7 @@ export class FairQueue {
     line.frames.push(frame);
   }
 
-  /** The first frame of whoever was served least, among those who may be; null if none of them has any. */
+  /** Takes the next frame of the least-served peer that `may` allows; null if no such peer has a frame. */
   take(may: (peer: ReplicaId) => boolean): { readonly from: ReplicaId; readonly frame: Uint8Array } | null {
     let least: { readonly from: ReplicaId; readonly line: Line } | null = null;
     for (const [from, line] of this.#lines) {
@@ -50,7 +52,7 @@ export class FairQueue {
     return frame === undefined ? null : { from, frame };
   }
 
-  /** What was taken of this peer has cost so much. */
+  /** Adds the cost of processing a frame to the peer's total. */
   charge(from: ReplicaId, cost: number): void {
     const line = this.#lines.get(from);
     if (line !== undefined) line.spent += cost;

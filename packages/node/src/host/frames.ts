@@ -2,12 +2,12 @@ import { encodeFrame, instanceIn } from "@destiny/core/frames";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 
-/** A shorter frame is made again in less time than it takes to remember it. */
+/** Shorter frames are not cached: encoding them again is faster than caching them. */
 const SHORT_BYTES = 256;
 
 /**
- * The bytes of messages, made once: a proposal is stored, sent and kept for peers who ask again, and one that came from a
- * peer is stored as it came, since an encoding is canonical.
+ * Caches the encoding of each message, since a proposal is stored, sent and sent again on request. A received
+ * message is stored with the bytes it arrived in, which is valid because the encoding is canonical.
  */
 export class Frames {
   readonly #known: WeakMap<Message, Uint8Array> = new WeakMap();
@@ -20,7 +20,7 @@ export class Frames {
     return bytes;
   }
 
-  /** A message and the frame that it came in. */
+  /** Caches `bytes` as the encoding of `message`, unless the frame is short. */
   remember(message: Message, bytes: Uint8Array): void {
     if (bytes.length >= SHORT_BYTES) this.#known.set(message, bytes);
   }

@@ -12,15 +12,17 @@ import type { Verifier } from "./verifier.ts";
 
 /** Bytes of one peer's frames that may wait for verification before the peer is paused: 16 MiB. */
 export const UNVERIFIED_BYTES_MAX = 16_777_216;
-/** Checks of one peer that may be under way before its further frames wait, where nobody else has to wait for them. */
+/** Number of pending checks of one peer at which its further frames wait. Other peers are not affected. */
 const CHECKS_MAX = 128;
-/** For so long frames are looked at before the event loop turns to something else, in milliseconds. */
+/** Time spent on frames before yielding to the event loop, in milliseconds. */
 const TURN_MILLIS = 2;
-/** What frames cost, in bytes: to look at one at all, and to check a signature, which takes up to 50 us. */
+/**
+ * Fair-queuing costs, in bytes: the fixed cost of a frame, and the cost of a signature check (up to 50 us).
+ */
 const FRAME_COST = 2_048;
 const CHECK_COST = 16_384;
 
-/** What waits of one peer, or is under way. */
+/** One peer's unverified bytes and pending checks, and whether reading from the peer is paused. */
 interface Load {
   bytes: number;
   checks: number;
@@ -39,22 +41,25 @@ export interface IngressOptions {
   readonly verifier: Verifier;
   readonly recorder: HostRecorder;
   readonly frames: Frames;
-  /** Whether a message is worth its checks. */
+  /** Whether a message should be verified at all. Other messages are dropped silently. */
   readonly admits: (from: ReplicaId, instance: InstanceId, message: Message) => boolean;
   readonly checks: (instance: InstanceId, message: Message) => readonly Check[] | null;
-  /** An authentic message. */
+  /** Receives each message that passed its checks. */
   readonly deliver: (from: ReplicaId, instance: InstanceId, message: Message) => void;
   readonly report: (from: ReplicaId, reason: Misbehaviour) => void;
-  /** Lets a peer's bytes wait in the network. */
+  /** Stops reading from a peer's connection (backpressure). */
   readonly pause: (from: ReplicaId) => void;
   readonly resume: (from: ReplicaId) => void;
-  /** Whether this replica is so far behind with its own work that messages have to wait; {@link Ingress.wake} ends it. */
+  /**
+   * Whether the replica has too much pending work to take messages. {@link Ingress.wake} resumes processing.
+   */
   readonly behind: () => boolean;
 }
 
 /**
- * From frames to authentic messages: decode within limits, check, and only then let the core see it. Peers are served in turns, so
- * that one who sends all it can delays nobody but itself.
+ * Turns peers' frames into authenticated messages. A frame waits in the `FairQueue`, is decoded within
+ * limits, is filtered by `admits`, has its signatures checked by the `Verifier`, and is then passed to
+ * `deliver`. Fair queuing ensures that a flooding peer delays only its own frames.
  */
 export class Ingress {
   readonly #options: IngressOptions;
@@ -70,7 +75,7 @@ export class Ingress {
     this.#options = options;
   }
 
-  /** Never throws for a peer's bytes, whatever they are. */
+  /** Queues a frame, and pauses a peer with too many unverified bytes. Never throws for malformed input. */
   onFrame(from: ReplicaId, bytes: Uint8Array): void {
     const load = this.#of(from);
     load.bytes += bytes.length;
@@ -81,14 +86,14 @@ export class Ingress {
     this.#options.pause(from);
   }
 
-  /** The replica has caught up with some of its work. */
+  /** Resumes processing frames if the replica is no longer behind. */
   wake(): void {
     if (!this.#waiting || this.#options.behind()) return;
     this.#waiting = false;
     this.#schedule();
   }
 
-  /** What waits is dropped. */
+  /** Stops processing; queued frames are dropped. */
   close(): void {
     this.#closed = true;
   }
@@ -99,7 +104,9 @@ export class Ingress {
     setImmediate(this.#turn);
   }
 
-  /** After all that the network brought has joined its queue. */
+  /**
+   * Processes frames for one time slice. Runs by `setImmediate`, after pending network input has been queued.
+   */
   readonly #turn = (): void => {
     this.#scheduled = false;
     const end = performance.now() + TURN_MILLIS;

@@ -25,14 +25,14 @@ export interface JobRunnerOptions {
   readonly sigma?: CertificateScheme | undefined;
   /** Makes the host's own shares of scheme pi. */
   readonly shareSigner: ShareSigner;
-  /** And those of scheme sigma. */
+  /** Makes the host's own shares of scheme sigma. */
   readonly fastSigner?: ShareSigner | undefined;
-  /** The host's own key, by which the replica is a client of its cluster; absent where it never has to be. */
+  /** The host's key, which signs the replica's own requests to its cluster; absent if it makes none. */
   readonly hostKey?: Pick<Ed25519Key, "sign"> | undefined;
   readonly subsystem: TrustedSubsystem;
   readonly recorder: HostRecorder;
   readonly complete: (job: Job, result: JobResult) => void;
-  /** A job could not be carried out for a reason of this machine: the replica must stop. */
+  /** Called when a job fails because of a local fault. The replica must stop. */
   readonly failed: (error: Error) => void;
 }
 
@@ -50,7 +50,7 @@ export class JobRunner {
   readonly #options: JobRunnerOptions;
   #slots: { readonly job: Job; readonly request: CertifyRequest }[] = [];
   #shares: HostShare[] = [];
-  /** Shares that were made here: nobody has to look at them again. */
+  /** Shares made by this replica, which need no verification. */
   readonly #own = new WeakSet<Uint8Array>();
   #scheduled = false;
   #underWay = 0;
@@ -59,7 +59,7 @@ export class JobRunner {
     this.#options = options;
   }
 
-  /** Jobs that have not ended. */
+  /** Number of jobs that have not completed. */
   get underWay(): number {
     return this.#underWay;
   }
@@ -96,7 +96,7 @@ export class JobRunner {
     return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
-  /** It happens after a loss, now and then: nothing to gather. */
+  /** Signs a request with the host key. Readmission requests are rare, so they are not batched. */
   #signRequest(job: Job, claim: RequestClaim): void {
     const certificate = present(this.#options.hostKey, "a host key").sign(this.#statement(claim));
     queueMicrotask(() => this.#complete(job, { type: "certified", share: NOTHING, certificate }));
@@ -119,7 +119,7 @@ export class JobRunner {
     });
   }
 
-  /** One lane, in order: the trusted counters force it. */
+  /** Sends the requests to the trusted subsystem as one ordered batch, because its counters only increase. */
   async #certifySlots(slots: readonly { job: Job; request: CertifyRequest }[]): Promise<void> {
     const start = performance.now();
     const outcomes = await this.#options.subsystem.certify(slots.map(({ request }) => request));

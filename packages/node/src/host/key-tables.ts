@@ -5,7 +5,7 @@ import { type Claim, viewNamedBy } from "@destiny/core/wire/claim";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/roster";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 
-/** Schemes that are kept ready: those of the newest configurations. */
+/** Maximum number of cached schemes, one per configuration. The scheme opened first is evicted first. */
 const SCHEMES_MAX = 8;
 
 /** The identity of one replica's trusted subsystem. */
@@ -16,19 +16,19 @@ export interface TrustedIdentity {
 }
 
 export interface KeyTablesOptions {
-  /** Those of the genesis, by replica. */
+  /** The identities in the genesis, indexed by replica. */
   readonly identities: readonly TrustedIdentity[];
-  /** Commit certificates, by the keys of the genesis. */
+  /** The scheme of commit certificates, with the keys of the genesis. */
   readonly tau: CertificateScheme;
-  /** The same with other keys of some replicas; absent where nobody can be admitted again. */
+  /** Builds that scheme with some replicas' keys replaced; absent if the cluster has no readmission. */
   readonly replaced?: (keys: ReadonlyMap<ReplicaId, Uint8Array>) => CertificateScheme;
 }
 
-/** Whose certificates count, in every configuration that is known here (hybster.md 10.1). */
+/** The keys that verify trusted subsystems' certificates, for every known configuration (hybster.md 10.1). */
 export class KeyTables {
   readonly #options: KeyTablesOptions;
   readonly #schemes = new Map<Configuration, CertificateScheme>();
-  /** Each alone, as most remain. */
+  /** Each genesis identity as a one-element list, allocated once because most replicas keep that identity. */
   readonly #genesis: readonly (readonly TrustedIdentity[])[];
   #roster: Roster = GENESIS_ROSTER;
 
@@ -37,14 +37,15 @@ export class KeyTables {
     this.#genesis = options.identities.map((identity) => [identity]);
   }
 
-  /** These tables are known from now on. */
+  /** Installs the roster of admitted identities that later lookups use. */
   configure(roster: Roster): void {
     this.#roster = roster;
   }
 
   /**
-   * Who may have certified a claim in a replica's name: the identity of the configuration that the claim names; any that it has
-   * had, the newest first, if it names none.
+   * The identities that may have certified a claim for a replica. If the claim names a view, only the
+   * identity in that view's configuration counts; otherwise all identities of the replica count, newest
+   * first.
    */
   identitiesOf(signer: ReplicaId, claim: Claim): readonly TrustedIdentity[] {
     const alone = present(this.#genesis[signer], "every replica has a trusted subsystem");
@@ -58,7 +59,7 @@ export class KeyTables {
     return [identity === null ? genesis : asIdentity(identity)];
   }
 
-  /** What commit certificates over a claim are checked and made with. */
+  /** The scheme that combines and verifies commit certificates over a claim. */
   tauOf(claim: Claim): CertificateScheme {
     if (this.#roster.configuration === 0) return this.#options.tau;
     const configuration = this.#configurationOf(viewNamedBy(claim) ?? 0);

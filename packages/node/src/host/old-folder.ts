@@ -11,18 +11,19 @@ import type { Store } from "../store/store.ts";
 /** What the signer in a replica's folder did before this start. */
 export type SignerPast = "missing" | "never-started" | "started";
 
-/** To be asked before the signer is started. */
+/** Whether the signer has run before, judged by its journal. Must be called before the signer is started. */
 export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerPast {
   const journal = statSync(join(signerDirectory, "journal"), { throwIfNoEntry: false });
   if (journal === undefined) return "missing";
-  // Its first start reserves space for records.
+  // The signer's first start extends the journal beyond its header.
   return journal.size <= HEADER_BYTES ? "never-started" : "started";
 }
 
 /**
- * Where the memory comes from that a replica starts with. One that has lost its data joins anew: the counters of its signer still
- * know what it has signed. One whose signer is new has signed nothing with it, and may lack the records that the signer before kept.
- * One without data whose signer is as `destiny init` made it is new, or a copy that never ran.
+ * Decides whether a replica starts with lost memory. Memory is lost if the store is empty (the signer's
+ * counters still record what was signed), or if the signer is new (records that the previous signer kept may
+ * be missing). Exception in the hybrid model: an empty store beside an unused signer from `destiny init` is a
+ * new replica, or a copy that never ran.
  */
 export function originOf(
   { genesis, id }: ReplicaConfiguration,
@@ -36,7 +37,7 @@ export function originOf(
   return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
 }
 
-/** Why a replica must not go on whose peers remember more of it than it does. */
+/** The error that stops a replica when its peers prove that it runs on an old copy of its folder. */
 export function refusalOfOldFolder({ directory, genesis }: ReplicaConfiguration): ConfigurationError {
   const hybrid = faultsOfGenesis(genesis).kind === "hybrid";
   const away = canReadmit(genesis)

@@ -17,7 +17,7 @@ interface Parts {
   readonly log: HostLog;
 }
 
-/** Opens the recorded results of a replica until its node stops. Gives the service to run, and the hook for its results. */
+/** Opens the result log until the node stops. Returns the service to run and the hook for its results. */
 export function openReplayCheck(
   node: RunningNode,
   { dataDirectory, acceptsChangedResults }: ReplicaConfiguration,
@@ -43,7 +43,9 @@ export function openReplayCheck(
   return { service: checksums.service, onResults };
 }
 
-/** Has the checksum of the whole state recorded soon after commands, in a limited share of the time. */
+/**
+ * Records a checksum of the whole state shortly after commands execute, using a bounded share of the time.
+ */
 class StateRecorder {
   readonly #check: ReplayCheck;
   readonly #node: RunningNode;

@@ -2,7 +2,7 @@ import type { StateRequest } from "@destiny/core/effects/effects";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Store } from "../store/store.ts";
 
-/** Reads pieces of saved pages for peers. A page may be many times larger than a piece: the last one read is remembered. */
+/** Reads pieces of saved pages for peers. The last page is cached, as one page may span many pieces. */
 export class PageReader {
   readonly #store: Pick<Store, "page">;
   #last: { readonly seq: SequenceNumber; readonly index: number; readonly bytes: Uint8Array } | null = null;

@@ -10,7 +10,7 @@ import type { StateChecksums } from "./state-checksums.ts";
 export interface ReplayCheckOptions {
   readonly log: ResultLog;
   readonly checksums: StateChecksums;
-  /** Given if the operator accepts differences: it is told of each. Otherwise the first difference throws. */
+  /** Set if the operator accepts differences, and called for each. Otherwise the first difference throws. */
   readonly accept?: ((difference: string) => void) | undefined;
 }
 
@@ -24,10 +24,10 @@ const WAY_OUT =
   "when it is stopped with Ctrl-C, after which the code can be edited. To replace what clients were told by the new results, " +
   "start every replica once with --accept-changed-results.";
 
-/** Records what each entry came to, and compares with the record when a restart executes the entry again. */
+/** Records checksums of each entry's results, and compares them when a restart executes the entry again. */
 export class ReplayCheck {
   readonly #options: ReplayCheckOptions;
-  /** The entry that was executed last; null if the state is not known to be the one after it. */
+  /** The record of the entry executed last; null before the first entry and after a rejected difference. */
   #last: EntryResults | null = null;
   #loadsAtLast = 0;
 
@@ -59,7 +59,10 @@ export class ReplayCheck {
     this.#loadsAtLast = checksums.loads;
   }
 
-  /** Between two entries: adds the checksum of the whole state to the record of the last one, unless the state was replaced since. */
+  /**
+   * Adds the checksum of the whole state to the last entry's record, unless the state was replaced since.
+   * Must be called between entries.
+   */
   recordState(): void {
     const { log, checksums } = this.#options;
     if (this.#last === null || this.#last.state !== null || this.#loadsAtLast !== checksums.loads) return;
@@ -76,7 +79,7 @@ function checksumsOf(executed: readonly ExecutedRequest[]): number[] {
   let checksum = 0;
   for (const { results } of executed) {
     for (const result of results) {
-      // Equal results that follow each other are one object.
+      // Consecutive equal results share one object, so its checksum is reused.
       if (result !== previous) checksum = crc32(result);
       previous = result;
       checksums.push(checksum);

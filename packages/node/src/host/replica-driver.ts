@@ -31,12 +31,13 @@ import type { Verifier } from "./verifier.ts";
 /** Bytes of history that one request is answered with, at most: 1 MiB. */
 const HISTORY_BYTES_MAX = 1_048_576;
 /**
- * Signing jobs under way, and effects that wait for the disk, above which peers' messages wait: several times what all slots of a
- * full window need. A signer or disk that is slower than the others' is passed by, and does not fill the memory.
+ * Number of pending jobs plus effects waiting for the disk above which peers' messages are not processed. The
+ * limit is several times what a full window needs. It bounds memory when the local signer or disk is slower
+ * than those of the peers, which then proceed without this replica.
  */
 const UNDER_WAY_MAX = 32_768;
 
-/** How frames leave for peers. */
+/** The connections to peers. */
 export interface Links {
   send(to: ReplicaId, frame: Uint8Array): void;
   broadcast(frame: Uint8Array, isUrgent: boolean): void;
@@ -73,14 +74,20 @@ export interface ReplicaDriverOptions<R extends Driven> {
   readonly reply: (reply: Reply) => void;
   /** A peer's misbehaviour, to be counted. */
   readonly report: (peer: ReplicaId, reason: Misbehaviour) => void;
-  /** This machine's fault, or a broken invariant: the replica must stop at once. */
+  /** Called on a local fault or a broken invariant. The replica must stop at once. */
   readonly failed: (error: Error) => void;
 }
 
-/** The production driver of one replica: one event at a time, its effects in order, durable before they leave. */
+/**
+ * The production driver of one replica. Every event (a message from `Ingress`, a client request, a timer, a
+ * completed job) runs in `#step`, one at a time, and its effects are then performed in order. Local effects,
+ * such as store writes and timers, are performed at once. Messages, replies and `certify` jobs pass through
+ * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach `#leave`.
+ * The result of a job returns from the `JobRunner` as a new event.
+ */
 export class ReplicaDriver<R extends Driven> {
   readonly #options: ReplicaDriverOptions<R>;
-  /** To be read only: events come through the driver. */
+  /** The driven replica. Callers may only read from it; all events must go through the driver. */
   readonly replica: R;
   readonly #gate: EffectGate;
   readonly #timers: Timers;
@@ -126,12 +133,12 @@ export class ReplicaDriver<R extends Driven> {
     });
   }
 
-  /** Effects that wait for the disk. */
+  /** Number of effects that wait for the disk. */
   get held(): number {
     return this.#gate.held;
   }
 
-  /** First of all: takes back what the store holds. Throws DamagedRecordError if it cannot be read. */
+  /** Restores the checkpoint and the log from the store. Call before `start`. Throws DamagedRecordError. */
   async recover(): Promise<void> {
     const { store } = this.#options;
     const saved = store.loadCheckpoint();
@@ -146,14 +153,14 @@ export class ReplicaDriver<R extends Driven> {
     }
   }
 
-  /** Replays the log, and takes part from here on. Throws what made the replay fail. */
+  /** Replays the log and joins the protocol. Throws the error that made the replay fail, if any. */
   start(): void {
     this.#started = true;
     this.#step(() => this.replica.start());
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** A link came up: whoever is there should know how far we are. */
+  /** Called when a link comes up: announces this replica's progress to its peers. */
   onLink(): void {
     if (this.#started) this.#step(() => this.replica.announce());
   }
@@ -163,21 +170,21 @@ export class ReplicaDriver<R extends Driven> {
     if (this.#started && !this.#stopped) this.#ingress.onFrame(from, frame);
   }
 
-  /** A request as a client sent it. Returns whether its signature is the client's, once it has been taken or refused. */
+  /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
   async submit(request: Request): Promise<boolean> {
     await this.#options.verifier.clientsOnly([requestCheck(request)]);
     this.#step(() => this.replica.submit(request));
     return request.valid === true;
   }
 
-  /** A client's wish for another coordinator, as it sent it. Returns the same. */
+  /** Like {@link submit}, for a client's request to be assigned another coordinator. */
   async reassign(request: AssignRequest): Promise<boolean> {
     await this.#options.verifier.clientsOnly([assignCheck(request)]);
     this.#step(() => this.replica.reassign(request));
     return request.valid === true;
   }
 
-  /** No event gets in and no effect gets out any more. */
+  /** Stops the driver: later events are ignored and no further effect leaves. */
   stop(): void {
     this.#stopped = true;
     this.#timers.close();
@@ -197,7 +204,9 @@ export class ReplicaDriver<R extends Driven> {
     return admitted;
   }
 
-  /** One event in, its effects out. A broken invariant is fatal: what follows from it must not leave. */
+  /**
+   * Runs one event and performs its effects. An exception stops the driver and drops the remaining effects.
+   */
   #step(event: () => void): void {
     if (this.#stopped) return;
     if (this.#stepping) return queueMicrotask(() => this.#step(event));
@@ -241,7 +250,7 @@ export class ReplicaDriver<R extends Driven> {
     }
   }
 
-  /** Performs what had to wait until it was durable. */
+  /** Performs an effect that the gate has released. */
   #leave(effect: Effect): void {
     if (this.#stopped) return;
     const { links, reply } = this.#options;
@@ -249,7 +258,7 @@ export class ReplicaDriver<R extends Driven> {
       case "send":
         return links.send(effect.to, this.#frames.of(effect.instance, effect.message));
       case "broadcast": {
-        // Peers only keep a proof of execution, for clients that ask again.
+        // A proof of execution is not urgent: peers only store it for clients that retry.
         const isUrgent = !(effect.message instanceof ExecProof);
         return links.broadcast(this.#frames.of(effect.instance, effect.message), isUrgent);
       }
@@ -276,7 +285,7 @@ export class ReplicaDriver<R extends Driven> {
     );
   }
 
-  /** A proposal of ours is persisted once before it is certified. */
+  /** Counts our own proposals for metrics. Each is persisted exactly once, before it is certified. */
   #recordProposal({ instance, message }: LogRecord): void {
     if (instance !== this.#options.self || !(message instanceof Proposal)) return;
     if (message.value !== null) this.#options.recorder.batchProposed(message.value.bytes.length);
@@ -306,7 +315,10 @@ export class ReplicaDriver<R extends Driven> {
   }
 }
 
-/** One page at a time: a checkpoint that is kept for others is only looked at. Null where the newest one has the same. */
+/**
+ * Yields a checkpoint's pages lazily, because a checkpoint kept for peers need not be held in memory. Yields
+ * null for a page that has the same version in `newest`.
+ */
 function* pagesOf(
   checkpoint: StoredCheckpoint,
   newest: StoredCheckpoint | null,

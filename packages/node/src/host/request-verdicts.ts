@@ -1,21 +1,22 @@
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 
-/** Some seconds' worth of requests. A power of two up to 2^16. */
+/** Cache size, enough for a few seconds of requests. Must be a power of two, at most 2^16. */
 const ENTRIES = 16_384;
 /** The verdict, the request's digest, the signature. */
 const ENTRY_BYTES = 1 + DIGEST_BYTES + SIGNATURE_BYTES;
 const Verdict = { None: 0, Good: 1, Bad: 2 } as const;
 
 /**
- * Whether the signatures of recent requests are good, so that repeating a batch costs nobody a verification. A request's digest covers
- * its client's key, and says which entry is the request's: a newer one takes the place of an older one. One array holds all, as objects
- * that live for seconds are what costs the garbage collector most.
+ * A direct-mapped cache of signature verdicts for recent requests, so that a repeated batch is not verified
+ * again. The request's digest, which covers the client's key, selects the entry; a newer request overwrites
+ * an older one. All entries share one array, because objects that live for seconds are the most expensive for
+ * the garbage collector.
  */
 export class RequestVerdicts {
   readonly #entries: Uint8Array = new Uint8Array(ENTRIES * ENTRY_BYTES);
 
-  /** Null if it is not known. */
+  /** Whether the signature is valid; null if no verdict is cached. */
   get(request: Digest, signature: Uint8Array): boolean | null {
     const entries = this.#entries;
     const at = placeOf(request);

@@ -21,10 +21,10 @@ export interface NodeParts {
   readonly subsystem: Pick<SubsystemDescription, "tier" | "bootEpoch">;
 }
 
-/** A reason is logged this often at most; all are counted. */
+/** Minimum interval between log lines for one peer and reason. Every occurrence is still counted. */
 const REPORT_MILLIS = 10_000;
 
-/** A replica at work: its parts, how they stop, and what its peers did wrong. */
+/** A running replica: holds its parts, stops them in order, and counts its peers' misbehaviour. */
 export class RunningNode implements RunningReplica {
   readonly failed: Promise<Error>;
   readonly #configuration: ReplicaConfiguration;
@@ -56,17 +56,17 @@ export class RunningNode implements RunningReplica {
     return this.#hasFailed;
   }
 
-  /** How to undo what was just started. The last one goes first. */
+  /** Registers how to stop a part that was just started. Parts are stopped in reverse order. */
   onStop(stop: () => Promise<void>): void {
     this.#stops.push(stop);
   }
 
-  /** Everything is up. */
+  /** Marks the replica as running, once all its parts have started. */
   run(parts: NodeParts): void {
     this.#parts = parts;
   }
 
-  /** This replica cannot go on. */
+  /** Records a fatal error and resolves {@link failed} with it. */
   fail(error: Error): void {
     this.#hasFailed = true;
     this.#fail(error);
@@ -84,7 +84,10 @@ export class RunningNode implements RunningReplica {
     if (reason === Misbehaviour.OtherState && !this.#toldOfStates) this.#tellOfStates(peer);
   }
 
-  /** Nothing mends this by itself, and the cluster may stand still: for a person, once. */
+  /**
+   * Tells the operator once that states diverge: nothing repairs this automatically, and the cluster may
+   * stall.
+   */
   #tellOfStates(peer: ReplicaId | undefined): void {
     this.#toldOfStates = true;
     const event =
@@ -125,7 +128,7 @@ export class RunningNode implements RunningReplica {
     return this.#stopping;
   }
 
-  /** One part that fails to stop must not keep the others from it. */
+  /** Stops all parts in reverse order, and continues when one of them throws. */
   async #undo(): Promise<void> {
     const errors: unknown[] = [];
     for (const stop of this.#stops.reverse()) {

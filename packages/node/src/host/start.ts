@@ -46,7 +46,7 @@ export interface HostOptions {
   readonly recorder: HostRecorder;
   /** The key-value store if absent. */
   readonly service?: Service | undefined;
-  /** Hears how far each batch is. */
+  /** Is notified of each batch's progress. */
   readonly observer?: BatchObserver | undefined;
 }
 
@@ -68,7 +68,10 @@ export async function startReplica(
   return node;
 }
 
-/** From the disk outwards, so that nothing is heard before there is somebody to take it. */
+/**
+ * Starts the parts in dependency order: cryptography, signer and store, driver (which recovers from the
+ * store), mesh, and last the client server. So no input arrives before its consumer exists.
+ */
 async function assemble(
   node: RunningNode,
   configuration: ReplicaConfiguration,
@@ -144,7 +147,9 @@ async function startSigner(
   return signer;
 }
 
-/** What a signer is made for whose memory is gone, where the cluster can admit it. */
+/**
+ * The parameters for creating a signer that replaces a lost one; undefined if the cluster has no readmission.
+ */
 function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
   if (!canReadmit(genesis)) return undefined;
   const cluster = Buffer.from(fromDigest(preambleOf(genesis).cluster)).toString("hex");
@@ -176,9 +181,9 @@ interface Cryptography {
   readonly hostKey: Ed25519Key;
   readonly pi: CertificateScheme;
   readonly sigma: CertificateScheme | undefined;
-  /** This replica's shares of scheme pi. */
+  /** Makes this replica's shares of scheme pi. */
   readonly shareSigner: ShareSigner;
-  /** And those of scheme sigma. */
+  /** Makes this replica's shares of scheme sigma. */
   readonly fastSigner: ShareSigner | undefined;
   readonly verifier: Verifier;
 }

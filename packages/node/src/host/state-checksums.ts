@@ -30,7 +30,7 @@ export class StateChecksums {
     return writes;
   }
 
-  /** A checksum of all pages, which costs as much as the state is large; null for a map, which may be larger than memory. */
+  /** A checksum of all pages, in time linear in the state's size; null for a map, which may exceed memory. */
   ofWholeState(): number | null {
     const { state } = this.service;
     if (state.moveInto !== undefined) return null;
@@ -48,7 +48,10 @@ export class StateChecksums {
     };
   }
 
-  /** The type makes the compiler ask for every optional member that a state gets. */
+  /**
+   * Wraps a state to observe it. The return type forces every optional member of `PagedState` to be
+   * forwarded.
+   */
   #observeState(state: PagedState): PagedState & Required<Omit<PagedState, keyof MapMembers>> {
     return {
       get pageCount() {
@@ -99,7 +102,7 @@ export class StateChecksums {
   }
 }
 
-/** zlib starts afresh when it is given no bytes. */
+/** Extends a CRC-32. Empty input is skipped, because zlib would reset the checksum. */
 function extend(checksum: number, bytes: Uint8Array): number {
   return bytes.length === 0 ? checksum : crc32(bytes, checksum);
 }

@@ -12,7 +12,7 @@ import { TIERS } from "@destiny/crypto/trusted/protocol";
 import type { TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
 import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
 
-/** An admission names the identity that it replaces and is signed by the host: nothing else has to be fresh in it. */
+/** Attestations need no nonce: an admission names the identity that it replaces and is signed by the host. */
 const NO_NONCE: Uint8Array = new Uint8Array(0);
 
 /** The replicas of a genesis as the core knows them. */
@@ -26,14 +26,14 @@ export function membersOf(genesis: Genesis): readonly GenesisMember[] {
   }));
 }
 
-/** Our own trusted subsystem, as the cluster is to know it. */
+/** The attested identity of our own trusted subsystem, in the form needed for an admission. */
 export async function introduce(subsystem: TrustedSubsystem): Promise<SubsystemIdentity> {
   const { description, signature: attestation } = await subsystem.attest(NO_NONCE);
   const { bootEpoch, identityKey, shareKey, shareProof } = description;
   return { bootEpoch, tier: TIERS.indexOf(description.tier), identityKey, shareKey, shareProof, attestation };
 }
 
-/** What says whether a new subsystem is what it says of itself. Never rejects for bad bytes. */
+/** Builds the check of a new subsystem's attestation and keys. For malformed input it resolves to false. */
 export function admissionVerifier(
   genesis: Genesis,
   cryptography: { readonly backend: BlsBackend; readonly queue: CheckQueue },

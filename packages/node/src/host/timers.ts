@@ -1,7 +1,10 @@
 import type { InstanceId, Micros, TimerId } from "@destiny/core/kernel/ids";
 import { Countdown } from "@destiny/crypto/time/running-time";
 
-/** The core's timers on the clock of this process's running time. Setting one replaces it; a cancelled one never fires. */
+/**
+ * The core's timers, measured in this process's running time. Setting a timer again restarts it; a cancelled
+ * timer never fires.
+ */
 export class Timers {
   readonly #fire: (instance: InstanceId, timer: TimerId) => void;
   readonly #running = new Map<number, Countdown>();

@@ -6,7 +6,7 @@ import type { ClientServerStatistics } from "../clients/options.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store.ts";
 
-/** What a running replica tells its operator. */
+/** The logger of a running replica. */
 export type HostLog = (
   level: "debug" | "info" | "warn" | "error",
   event: string,
@@ -17,9 +17,9 @@ export type HostLog = (
 export interface HostRecorder {
   /** This replica proposed a batch. */
   batchProposed(bytes: number): void;
-  /** Our own shares were made, that many together. */
+  /** This replica signed `count` claims in one batch. */
   certified(count: number, seconds: number): void;
-  /** Shares were combined into a certificate, or not. */
+  /** An attempt to combine shares into a certificate ended, successfully or not. */
   combined(seconds: number): void;
   /** Certificates and signatures of a message were checked, queueing included. */
   verified(count: number, seconds: number): void;
@@ -29,37 +29,42 @@ export interface HostRecorder {
   refused(code: number): void;
 }
 
-/** How a running replica is, for people, metrics and tests. */
+/** The status of a running replica, for operators, metrics and tests. */
 export interface NodeStatus {
   readonly replica: ReplicaId;
   readonly protocol: string;
   readonly n: number;
   readonly f: number;
-  /** Replicas without which nothing is decided. */
+  /** Number of replicas that a decision takes. */
   readonly quorum: number;
-  /** What protects the trusted subsystem. */
+  /** How well the trusted subsystem is separated from its host. */
   readonly tier: TrustTier;
-  /** Of the trusted subsystem (hybster.md 10.1). */
+  /** The boot epoch of the trusted subsystem (hybster.md 10.1). */
   readonly bootEpoch: number;
   readonly uptimeSeconds: number;
   readonly core: ReplicaStatus;
   readonly peers: readonly PeerStatistics[];
   readonly clients: ClientServerStatistics;
   readonly store: StoreStatistics;
-  /** Effects that wait for the disk. */
+  /** Number of effects that wait for the disk. */
   readonly held: number;
   /** Refused input of peers, by `peer reason`. */
   readonly misbehaviour: ReadonlyMap<string, number>;
 }
 
-/** A replica at work. */
+/** A running replica. */
 export interface RunningReplica {
   status(): NodeStatus;
-  /** Where it listens, with the ports that were free if none was asked for. */
+  /** The ports that the replica listens on, including any that the operating system chose. */
   readonly ports: { readonly mesh: number; readonly client: number };
-  /** Shows others what the service has under a key after the newest stable checkpoint; null if it cannot. */
+  /**
+   * Proves the service's value under a key at the newest stable checkpoint; null if no proof is available.
+   */
   prove(key: Uint8Array): ProvenEntry | null;
-  /** Stops taking part, makes durable what was written, and ends the trusted signer. Once. */
+  /**
+   * Leaves the protocol, flushes the store and ends the trusted signer. Repeated calls have no further
+   * effect.
+   */
   stop(): Promise<void>;
   /** Resolves if the replica had to stop by itself: a failed disk or signer, or a broken invariant. */
   readonly failed: Promise<Error>;

@@ -1,7 +1,9 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** Signatures looked at, or being looked at: a header comes as a proposal and again as evidence. */
+/**
+ * Caches finished and pending signature checks, as one header arrives in a proposal and again as evidence.
+ */
 export class VerifiedCache {
   readonly #known: BoundedMap<string, Promise<boolean>>;
 
@@ -9,7 +11,10 @@ export class VerifiedCache {
     this.#known = new BoundedMap(sizeMax);
   }
 
-  /** The answer for a statement and its proof: from memory, or from `verify`, asked once however many wait for it. */
+  /**
+   * The verdict for a statement and its proof. Calls `verify` only on a miss; concurrent callers share the
+   * call.
+   */
   answer(about: readonly Uint8Array[], verify: () => Promise<boolean>): Promise<boolean> {
     const key = digestOf(...about);
     const found = this.#known.get(key);

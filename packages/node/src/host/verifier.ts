@@ -23,22 +23,27 @@ import type { KeyTables, TrustedIdentity } from "./key-tables.ts";
 import { RequestVerdicts } from "./request-verdicts.ts";
 import { VerifiedCache } from "./verified-cache.ts";
 
-/** Answers about signatures of replicas and of clients' wishes that are remembered: those of several windows. */
+/**
+ * Number of cached verdicts on replicas' signatures and reassignment requests: enough for several windows.
+ */
 const CACHE_MAX = 4_096;
 
-/** Clients' signatures of one message that are under way at a time, 10 ms of work: others' come in between. */
+/**
+ * Client signatures of one message that are verified at a time (10 ms of work), so that other checks can
+ * interleave.
+ */
 const CLIENTS_MAX = 256;
 
 export interface VerifierOptions {
   readonly preamble: Preamble;
-  /** Of trusted subsystems: commit certificates and individual ones. */
+  /** The trusted subsystems' keys, for commit certificates and individual certificates. */
   readonly keys: KeyTables;
   /** Proofs of execution and of checkpoints. */
   readonly pi: CertificateScheme;
   /** Certificates of the fast path; absent if the protocol has none. */
   readonly sigma?: CertificateScheme | undefined;
   readonly signatures: SignatureVerifier;
-  /** Whether a new trusted subsystem is what it says of itself; absent where none can be admitted. */
+  /** Verifies a new trusted subsystem's attestation and keys; absent if the cluster has no readmission. */
   readonly admission?: ((check: AdmissionCheck) => Promise<boolean>) | undefined;
 }
 
@@ -53,8 +58,9 @@ export class Verifier {
   }
 
   /**
-   * Whether the message is authentic. Clients' signatures do not count: their answer is noted in what they are about. They
-   * come last, for there may be thousands of them, and only under a good certificate is somebody to blame for that.
+   * Whether the message is authentic. Client signatures do not affect the answer: each verdict is stored in
+   * the check's `subject`. They are verified last, because there may be thousands, and only a valid
+   * certificate makes a replica accountable for that work.
    */
   async authentic(checks: readonly Check[]): Promise<boolean> {
     const own: Promise<boolean>[] = [];
@@ -65,7 +71,11 @@ export class Verifier {
     return authentic;
   }
 
-  /** Our own log needs no check of certificates, but execution must know about what clients and new subsystems sign. */
+  /**
+   * Verifies only client signatures and admissions, and stores each verdict in the check's `subject`. This
+   * suffices for records from our own log: their certificates are trusted, but execution needs these
+   * verdicts.
+   */
   async clientsOnly(checks: readonly Check[]): Promise<void> {
     const unknown: ClientCheck[] = [];
     const wishes: Promise<void>[] = [];
@@ -144,14 +154,17 @@ export class Verifier {
     check.subject.valid ??= (await this.#options.admission?.(check)) ?? false;
   }
 
-  /** Every replica relays a client's wish, and the order has it once more. The statement does not name the key. */
+  /**
+   * Verifies a reassignment request. The verdict is cached, because every replica relays the request and it
+   * appears again in the order. The cache key includes the public key, which the statement does not name.
+   */
   async #assignment(check: ClientCheck): Promise<void> {
     const signed = this.#signedOf(check);
     const about = [signed.message, signed.publicKey, signed.signature];
     check.subject.valid = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
   }
 
-  /** Whether a client's signature needs no verification: its subject has the answer then. */
+  /** Whether the verdict on a client's signature is known. A cached verdict is copied into the subject. */
   #isKnown({ subject, statement, signature }: ClientCheck): boolean {
     if (statement.type === "request") subject.valid ??= this.#requests.get(statement.digest, signature);
     return subject.valid !== null;
