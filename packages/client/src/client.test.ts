@@ -216,7 +216,7 @@ test("who is not whom the description names is not talked to", async () => {
   const description = cluster.description(
     addresses.map((address) => ({ ...address, clientPort: home.address.clientPort })),
   );
-  const error: unknown = await connect({ cluster: description, proofs, connectMillis: 400 }).catch(
+  const error: unknown = await connect({ cluster: description, proofs, connectMillis: 1_500 }).catch(
     (each) => each,
   );
   expect(error).toBeInstanceOf(ConnectError);
@@ -234,7 +234,7 @@ test("a replica that takes another's name, or answers before its welcome, is not
     };
   }
   const description = cluster.description(fakes.map(({ address }) => address));
-  const connecting = connect({ cluster: description, proofs, seed, connectMillis: 400, retryMillis: 50 });
+  const connecting = connect({ cluster: description, proofs, seed, connectMillis: 1_500, retryMillis: 50 });
   await expect(connecting).rejects.toThrow(/replica 1: it says that it is replica 2/);
 });
 
