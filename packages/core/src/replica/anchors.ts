@@ -4,14 +4,16 @@ import { Anchor, openAnchor } from "../wire/anchor.ts";
 import type { CheckpointProof } from "../wire/messages.ts";
 import type { Hash } from "../wire/value.ts";
 
-/** A checkpoint taken here that is not proven yet: all that its anchor needs but the proof. */
+/** The fields of an anchor other than its proof, kept for each local checkpoint. */
 export interface Opening {
   readonly part: Uint8Array;
   readonly pageCount: number;
   readonly path: readonly Digest[];
 }
 
-/** What may be forgotten: the newest checkpoint that was taken here and is covered, and the anchor that covers it. */
+/**
+ * The newest local checkpoint at or below a stable anchor. The log up to this checkpoint may be truncated.
+ */
 export interface Coverage {
   readonly seq: SequenceNumber;
   readonly part: Uint8Array;
@@ -24,9 +26,12 @@ export class Anchors {
   readonly #hash: Hash;
   readonly #openings = new Map<SequenceNumber, Opening>();
   #newest: Anchor | null = null;
-  /** The last coverage given out. */
+  /** The last result of {@link takeCoverage} that was not null. */
   #given: Coverage | null = null;
-  /** Something has come that may be covered, or cover: asked for after every event. */
+  /**
+   * Whether a checkpoint or an anchor was added since the last {@link takeCoverage}, which runs after every
+   * event.
+   */
   #news = false;
 
   constructor(port: Port, hash: Hash) {
@@ -43,34 +48,39 @@ export class Anchors {
     return this.#newest?.seq ?? 0;
   }
 
-  /** A checkpoint was taken here, and perhaps proven before. */
+  /**
+   * Records a local checkpoint. `proof` is the newest known proof, which may have arrived before the
+   * checkpoint.
+   */
   onTaken(seq: SequenceNumber, opening: Opening, proof: CheckpointProof | null): void {
     this.#openings.set(seq, opening);
     this.#news = true;
     if (proof !== null) this.onProof(proof);
   }
 
-  /** Proves a checkpoint. If we took it, it becomes an anchor. */
+  /** Turns a proof into the newest anchor, if this replica took that checkpoint and has no newer anchor. */
   onProof(proof: CheckpointProof): void {
     const opening = this.#openings.get(proof.seq);
     if (opening !== undefined && proof.seq > this.stable) this.#adopt(new Anchor({ proof, ...opening }));
   }
 
-  /** An anchor whose certificate holds. Whether it opens: else whoever sent it lied. */
+  /** Handles an anchor whose certificate is verified. Returns false if its Merkle path is invalid. */
   onAnchor(anchor: Anchor): boolean {
     if (openAnchor(anchor, this.#hash) === null) return false;
     if (anchor.seq > this.stable) this.#adopt(anchor);
     return true;
   }
 
-  /** From our own log. */
+  /** Restores an anchor from this replica's log. */
   recover(anchor: Anchor): void {
     if (anchor.seq <= this.stable) return;
     this.#newest = anchor;
     this.#news = true;
   }
 
-  /** What has come to be covered since it was last asked, or by a newer anchor than then; else null. */
+  /**
+   * The newest local checkpoint that the newest anchor covers; null if there is none or neither has changed.
+   */
   takeCoverage(): Coverage | null {
     const anchor = this.#newest;
     if (anchor === null || !this.#news) return null;

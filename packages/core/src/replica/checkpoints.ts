@@ -9,7 +9,7 @@ import { strideOf } from "../kernel/stride.ts";
 import { checkpointClaim } from "../wire/checkpoint-claim.ts";
 import { CheckpointProof, CheckpointSig } from "../wire/messages.ts";
 
-/** Of the cluster, from one collector to the next. */
+/** Distance between consecutive collectors, as a fraction of the cluster size. */
 const HALF = 0.5;
 
 export interface CheckpointsOptions {
@@ -21,7 +21,7 @@ export interface CheckpointsOptions {
   readonly window: number;
   /** Slots from one checkpoint to the next: `K`. */
   readonly period: number;
-  /** Who has sent no status lately. */
+  /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;
   /** A newer checkpoint is proven, perhaps one that we have not taken. */
   readonly proven: (proof: CheckpointProof) => void;
@@ -33,7 +33,7 @@ class Checkpoint {
   root: Digest | null = null;
   share: Uint8Array | null = null;
   age = 0;
-  /** Who was given our share, one after the other. */
+  /** Collectors that this replica's share was sent to, in order. */
   readonly collectors: ReplicaId[] = [];
 }
 
@@ -43,12 +43,17 @@ export class Checkpoints {
   readonly #pending = new Map<SequenceNumber, Checkpoint>();
   #taken: SequenceNumber = 0;
   #settled: SequenceNumber = 0;
-  /** Collectors that left us waiting, and that we have not heard of since: the next one is asked at the same time. */
+  /**
+   * Collectors that produced no proof in time and have sent no share since. A share that goes to such a
+   * collector also goes to the next collector.
+   */
   readonly #silent = new Set<ReplicaId>();
   /** The newest proof known, perhaps of a slot that we have not executed. */
   #proof: CheckpointProof | null = null;
 
-  /** From one collector to the next: everybody has a turn. */
+  /**
+   * Difference between the ids of consecutive collectors, chosen so that the rotation reaches every replica.
+   */
   readonly #stride: number;
 
   constructor(options: CheckpointsOptions) {
@@ -90,7 +95,7 @@ export class Checkpoints {
     const { window, port } = this.#options;
     this.#silent.delete(from);
     if (this.#proof !== null && message.seq <= this.#proof.seq) {
-      // A straggler: the proof serves it better than its share serves us.
+      // The share is late: its checkpoint is already stable, so the sender gets the proof.
       if (message.seq === this.#proof.seq) port.send(from, this.#proof);
       return;
     }
@@ -102,7 +107,7 @@ export class Checkpoints {
     this.#combine(message.seq, checkpoint);
   }
 
-  /** The edge has verified it. */
+  /** Handles a proof whose certificate the driver has verified. */
   onCheckpointProof(message: CheckpointProof): void {
     if (this.#proof !== null && message.seq <= this.#proof.seq) return;
     this.#proof = message;
@@ -110,7 +115,10 @@ export class Checkpoints {
     this.#options.proven(message);
   }
 
-  /** A checkpoint has its own fallback: no view change would replace a collector that withholds it. */
+  /**
+   * Sends the shares of overdue checkpoints to further collectors. Checkpoints need this fallback because no
+   * view change replaces a collector that withholds a proof.
+   */
   tick(): void {
     for (const [seq, checkpoint] of this.#pending) {
       if (seq <= this.#settled || checkpoint.share === null) continue;
@@ -121,7 +129,10 @@ export class Checkpoints {
     }
   }
 
-  /** The state that this proves was transferred, and is ours now: said to all, as it was not executed here (dqbft.md 5). */
+  /**
+   * Records a checkpoint installed by state transfer, and broadcasts this replica's share for it, since the
+   * replica did not reach it by execution (dqbft.md 5).
+   */
   onInstalled(proof: CheckpointProof): void {
     const { seq, root } = proof;
     this.#taken = Math.max(this.#taken, seq);
@@ -141,7 +152,10 @@ export class Checkpoints {
     if (seq > 0) this.onTaken(seq, root);
   }
 
-  /** To its collector; then, while no proof comes, to as many more as were asked so far; in the end to all. */
+  /**
+   * Sends this replica's share to the first collector. Each further call doubles the number of collectors.
+   * Once more than f have been tried, the share is broadcast.
+   */
   #sendShare(seq: SequenceNumber, checkpoint: Checkpoint): void {
     const { self, faults, port, unheard } = this.#options;
     invariant(checkpoint.root !== null && checkpoint.share !== null, "a share of ours");
@@ -153,20 +167,23 @@ export class Checkpoints {
       if (collectors.includes(collector)) continue;
       collectors.push(collector);
       if (collector !== self) port.send(collector, message);
-      // A silent one gets the share too. Others may not find it silent, and with f replicas down it needs the shares of all.
+      // A silent collector gets the share but is not counted. Other replicas may still use that collector,
+      // and with f replicas down it needs the share of every live replica.
       if (!this.#silent.has(collector) && !unheard.has(collector)) more -= 1;
       if (more === 0) return;
     }
   }
 
-  /** Its collectors have made no proof of it in time. */
+  /** Marks the collectors of a checkpoint as silent, because they produced no proof in time. */
   #passOver({ collectors }: Checkpoint): void {
     for (const collector of collectors) if (collector !== this.#options.self) this.#silent.add(collector);
   }
 
   /**
-   * They take turns, by count: `seq` alone may share a divisor with n. One after the other they are half of the cluster apart: replicas
-   * that fail together are often neighbours, and the window is full when two checkpoints in a row have no collector.
+   * The collectors of a checkpoint, in fallback order. The rotation uses the checkpoint's ordinal, because
+   * `seq` may share a divisor with n. Consecutive collectors are half the cluster apart: replicas that fail
+   * together often have adjacent ids, and the window fills up when two checkpoints in a row have no
+   * collector.
    */
   #collectorsOf(seq: SequenceNumber): readonly ReplicaId[] {
     const { faults, period } = this.#options;
@@ -194,7 +211,7 @@ export class Checkpoints {
     });
   }
 
-  /** What a stable checkpoint covers and we have taken ourselves can go. */
+  /** Discards the pending checkpoints that the proof covers, up to the newest one taken locally. */
   #settle(proof: CheckpointProof): void {
     const own = this.#pending.get(proof.seq)?.root ?? proof.root;
     invariant(own === proof.root, `our state at slot ${proof.seq} differs from the proven one`);

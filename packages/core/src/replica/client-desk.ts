@@ -13,9 +13,12 @@ import type { Answered, Executor } from "./executor.ts";
 import { Intake } from "./intake.ts";
 import type { KeptReply } from "./kept-replies.ts";
 
-/** Each peer may have forwarded this part of all that may wait, in one period. */
+/** In one status period, a peer may forward at most `intakeBytesMax` divided by this number. */
 const FORWARDED_SHARE = 4;
-/** What is handed over to a new primary at once: 8 MiB. The rest follows as its time runs. */
+/**
+ * Maximum bytes of requests forwarded to a new primary at once: 8 MiB. The remaining requests are forwarded
+ * when half of their timeout has passed.
+ */
 const HANDOVER_BYTES_MAX = 8_388_608;
 
 export interface ClientDeskOptions {
@@ -29,7 +32,12 @@ export interface ClientDeskOptions {
   readonly reply: (reply: Reply) => void;
 }
 
-/** Where clients' requests come in and answers go out (DQBFT 3.2.6; dqbft.md 4.1). */
+/**
+ * Admits client requests and sends replies (DQBFT 3.2.6; dqbft.md 4.1). An admitted request waits in the
+ * `Intake` until the orderer takes it in a batch. After the `Executor` has run the batch, the reply is sent
+ * either directly (`onAnswered`) or once `ExecutionProofs` has a proof (`onProven`). A repeated request is
+ * answered from the `ClientTable`.
+ */
 export class ClientDesk {
   readonly #options: ClientDeskOptions;
   readonly #intake: Intake;
@@ -68,13 +76,16 @@ export class ClientDesk {
     const ours = coordinator === this.#options.self;
     const outcome = this.#intake.add(request, ours);
     if (outcome === "busy") return this.#refuse(request, RefusalCode.Busy);
-    // Kept all the same: whoever coordinates the client has to propose it in time, and it may come to be us (dqbft.md 4.1, 8).
+    // A request for another coordinator is kept too: that coordinator must propose it in time, and this
+    // replica may become the coordinator (dqbft.md 4.1, 8).
     if (!ours || outcome === "known") this.#options.orderer.routing.expect(request, coordinator);
     if (this.#options.orderer.routing.away.includes(coordinator)) this.#refuse(request, RefusalCode.NoHome);
     else if (!ours) this.#refuse(request, RefusalCode.NotCoordinator);
   }
 
-  /** A peer passes on what its client may not have got to us. The client is not ours to answer. */
+  /**
+   * Handles a request that a peer forwards in case the client did not reach this replica. No refusal is sent.
+   */
   onForward(from: ReplicaId, { request }: Forward): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#options.port.report(from, Misbehaviour.BadValue);
@@ -87,7 +98,10 @@ export class ClientDesk {
     if (this.#unadmitted(client) === null) this.#intake.add(request, true);
   }
 
-  /** A replica asks to be admitted again: it is served by whoever may propose, for its own instance is mute. */
+  /**
+   * Handles a replica's request for readmission. Any replica that may propose serves the request, because the
+   * requester cannot certify proposals in its own instance.
+   */
   #onAdmission(request: Request): void {
     const { orderer, clients, executor } = this.#options;
     const { client, timestamp } = request;
@@ -97,7 +111,7 @@ export class ClientDesk {
       orderer.routing.expect(request, this.coordinatorOf(client));
   }
 
-  /** Another period begins: what peers forward is counted anew. */
+  /** Resets the peers' forwarding quotas at the start of a status period. */
   renew(): void {
     this.#forwardedBytes.clear();
   }
@@ -117,19 +131,25 @@ export class ClientDesk {
     }
   }
 
-  /** A batch of ours has had its turn: what it did not execute has moved away, or found no room for its results. */
+  /**
+   * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved
+   * or the limit on results was reached, are queued again or forwarded to their coordinator.
+   */
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
     const may = ({ client }: Request): boolean => this.#coordinates(client) && executor.admits(client);
     for (const request of this.#intake.giveBack(requests, may)) {
       const coordinator = this.coordinatorOf(request.client);
-      if (coordinator === self) continue; // Not admitted any more.
+      if (coordinator === self) continue; // The client is no longer admitted.
       orderer.routing.expect(request, coordinator);
       this.#forward(request);
     }
   }
 
-  /** Half of the coordinator's time is over: perhaps it has not got what waits here. False if nothing does. */
+  /**
+   * Forwards a client's waiting requests to its coordinator, which may lack them. Called when half of the
+   * coordinator's timeout has passed. Returns false if there is nothing to forward.
+   */
   forward(client: Digest): boolean {
     const { clients } = this.#options;
     const waiting = this.#intake.of(client).filter(({ timestamp }) => timestamp > clients.last(client));
@@ -139,14 +159,17 @@ export class ClientDesk {
     return waiting.length > 0;
   }
 
-  /** What we proposed and a view change dropped, or overwrote, is to be proposed again (dqbft.md 4.1). */
+  /** Queues again the requests of a local proposal that a view change dropped or replaced (dqbft.md 4.1). */
   onDropped(requests: readonly Request[]): void {
     const { clients } = this.#options;
     for (const { client } of requests) this.#intake.settle(client, clients.last(client));
     this.onDelivered(requests);
   }
 
-  /** Other replicas have to propose what waits now. Perhaps only we have what we did not propose. */
+  /**
+   * Handles a change of primary. Requests that this replica queued but did not propose are forwarded to the
+   * new primary, because no other replica may have them.
+   */
   onMoved(): void {
     const { routing } = this.#options.orderer;
     if (routing.partitioned) return;
@@ -160,7 +183,9 @@ export class ClientDesk {
     for (const request of this.#intake.parked()) routing.expect(request, this.coordinatorOf(request.client));
   }
 
-  /** The table is another one, transferred: what executed elsewhere waits here no more. */
+  /**
+   * Drops the waiting requests that have already executed according to a client table from state transfer.
+   */
   onInstalled(): void {
     const { clients, orderer } = this.#options;
     this.#intake.settleAll((client) => {
@@ -182,12 +207,14 @@ export class ClientDesk {
     if (newest !== undefined) this.#options.orderer.routing.expect(newest, this.coordinatorOf(client));
   }
 
-  /** Our own word to every client, where that is how they are answered (pbft.md 10.1). */
+  /** Sends each client a reply without a proof, for protocols with plain replies (pbft.md 10.1). */
   onAnswered(answered: readonly Answered[]): void {
     for (const { client, reply } of answered) if (reply !== null) this.#options.reply(plain(client, reply));
   }
 
-  /** A proof that we collected: one verifiable reply to each client (linear-hybster.md 5). */
+  /**
+   * Sends each client a verifiable reply, using a proof that this replica collected (linear-hybster.md 5).
+   */
   onProven(proof: ExecProof, answered: readonly Answered[]): void {
     for (const { client, timestamp, reply } of answered) {
       const kept = reply ?? this.#options.clients.reply(client, timestamp);
@@ -221,7 +248,10 @@ export class ClientDesk {
     return executor.anyone ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
   }
 
-  /** Executed before: the answer from the table, with its proof if that is here, and as our word. */
+  /**
+   * Answers a repeated request from the client table: with a proven reply if the proof is known, and a plain
+   * one.
+   */
   #answerAgain(request: Request): void {
     const { clients, proofs, reply } = this.#options;
     const kept = clients.reply(request.client, request.timestamp);
@@ -229,11 +259,14 @@ export class ClientDesk {
     if (kept.request !== request.digest) return this.#refuse(request, RefusalCode.TimestampUsed);
     const proof = proofs.proof(kept.seq, kept.entry);
     if (proof !== null) reply(proven(request.client, kept, proof));
-    // A peer may have sent us that proof, and nobody has checked it: f + 1 plain replies do as well.
+    // A proof received from a peer is unverified, so a plain reply is sent too: f + 1 of those also suffice.
     reply(plain(request.client, kept));
   }
 
-  /** Only what certainly never executed may be called superseded: its client will send it again as a new request. */
+  /**
+   * The refusal code for an old request without a kept reply. `Superseded` is used only if the request
+   * certainly never executed, because the client then submits the commands again as a new request.
+   */
   #fateOf({ client, timestamp }: Request): RefusalCode {
     if (this.#options.clients.hasExpired(client, timestamp)) return RefusalCode.Expired;
     const forgotten = this.#options.clients.hasForgotten(client, timestamp);

@@ -9,15 +9,15 @@ import { chooseEviction } from "./client-eviction.ts";
 import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, resultBytes } from "./kept-replies.ts";
 
 interface ClientRecord {
-  /** Timestamp of the last executed request: nothing up to it executes again. Never decreases. */
+  /** Timestamp of the last executed request. No request at or below it executes again. Never decreases. */
   last: number;
-  /** The coordinator that the client was assigned to, or null for the one that its key says. */
+  /** The assigned coordinator, or null for the default coordinator derived from the client's key. */
   coordinator: ReplicaId | null;
   /** Nonce of the last executed assignment. Never decreases. */
   nonce: number;
   /** Oldest first. */
   replies: KeptReply[];
-  /** Of their results. */
+  /** Total size of the results in `replies`. */
   bytes: number;
 }
 
@@ -40,7 +40,7 @@ export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
   readonly #pages: Map<Digest, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
   readonly #dirty = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
-  /** Clients of whom something has changed since it was last asked, by page or by record. */
+  /** Clients whose records have changed since the last call of `takeDirty` or `takeRecords`. */
   readonly #changed = new Set<Digest>();
   readonly #n: number;
   readonly #repliesMax: number;
@@ -50,14 +50,14 @@ export class ClientTable implements PagedState {
   /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
   #advised = 0;
 
-  /** `keptBytesMax`: of all clients' replies together; the same at every replica. */
+  /** `keptBytesMax` limits the replies of all clients together. It must be the same at every replica. */
   constructor(n: number, repliesMax: number, keptBytesMax?: number) {
     this.#n = n;
     this.#repliesMax = repliesMax;
     this.#kept = new KeptReplies(keptBytesMax);
   }
 
-  /** Clients that have executed anything. */
+  /** Number of clients in the table. */
   get size(): number {
     return this.#size;
   }
@@ -76,7 +76,7 @@ export class ClientTable implements PagedState {
     return Math.max(this.last(client), this.nonce(client), this.#advised);
   }
 
-  /** Who coordinates the client: the assigned replica, else the one that its key says. */
+  /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
   coordinator(client: Digest): ReplicaId {
     return this.#find(client)?.coordinator ?? homeOf(client, this.#n);
   }
@@ -151,7 +151,7 @@ export class ClientTable implements PagedState {
     this.#forgetOldest();
   }
 
-  /** Of all clients, those executed first. A client's replies are as old as they are early in its list. */
+  /** Evicts the oldest replies of all clients until the total size is within its limit. */
   #forgetOldest(): void {
     for (let oldest = this.#kept.takeExcess(); oldest !== null; oldest = this.#kept.takeExcess()) {
       const { client, reply } = oldest;
@@ -162,7 +162,7 @@ export class ClientTable implements PagedState {
     }
   }
 
-  /** An assignment has executed; an older one changes nothing. */
+  /** Applies an assignment. Returns false and changes nothing if its nonce is stale. */
   assign(client: Digest, coordinator: ReplicaId, nonce: number): boolean {
     if (nonce <= this.nonce(client)) return false;
     if (nonce <= this.#floor) return false;
@@ -179,7 +179,10 @@ export class ClientTable implements PagedState {
     return dirty;
   }
 
-  /** What is remembered of all clients, or of those of whom something has changed since the last call; null if evicted. */
+  /**
+   * The encoded records of all clients, or of the clients changed since the last call. The record of an
+   * evicted client is null.
+   */
   takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array | null])[] {
     const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changed];
     const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
@@ -268,9 +271,9 @@ export class ClientTable implements PagedState {
   }
 }
 
-/** Coordinator of a client that was never assigned: keys are spread evenly enough. */
+/** Default coordinator of a client, derived from its key. Keys are close enough to uniformly distributed. */
 export function homeOf(client: Digest, n: number): ReplicaId {
-  // The last bytes of a key: pages use the first one.
+  // Uses bytes near the end of the key, because the first byte selects the page.
   return (client.charCodeAt(29) * 256 + client.charCodeAt(30)) % n;
 }
 

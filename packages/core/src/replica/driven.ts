@@ -1,6 +1,6 @@
 import type { Replica } from "./replica.ts";
 
-/** What a driver needs of a replica: every event that it can bring, and what it asks before. Tests put others in its place. */
+/** The methods of a replica that a driver calls. Tests substitute other implementations. */
 export type Driven = Pick<
   Replica,
   | "checks"

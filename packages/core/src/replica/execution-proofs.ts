@@ -19,7 +19,7 @@ export interface ExecutionProofsOptions {
   readonly window: number;
   /** Entries in one slot at most. */
   readonly entriesMax: number;
-  /** A proof that this replica collected: its clients' replies can go out. */
+  /** Called when this replica has combined a proof, so that the replies to the clients can be sent. */
   readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
 }
 
@@ -30,7 +30,7 @@ class Entry {
   execution: Execution | null = null;
   coordinator: ReplicaId = 0;
   share: Uint8Array | null = null;
-  /** Ours is verified, a peer's is not. */
+  /** A proof combined locally is verified; a proof received from a peer is not. */
   proof: ExecProof | null = null;
   /** Proofs that came before we executed, by sender. */
   early: Map<ReplicaId, ExecProof> | null = null;
@@ -39,14 +39,19 @@ class Entry {
 }
 
 const ENTRIES = 65_536;
-/** Entries that one tick helps. */
+/** Maximum number of unproven entries that one tick handles. */
 const HELPED_PER_TICK = 64;
 
-/** Shares and proofs of execution, with their fallback collectors (linear-hybster.md 5; paper 4.3.2). */
+/**
+ * Collects proofs of execution (linear-hybster.md 5; paper 4.3.2). After executing an entry, each replica
+ * signs the root of the results and sends the share to the entry's coordinator, the collector of rank 0. A
+ * collector combines f + 1 shares, broadcasts the proof and has the clients answered. While no proof arrives,
+ * `tick` sends the share to the collectors of higher ranks.
+ */
 export class ExecutionProofs {
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();
-  /** Last slot executed to its end, as far as we were told. */
+  /** Last slot that is known to be completely executed. */
   #executed: SequenceNumber = 0;
   #unproven = 0;
 
@@ -65,7 +70,7 @@ export class ExecutionProofs {
 
   onExecuted(delivery: Delivery, execution: Execution): void {
     const entry = this.#claim(delivery.seq, delivery.entry);
-    this.#executed = delivery.seq - 1; // The rest of the slot may have to wait.
+    this.#executed = delivery.seq - 1; // Later entries of this slot may not have executed yet.
     entry.execution = execution;
     entry.coordinator = delivery.coordinator;
     this.#unproven += 1;
@@ -83,18 +88,19 @@ export class ExecutionProofs {
     if (message.entry >= entriesMax || message.seq > this.#executed + window) {
       return port.report(from, Misbehaviour.OutsideWatermarks);
     }
-    // Below what we keep: whoever still asks for it has our proof or our plain reply to ask for.
+    // No record of this executed entry is kept, so the share is ignored.
     if (message.seq <= this.#executed && !this.#entries.has(message.seq * ENTRIES + message.entry)) return;
     const entry = this.#claim(message.seq, message.entry);
     const again = !entry.shares.add(from, message.root, message.share);
-    // Whoever sends its share twice, or to another than rank 0, has not seen the proof: it was cut off, or has restarted.
+    // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
+    // disconnected or has restarted.
     const ours = entry.coordinator === this.#options.self;
     if (entry.proof !== null && entry.execution !== null && (again || !ours))
       return port.send(from, entry.proof);
     this.#combine(entry, message.seq, message.entry);
   }
 
-  /** Unverified: it is for clients, who verify it, and who get our plain word beside it. */
+  /** Handles a peer's proof without verifying it. Clients verify proofs, and also receive a plain reply. */
   onExecProof(from: ReplicaId, message: ExecProof): void {
     const { window, entriesMax } = this.#options;
     if (message.entry >= entriesMax || message.seq > this.#executed + window) return;
@@ -106,7 +112,10 @@ export class ExecutionProofs {
     entry.early.set(from, message);
   }
 
-  /** Help for entries that wait, the oldest first: our share to the next rank, past rank f to everybody, ever more rarely. */
+  /**
+   * Resends the shares of unproven entries, oldest first: to the collector of the next rank, and after rank f
+   * to all replicas with exponential back-off.
+   */
   tick(): void {
     let helped = 0;
     for (const [key, entry] of this.#entries) {
@@ -116,7 +125,7 @@ export class ExecutionProofs {
       helped += 1;
       entry.age += 1;
       const [seq, index] = [Math.floor(key / ENTRIES), key % ENTRIES];
-      // It may have been executed just before its first tick.
+      // The first tick is skipped, because the entry may have executed just before it.
       if (entry.age > 1) this.#climb(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));
     }
   }
@@ -126,12 +135,12 @@ export class ExecutionProofs {
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;
       if (entry.execution !== null && entry.proof === null) this.#unproven -= 1;
-      entry.execution = null; // A job under way may still end.
+      entry.execution = null; // A running job may still refer to the entry.
       this.#entries.delete(key);
     }
   }
 
-  /** After a restart: the state says what is executed. */
+  /** Sets the last executed slot after a restart or a state transfer. */
   startFrom(seq: SequenceNumber): void {
     this.#executed = seq;
   }
@@ -155,7 +164,9 @@ export class ExecutionProofs {
     if (collector !== this.#options.self) this.#options.port.send(collector, message);
   }
 
-  /** Only what we executed ourselves: then we know which root to collect for. */
+  /**
+   * Combines shares once enough match the local result. Before local execution the correct root is unknown.
+   */
   #combine(entry: Entry, seq: SequenceNumber, index: number): void {
     const { faults, jobs, port } = this.#options;
     if (entry.proof !== null || entry.execution === null || entry.shares.combining) return;
@@ -181,7 +192,10 @@ export class ExecutionProofs {
     for (const culprit of result.culprits) this.#options.port.report(culprit, Misbehaviour.BadShare);
   }
 
-  /** Ends our wait, if it comes from a collector whose turn it is: others could end it with anything. */
+  /**
+   * Accepts a peer's proof only from a collector whose rank has been reached. Proofs are unverified, so any
+   * faulty peer could otherwise stop the fallback with a forged one.
+   */
   #consider(entry: Entry, from: ReplicaId, proof: ExecProof): void {
     const { n } = this.#options.faults;
     const rank = (from - entry.coordinator + n) % n;
@@ -196,7 +210,8 @@ export class ExecutionProofs {
     entry.proof = proof;
     if (entry.execution === null) return;
     this.#unproven -= 1;
-    entry.execution = { root: entry.execution.root, answered: [] }; // The results are large, and no longer ours to send.
+    // Releases the results, which can be large.
+    entry.execution = { root: entry.execution.root, answered: [] };
   }
 
   #claim(seq: SequenceNumber, index: number): Entry {

@@ -19,14 +19,15 @@ import { failureText } from "./failure-text.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import type { Membership } from "./membership.ts";
 
-/** Who may submit. The genesis says so. */
+/** The policy for which clients may submit requests, as set in the genesis. */
 export type Admission =
   | { readonly type: "anyone"; readonly clientsMax: number }
   | { readonly type: "list"; readonly clients: ReadonlySet<Digest> };
 
 /**
- * How clients are answered: by one replica, with a proof that enough others agree (linear-hybster.md 5); or by every replica with
- * its own word, of which they believe the `oneCorrect`-th equal one (pbft.md 10.1).
+ * How clients are answered. `proven`: one replica replies, with a proof that enough others agree
+ * (linear-hybster.md 5). `plain`: every replica replies without a proof, and the client waits for
+ * `oneCorrect` equal replies (pbft.md 10.1).
  */
 export type ReplyStyle = "proven" | "plain";
 
@@ -53,7 +54,7 @@ export interface ExecutorOptions {
 }
 
 const SHORT_BYTES = 64;
-/** Of one UTF-16 code unit. */
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
 
 /** A request with the encoded outcome of each of its operations. */
@@ -66,11 +67,13 @@ export interface ExecutedRequest {
 export interface Answered {
   readonly client: Digest;
   readonly timestamp: number;
-  /** For who answers: the table may have forgotten it by then. Null if others do. */
+  /**
+   * The reply to send, held here because the client table may evict it first. Null if other replicas answer.
+   */
   readonly reply: KeptReply | null;
 }
 
-/** What executing one entry came to. */
+/** The outcome of executing one entry. */
 export interface Execution {
   readonly root: Digest;
   readonly answered: readonly Answered[];
@@ -79,7 +82,7 @@ export interface Execution {
 /** Applies ordered entries to the service. Every skip is a function of decided bytes and of the state (dqbft.md 4.4). */
 export class Executor {
   readonly #options: ExecutorOptions;
-  /** Commands executed since the start, for people. */
+  /** Commands executed since the start, for status reports. */
   #commands = 0;
   /** The size above which the client table evicts; null if it never does. */
   readonly #evictsAbove: number | null;
@@ -107,11 +110,12 @@ export class Executor {
     const answers = replies === "plain" || delivery.coordinator === self;
     const executed: ExecutedRequest[] = [];
     const requests = requestsOf(delivery.value, hash);
-    // Nothing comes before the only one.
+    // Latest timestamp of each client within this batch. A batch of one request needs no such map.
     const within = requests.length > 1 ? new Map<Digest, number>() : null;
     let bytes = 0;
     for (const request of requests) {
-      if (bytes >= LIMITS.entryResultsBytesMax) break; // What had no turn can be ordered again: small requests, large results.
+      // Small requests can have large results. The skipped requests can be ordered again.
+      if (bytes >= LIMITS.entryResultsBytesMax) break;
       const last = within?.get(request.client) ?? clients.last(request.client);
       if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
       within?.set(request.client, request.timestamp);
@@ -137,7 +141,7 @@ export class Executor {
         index,
         count: executed.length,
         path: tree.path(index),
-        // The same few bytes, if they are remembered: there is an answer for every client and request.
+        // Reuses the results cached on the request, if any, to save memory: a reply is kept per request.
         results: request.outcome?.results ?? results,
       };
       clients.record(client, reply);
@@ -147,12 +151,15 @@ export class Executor {
     return { root: tree.root, answered };
   }
 
-  /** Whether it asks to be admitted again in a replica's own name: then neither clients' limits nor coordinators matter. */
+  /**
+   * Whether the request is a readmission signed with a replica's host key. Client limits and coordinators do
+   * not apply to such a request.
+   */
   isAdmission(request: Request): boolean {
     return admissionOf(request) !== null && this.#options.members.hostOf(request.client) !== null;
   }
 
-  /** Whether it would be executed with effect at this slot, as the state stands. */
+  /** Whether the request would readmit a replica if it executed at this slot in the current state. */
   wouldAdmit(request: Request, seq: SequenceNumber): boolean {
     const admission = admissionOf(request);
     return admission !== null && this.#options.members.admits(admission, request.client, seq);
@@ -226,7 +233,10 @@ export class Executor {
     return [encodeOutcome(admitted ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed })];
   }
 
-  /** One request's results fit into one reply: what comes after they have filled it has none. */
+  /**
+   * Applies the operations of one request. The results must fit into one reply, so an outcome that exceeds
+   * the remaining space is reduced to an error code.
+   */
   #applyAll(operations: readonly Uint8Array[]): Uint8Array[] {
     let room: number = LIMITS.requestResultsBytesMax;
     let last: Uint8Array | undefined;
@@ -234,13 +244,16 @@ export class Executor {
       const outcome = this.#outcome(operation);
       const bytes = encodeOutcome(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
       room -= bytes.length;
-      // Results are kept for long, and an array of a few bytes takes hundreds: those of a bundle of writes are mostly equal.
+      // Consecutive equal results share one array. Results are kept for a long time, a small array has
+      // hundreds of bytes of overhead, and the results of a bundle of writes are mostly equal.
       if (last === undefined || !sameBytes(last, bytes)) last = bytes;
       return last;
     });
   }
 
-  /** A service that throws must not stop the replica; the outcome says no more than every replica knows. */
+  /**
+   * Applies one operation. An exception of the service becomes an outcome that is the same at every replica.
+   */
   #outcome(operation: Uint8Array): Outcome {
     const { service } = this.#options;
     const body = operation.subarray(1);
@@ -250,7 +263,8 @@ export class Executor {
       else if (operation[0] === OperationKind.Query) result = service.query(body);
       else return { ok: false, code: OutcomeCode.Malformed };
     } catch (error) {
-      if (error instanceof DamagedStateError) throw error; // Ours alone, and no outcome.
+      // A local fault must not become a replicated outcome.
+      if (error instanceof DamagedStateError) throw error;
       if (error instanceof MalformedOperation) return { ok: false, code: OutcomeCode.Malformed };
       const text = this.#options.explainsFailures === true ? failureText(error) : "";
       return { ok: false, code: OutcomeCode.ServiceFailed, text };
@@ -260,7 +274,7 @@ export class Executor {
   }
 }
 
-/** What it adds to a reply, at most. */
+/** Upper bound on the bytes of content that an outcome adds to a reply. */
 function sizeOf(outcome: Outcome): number {
   return outcome.ok ? outcome.result.length : (outcome.text ?? "").length * UTF8_BYTES_MAX;
 }
@@ -269,12 +283,15 @@ function withoutContent(outcome: Outcome): Outcome {
   return { ok: false, code: outcome.ok ? OutcomeCode.ResultTooLarge : outcome.code };
 }
 
-/** Where replicas share a request, and it came to the same few bytes, one of them hashes for all. */
+/**
+ * The Merkle leaf of a request and its results. The leaf is cached on the request, so that replicas that
+ * share the object in one process hash equal results only once.
+ */
 function leafOf(request: Request, results: readonly Uint8Array[], hash: Hash): Digest {
   const { outcome } = request;
   if (outcome !== null && sameResults(outcome.results, results)) return outcome.leaf;
   const leaf = requestLeaf(request, results, hash);
-  // Only what is so short that remembering it costs nothing.
+  // Only a single short result is cached, to keep the memory cost negligible.
   const short = results.length === 1 && (results[0]?.length ?? 0) <= SHORT_BYTES;
   request.outcome = short ? { results, leaf } : null;
   return leaf;

@@ -2,7 +2,7 @@ import { PlainDataError } from "../service/canonical-json.ts";
 
 /** Longest text that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;
-/** What the runtime throws too. */
+/** Error classes that the JavaScript runtime itself also throws. */
 const OF_RUNTIME = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
 
 /**
@@ -13,7 +13,7 @@ export function failureText(error: unknown): string {
   try {
     return wellFormed(textOf(error).slice(0, TEXT_MAX));
   } catch {
-    // A service can throw what throws when it is looked at.
+    // Inspecting the thrown value can itself throw, for example in a getter.
     return "";
   }
 }
@@ -28,7 +28,7 @@ function textOf(error: unknown): string {
   return String(error.message);
 }
 
-/** Half of a surrogate pair has no spelling in UTF-8. */
+/** Replaces lone surrogates, which UTF-8 cannot encode. */
 function wellFormed(text: string): string {
   return text.replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }

@@ -21,14 +21,14 @@ export class FlatForm implements StateForm {
     this.#state = new ReplicatedState(hash, parts);
   }
 
-  /** Hashes what has changed at once. */
+  /** Hashes all changed pages synchronously. */
   take(part: Uint8Array): Taking {
     const taken = this.#taken(this.#state.seal(part));
     return { advance: () => taken };
   }
 
   relieve(): void {
-    // Nothing is known of a page before the checkpoint.
+    // This form does no work ahead of a checkpoint.
   }
 
   restore(pages: readonly Uint8Array[]): RestoredState {

@@ -16,10 +16,13 @@ export class Intake {
   #queue: Request[] = [];
   #queuedBytes = 0;
   #heldBytes = 0;
-  /** Kept in case their client is assigned to us, the oldest first. They make room for what counts here now. */
+  /**
+   * Requests of other coordinators' clients, oldest first, kept in case the client is assigned to this
+   * replica. They are evicted first when space runs out.
+   */
   readonly #parked = new Set<Request>();
   #parkedBytes = 0;
-  /** All that wait or are under way, by client and timestamp. */
+  /** All queued, parked and proposed requests, by client and timestamp. */
   readonly #held = new Map<Digest, Map<number, Request>>();
 
   constructor(limits: IntakeLimits) {
@@ -45,7 +48,10 @@ export class Intake {
     return this.#queuedBytes >= this.#limits.batchBytes;
   }
 
-  /** Takes a request in: to be proposed if it is `ours`, else parked. Unless it is here, or has no room and must wait. */
+  /**
+   * Queues a request if it is `ours`, and parks it otherwise. Returns "known" for a duplicate and "busy" if a
+   * limit is reached.
+   */
   add(request: Request, ours: boolean): "taken" | "known" | "busy" {
     const ofClient = this.#held.get(request.client);
     if (ofClient?.has(request.timestamp) === true) return "known";
@@ -58,7 +64,10 @@ export class Intake {
     return "taken";
   }
 
-  /** The next batch: the oldest requests, up to the size of a batch, that `may` be proposed here now. */
+  /**
+   * Removes and returns the oldest queued requests, up to a full batch. Requests that `may` rejects are
+   * parked.
+   */
   take(may: (request: Request) => boolean): readonly Request[] {
     const batch: Request[] = [];
     const later: Request[] = [];
@@ -79,7 +88,7 @@ export class Intake {
     return batch;
   }
 
-  /** Everything of this client up to the timestamp has executed or never will. */
+  /** Forgets a client's requests up to the timestamp, which have executed or never will. */
   settle(client: Digest, timestamp: number): void {
     const ofClient = this.#held.get(client);
     if (ofClient === undefined) return;
@@ -89,12 +98,12 @@ export class Intake {
     }
   }
 
-  /** The same of all clients: `last` is the timestamp for each. */
+  /** Calls {@link settle} for every client, with the timestamp that `last` returns. */
   settleAll(last: (client: Digest) => number): void {
     for (const client of [...this.#held.keys()]) this.settle(client, last(client));
   }
 
-  /** The client was assigned to us: what it sent before counts now, in the order in which it may execute. */
+  /** Queues the held requests of a client that was assigned to this replica, in timestamp order. */
   adopt(client: Digest): void {
     const queued = new Set(this.#queue);
     const held = [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
@@ -105,12 +114,12 @@ export class Intake {
     }
   }
 
-  /** What is held of this client, in the order of its timestamps. */
+  /** The held requests of a client, in timestamp order. */
   of(client: Digest): readonly Request[] {
     return [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
   }
 
-  /** Of the clients that are `ours` now, what is parked counts here: each client's in the order in which it may execute. */
+  /** Queues the parked requests of the clients that are now `ours`, in timestamp order for each client. */
   adoptParked(ours: (client: Digest) => boolean): void {
     const parked = new Set([...this.#parked].map(({ client }) => client));
     for (const client of parked) {
@@ -123,12 +132,12 @@ export class Intake {
     }
   }
 
-  /** Kept in case that they come to count here, the oldest first. */
+  /** The parked requests, oldest first. */
   parked(): Iterable<Request> {
     return this.#parked;
   }
 
-  /** Of the clients that are not `ours` any more: what waited to be proposed, and is parked now. */
+  /** Parks and returns the queued requests of the clients that are no longer `ours`. */
   yield(ours: (client: Digest) => boolean): readonly Request[] {
     const yielded = this.#queue.filter(({ client }) => !ours(client));
     this.#queue = this.#queue.filter(({ client }) => ours(client));
@@ -140,8 +149,9 @@ export class Intake {
   }
 
   /**
-   * A batch had its turn. What it did not execute is proposed again, before all others, if it `may` be; else it is parked:
-   * these are returned. The batch may have come back over the network, as other objects than those held.
+   * Takes back the requests of a batch that did not execute. Requests that `may` accepts go to the front of
+   * the queue; the others are parked and returned. The batch may have been decoded from the network, so its
+   * requests are matched by digest and not by identity.
    */
   giveBack(batch: readonly Request[], may: (request: Request) => boolean): readonly Request[] {
     const left = batch.flatMap((request) => this.#find(request) ?? []);
@@ -158,7 +168,7 @@ export class Intake {
     return parked;
   }
 
-  /** The very request, as it is held here. */
+  /** The held request with the same client, timestamp and digest. */
   #find({ client, timestamp, digest }: Request): Request | undefined {
     const held = this.#held.get(client)?.get(timestamp);
     return held?.digest === digest ? held : undefined;

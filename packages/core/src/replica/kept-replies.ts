@@ -2,13 +2,13 @@ import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 
 /** Results kept for one client, in bytes: older answers are forgotten first. 1 MiB. */
 export const CLIENT_BYTES_MAX = 1_048_576;
-/** Replies kept for all clients together, in bytes, what surrounds their results included: 256 MiB. */
+/** Maximum size of the kept replies of all clients together, including overhead: 256 MiB. */
 export const KEPT_BYTES_MAX = 268_435_456;
-/** What one reply takes beside its results and its path. */
+/** Estimated overhead of one reply, excluding its results and its path. */
 const REPLY_BYTES = 256;
 const DIGEST_BYTES = 32;
 const RESULT_BYTES = 64;
-/** Turns of forgotten replies that the queue may have before it is made anew, beside as many as are kept. */
+/** The queue is compacted when its dead entries outnumber its live entries by more than this. */
 const FORGOTTEN_TURNS = 64;
 
 /** An executed request's answer, kept for a client that did not get it. */
@@ -29,10 +29,10 @@ interface Kept {
   readonly reply: KeptReply;
 }
 
-/** When a reply will be the oldest. */
+/** An entry of the eviction queue. */
 interface Turn {
   readonly client: Digest;
-  /** Null once it is forgotten. */
+  /** Null once the reply is forgotten. */
   reply: KeptReply | null;
 }
 
@@ -43,15 +43,15 @@ export function resultBytes({ results }: KeptReply): number {
   return bytes;
 }
 
-/** Bytes that a reply counts for: all that is kept of it, about. */
+/** Estimated memory size of a reply, including overhead. */
 function bytesOf(reply: KeptReply): number {
   const { path, results } = reply;
   return REPLY_BYTES + path.length * DIGEST_BYTES + results.length * RESULT_BYTES + resultBytes(reply);
 }
 
 /**
- * Which replies are the oldest of all that are kept, by the place of their requests in the global order: a function of the
- * replicated state, so that all replicas forget the same ones.
+ * The eviction queue for the kept replies of all clients, ordered by position in the global order. The order
+ * depends only on the replicated state, so all replicas evict the same replies.
  */
 export class KeptReplies {
   readonly #bytesMax: number;
@@ -69,12 +69,12 @@ export class KeptReplies {
     return this.#bytes;
   }
 
-  /** Turns in the queue, those of forgotten replies included. */
+  /** Length of the queue, including the entries of forgotten replies. */
   get turns(): number {
     return this.#queue.length;
   }
 
-  /** The newest of all. */
+  /** Appends the most recently executed reply. */
   add(client: Digest, reply: KeptReply): void {
     const turn: Turn = { client, reply };
     this.#queue.push(turn);
@@ -82,7 +82,10 @@ export class KeptReplies {
     this.#bytes += bytesOf(reply);
   }
 
-  /** It is kept no more. Most are forgotten before their turn, as their clients have newer ones. */
+  /**
+   * Removes a reply. Most replies are removed before they reach the head, displaced by newer ones of their
+   * client.
+   */
   forget(reply: KeptReply): void {
     const turn = this.#turns.get(reply);
     if (turn === undefined) return;
@@ -94,7 +97,9 @@ export class KeptReplies {
     this.#head = 0;
   }
 
-  /** The oldest, which must go, as long as there is too much; never the newest. */
+  /**
+   * Removes and returns the oldest reply if the size limit is exceeded. The newest reply is never removed.
+   */
   takeExcess(): Kept | null {
     while (this.#bytes > this.#bytesMax && this.#head < this.#queue.length - 1) {
       const { client, reply } = this.#queue[this.#head] as Turn;
@@ -106,7 +111,7 @@ export class KeptReplies {
     return null;
   }
 
-  /** All that a state holds, in any order. */
+  /** Rebuilds the queue from all replies of a loaded state, given in any order. */
   load(kept: readonly Kept[]): void {
     this.#turns.clear();
     this.#bytes = 0;

@@ -3,8 +3,8 @@ import type { Outbox } from "../effects/port.ts";
 import { Pull } from "../wire/messages.ts";
 
 /**
- * Asks for no ranges of the peers' logs while the whole state is being fetched: most of what they hold is in that state, and they would take
- * the network, the disk and the processor from it.
+ * An outbox filter that drops pulls for log ranges during a state transfer. The fetched state covers most of
+ * those slots, and the pulls would compete with the transfer for network, disk and processor.
  */
 export class LogRequests implements Outbox {
   readonly #outbox: Outbox;
@@ -22,7 +22,10 @@ export class LogRequests implements Outbox {
   }
 }
 
-/** A single slot may be needed for a new view, which others wait for. */
+/**
+ * Whether a message pulls several slots. A pull for one slot is let through, because a view change may need
+ * it.
+ */
 function isRange(message: object): boolean {
   return message instanceof Pull && message.first < message.last;
 }

@@ -14,29 +14,32 @@ import type { Hash } from "../wire/value.ts";
 const BACK_OFF_SLOTS = 8;
 const BACK_OFF_DOUBLINGS_MAX = 10;
 
-/** Who the replicas are, in a cluster that can admit their trusted subsystems again. */
+/** The identities of the replicas, in a cluster that supports readmission of trusted subsystems. */
 export interface Identities {
   /** By replica. */
   readonly genesis: readonly GenesisMember[];
-  /** Our own trusted subsystem, as it is since this start. */
+  /** The identity of this replica's trusted subsystem in the current run. */
   readonly own: SubsystemIdentity;
 }
 
 export interface MembershipOptions {
   readonly self: ReplicaId;
   readonly hash: Hash;
-  /** Null if nobody can be admitted again. */
+  /** Null if the cluster does not support readmission. */
   readonly identities: Identities | null;
   readonly push: (effect: Effect) => void;
 }
 
-/** Which trusted subsystems speak for the replicas: replicated state, and what is known of it beyond what is executed. */
+/**
+ * Tracks the identity of each replica's trusted subsystem: the roster in the replicated state, and the newest
+ * known roster, which can be ahead of execution after a restart.
+ */
 export class Membership implements Members, PagedState {
   readonly pageCount = 1;
   readonly #options: MembershipOptions;
-  /** As after the last slot executed. */
+  /** The roster after the last executed slot. */
   #state: Roster = GENESIS_ROSTER;
-  /** The newest that was ever executed here: a restart goes back behind it. */
+  /** The newest roster that this replica ever executed. After a restart, `#state` can be older. */
   #known: Roster = GENESIS_ROSTER;
   #dirty = true;
   readonly #tables = new Map<Configuration, Digest>();
@@ -82,13 +85,15 @@ export class Membership implements Members, PagedState {
     return table;
   }
 
-  /** Whose host key this is; null if it is none. */
+  /** The replica that has this host key, or null. */
   hostOf(key: Digest): ReplicaId | null {
     const index = this.#options.identities?.genesis.findIndex(({ hostKey }) => hostKey === key) ?? -1;
     return index < 0 ? null : index;
   }
 
-  /** Whether executing it at this slot would admit it: a function of its bytes and of the state. `key` has signed it. */
+  /**
+   * Whether an admission signed by `key` would succeed at this slot. Depends only on its bytes and the state.
+   */
   admits(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
     const { replica, predecessor, subsystem, valid } = admission;
     if (valid !== true || this.hostOf(key) !== replica || this.executed >= CONFIGURATION_MAX) return false;
@@ -98,7 +103,7 @@ export class Membership implements Members, PagedState {
     return !this.#isUsed(subsystem);
   }
 
-  /** Executes it. Whether it admitted anybody. */
+  /** Executes an admission. Returns whether it succeeded. */
   admit(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
     if (!this.admits(admission, key, seq)) return false;
     this.#state = this.#state.admit(admission.replica, admission.subsystem, seq);
@@ -107,12 +112,12 @@ export class Membership implements Members, PagedState {
     return true;
   }
 
-  /** From our own log. */
+  /** Restores a roster from this replica's log. */
   recover(roster: Roster): void {
     if (roster.configuration > this.configuration) this.#known = roster;
   }
 
-  /** After a restart: the edge has to know all keys before the first message. */
+  /** After a restart, gives the driver the known keys, which it needs to verify the first message. */
   start(): void {
     if (this.configuration > 0) this.#options.push({ type: "configure", roster: this.#known });
   }
@@ -135,7 +140,7 @@ export class Membership implements Members, PagedState {
     this.#learn(this.#state);
   }
 
-  /** Durable before anything that is certified in the new configuration leaves. */
+  /** Adopts a newer roster, and persists it before any message certified in the new configuration is sent. */
   #learn(roster: Roster): void {
     if (roster.configuration <= this.configuration) return;
     this.#known = roster;
@@ -143,7 +148,9 @@ export class Membership implements Members, PagedState {
     this.#options.push({ type: "configure", roster });
   }
 
-  /** A key speaks for one replica, and an identity for one boot. */
+  /**
+   * Whether a known identity already uses one of these keys. Keys must be unique across replicas and boots.
+   */
   #isUsed(subsystem: SubsystemIdentity): boolean {
     const genesis: readonly Keys[] = this.#options.identities?.genesis ?? [];
     const admitted: readonly Keys[] = this.#state.members.flatMap(({ identities }) => identities);

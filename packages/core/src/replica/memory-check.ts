@@ -7,9 +7,9 @@ import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { Parameters } from "../parameters.ts";
 import { Milestones } from "../wire/milestones.ts";
 
-/** What a driver knows of the memory that it gives a replica. */
+/** What the driver knows about the stored data that a replica starts from. */
 export interface MemoryOrigin {
-  /** Whether data of earlier lives is gone, all or the last of it, and this is known: such a replica joins anew. */
+  /** Whether data of earlier runs is known to be lost, entirely or at the end. Such a replica joins anew. */
   readonly lost: boolean;
 }
 
@@ -38,22 +38,24 @@ export class MemoryCheck implements Outbox {
   readonly #faults: FaultModel;
   readonly #outbox: Outbox;
   readonly #port: Port;
-  /** The data of earlier lives is gone, and peers may still remember more than we know. The log says so for as long as it is so. */
+  /**
+   * Whether data of earlier runs is lost and peers may still know a later milestone. The flag is persisted.
+   */
   #lost: boolean;
-  /** By replica: its newest milestone that we know of. */
+  /** The newest known milestone of each replica. */
   readonly #newest: number[];
-  /** By peer: our newest milestone that it knows of. */
+  /** For each peer, the newest milestone of this replica that the peer has reported. */
   readonly #heard = new Map<ReplicaId, number>();
   /** By peer that has sent no milestones: the number of its statuses. Null if every peer must send milestones. */
   readonly #statuses: Map<ReplicaId, number> | null;
-  /** What is to be signed once it is safe; null from then on. */
+  /** The `certify` effects held back until signing is safe; null once they are released. */
   #withheld: Effect[] | null = [];
   #isOld = false;
   /** Something was signed since the start. */
   #hasSigned = false;
   /** Something was signed since our newest milestone. */
   #signed = false;
-  /** What is known here is not all in the log. */
+  /** Whether the milestones or the `#lost` flag have changes that are not persisted yet. */
   #changed = false;
   /** Whether enough peers for a quorum had agreed one status period ago. */
   #couldDecide = false;
@@ -81,14 +83,14 @@ export class MemoryCheck implements Outbox {
     this.#outbox.push(effect);
   }
 
-  /** From our own log. */
+  /** Restores the milestones from this replica's log. */
   recover({ asks, newest }: Milestones): void {
     this.#lost ||= asks;
     for (const [replica, milestone] of newest.entries()) this.#learn(replica, milestone);
     this.#changed = false;
   }
 
-  /** The replica takes part from here on, and writes nothing to its log before. */
+  /** Starts the check after recovery. Nothing is written to the log before this call. */
   start(): void {
     if (this.#lost) this.#save();
     this.#judge();
@@ -129,7 +131,7 @@ export class MemoryCheck implements Outbox {
     const vouched = this.#unknown().sort((a, b) => b - a)[oneCorrect - 1];
     if (vouched !== undefined && !this.#lost) return this.#refuse();
     if (vouched !== undefined) this.#learn(this.#self, vouched);
-    // With this replica, all but f know no more of it than it does: f + 1 will never tell it more.
+    // Counting this replica, all but f replicas know no later milestone, so f + 1 peers can never report one.
     if (this.#lost && this.#heard.size - this.#unknown().length + 1 >= available) {
       this.#lost = false;
       this.#changed = true;
@@ -137,13 +139,13 @@ export class MemoryCheck implements Outbox {
     if (this.#agreeing() >= Math.min(oneCorrect, n - 1)) this.#release();
   }
 
-  /** Our milestones that peers remember and we do not. */
+  /** The milestones of this replica, as reported by peers, that are later than its own newest milestone. */
   #unknown(): number[] {
     const own = this.#newest[this.#self] ?? 0;
     return [...this.#heard.values()].filter((milestone) => milestone > own);
   }
 
-  /** Peers whose word lets us sign. */
+  /** Number of peers whose reports allow this replica to sign. */
   #agreeing(): number {
     const counts = [...(this.#statuses?.values() ?? [])];
     const withoutMilestones = counts.filter((count) => count >= STATUSES_WITHOUT_MILESTONES).length;
@@ -163,7 +165,7 @@ export class MemoryCheck implements Outbox {
     for (const effect of withheld) this.push(effect);
   }
 
-  /** Peers hear of this life before they see its first signature. */
+  /** Persists and broadcasts a new milestone, so that peers learn of this run before its first signature. */
   #announceLife(): void {
     this.#hasSigned = true;
     this.#setMilestone();
@@ -182,7 +184,7 @@ export class MemoryCheck implements Outbox {
     this.#changed = true;
   }
 
-  /** Durable before anybody is told. */
+  /** Persists the milestones before any later message is sent. */
   #save(): void {
     this.#changed = false;
     this.#port.persist(0, this.#message(this.#lost));

@@ -11,18 +11,26 @@ import type { Snapshot } from "./state-transfer/snapshots.ts";
 import { TreeSnapshot } from "./state-transfer/tree-snapshot.ts";
 import { Part, partKey } from "./tree-parts.ts";
 
-/** Branches from the root to a page: more than any tree has. */
+/** Upper bound on the number of branches between the root and a page. */
 const BRANCHES_MAX = 64;
 
-/** An entry of the replicated state after a stable checkpoint, with all that convinces whoever knows the cluster's keys. */
+/**
+ * An entry of the replicated state at a stable checkpoint, with a proof that the cluster's public keys
+ * verify.
+ */
 export interface ProvenEntry {
   readonly checkpoint: CheckpointProof;
-  /** The digest of the orderer's part, which the checkpoint's root is over beside the tree's. */
+  /**
+   * The digest of the orderer's part. The checkpoint's root covers this digest and the root of the state
+   * tree.
+   */
   readonly part: Digest;
   readonly entry: EntryProof;
 }
 
-/** Shows what the service has under a key after a stable checkpoint; null if that is not here, or is no tree. */
+/**
+ * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree.
+ */
 export function proveEntry(
   key: Uint8Array,
   anchor: Anchor,
@@ -55,8 +63,8 @@ export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
 }
 
 /**
- * The value that it shows for a key of the service, or undefined if it shows that there is none. Throws {@link DecodeError} if it
- * shows neither. The checkpoint's certificate is for the caller to look at.
+ * Returns the proven value for a key of the service, or undefined if the key is proven absent. Throws {@link
+ * DecodeError} if the proof is invalid. The caller must verify the checkpoint's certificate.
  */
 export function openProvenEntry(
   { checkpoint, part, entry }: ProvenEntry,

@@ -18,7 +18,7 @@ export interface ReadmissionOptions {
   readonly identities: Identities | null;
 }
 
-/** The wish of a replica whose trusted subsystem is a new one: to be admitted under its identity (hybster.md 10.1). */
+/** Requests readmission for a replica whose trusted subsystem has a new identity (hybster.md 10.1). */
 export class Readmission {
   readonly #options: ReadmissionOptions;
 
@@ -26,7 +26,7 @@ export class Readmission {
     this.#options = options;
   }
 
-  /** A status period has passed: says it, again and again, until it is executed. */
+  /** Broadcasts the readmission request once per status period, until the request has executed. */
   tick(): void {
     const { self, identities, members, clients, hash, jobs } = this.#options;
     const host = identities?.genesis[self]?.hostKey;

@@ -48,7 +48,7 @@ import { type RestoredCheckpoint, StateKeeper } from "./state-keeper.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import { type PeerProgress, StatusExchange } from "./status-exchange.ts";
 
-/** The one timer that never rests: a replica at rest still tells its peers how far it is. */
+/** The status timer is always armed: an idle replica also reports its progress to its peers. */
 export const STATUS_TIMER: TimerId = 1;
 const HELP_TIMER: TimerId = 2;
 const BATCH_TIMER: TimerId = 3;
@@ -65,14 +65,14 @@ export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures"
   readonly service: Service;
   readonly hash: Hash;
   readonly outbox: Outbox;
-  /** Who the replicas are, where their trusted subsystems can be admitted again; absent if they cannot. */
+  /** The identities of the replicas; absent if the cluster does not support readmission. */
   readonly identities?: Identities | undefined;
   readonly observer?: BatchObserver | undefined;
-  /** Where the memory may be an older copy; absent where it cannot. */
+  /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */
   readonly memory?: MemoryOrigin | undefined;
 }
 
-/** How a replica is, for people and metrics. */
+/** A replica's state, for operators and metrics. */
 export interface ReplicaStatus {
   readonly executed: SequenceNumber;
   /** Commands executed since the start. */
@@ -82,22 +82,26 @@ export interface ReplicaStatus {
   readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
   readonly clients: number;
   readonly queuedBytes: number;
-  /** Highest slot of the global order that any peer has lately spoken of, less ours; null while too few peers have answered. */
+  /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */
   readonly lag: number | null;
-  /** How far the peers are by their own word; those that have said nothing yet are missing. */
+  /** The progress that each peer last reported. Peers that have not reported are omitted. */
   readonly peers: readonly PeerProgress[];
   /** The state that is being fetched from peers; null if none is. */
   readonly transfer: TransferProgress | null;
-  /** States that came whole from peers since the start. */
+  /** Number of state transfers completed since the start. */
   readonly transfers: number;
-  /** How many admissions are executed: the configuration that this makes (hybster.md 10.1). */
+  /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
   readonly configuration: Configuration;
   /** The configuration that first has our trusted subsystem; null while it waits to be admitted. */
   readonly admittedWith: Configuration | null;
   readonly instances: readonly InstanceStatus[];
 }
 
-/** One replica, pure: events in by methods, effects out by the outbox. One event at a time. */
+/**
+ * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
+ * request goes from `ClientDesk` into a batch of the `Orderer`, which delivers it to the `Executor`.
+ * `ExecutionProofs` certifies the results, `ClientDesk` replies, and `StateKeeper` takes checkpoints.
+ */
 export class Replica {
   readonly #options: ReplicaOptions;
   readonly #port: Port;
@@ -114,9 +118,9 @@ export class Replica {
   readonly #status: StatusExchange;
   readonly #pacer: Pacer;
   readonly #batches: Batches;
-  /** Who takes messages that are for the replica itself. */
+  /** The handlers of messages that are addressed to the replica itself and not to an instance. */
   readonly #desks: RootDesks;
-  /** What the log gave back, until the anchor among it is known. */
+  /** Recovered log records, buffered until `start`, when the newest anchor is known. */
   readonly #recovered: LogRecord[] = [];
   #helpTimerSet = false;
   #transfers = 0;
@@ -139,7 +143,7 @@ export class Replica {
     const evicted = (moved: readonly Digest[]): void => this.#desk.onEvicted(moved);
     this.#executor = new Executor({ n: faults.n, partitioned, clients, members, evicted, ...options });
     this.#proofs = new ExecutionProofs({
-      // Of a list of references, or of a round of all instances.
+      // A slot holds a list of references, or one round with an entry for each instance.
       entriesMax: Math.max(parameters.orderEntriesMax, faults.n),
       proven: (proof, answered) => {
         options.observer?.onProven(proof.seq, proof.entry);
@@ -180,7 +184,7 @@ export class Replica {
     this.#desks = { proofs: this.#proofs, status: this.#status, desk: this.#desk };
   }
 
-  /** Whether a peer's message is worth its checks; an event like any other. */
+  /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
     return instance === ROOT || this.#orderer.admits?.(from, instance, message) !== false;
   }
@@ -192,7 +196,7 @@ export class Replica {
       : this.#orderer.checks(instance, message);
   }
 
-  /** A message whose checks passed. Client checks may have failed: what they are about knows. */
+  /** Handles an authenticated message. Invalid client signatures in it are marked on the requests. */
   receive(from: ReplicaId, instance: InstanceId, message: Message): void {
     if (!this.#status.allows(from, message)) return this.#port.report(from, Misbehaviour.TooManyPulls);
     if (instance !== ROOT) {
@@ -203,17 +207,17 @@ export class Replica {
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
     if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#desks);
-    // What proves an execution makes nothing else possible.
+    // Shares and proofs of execution cannot enable any other progress.
     if (!(message instanceof ExecSig || message instanceof ExecProof)) this.#pump();
   }
 
-  /** A client's request, whose signature the edge has checked. */
+  /** Handles a client's request, whose signature the driver has checked. */
   submit(request: Request): void {
     this.#desk.submit(request);
     this.#pump();
   }
 
-  /** A client's wish for another coordinator, whose signature the edge has checked. */
+  /** Handles a client's request for another coordinator, whose signature the driver has checked. */
   reassign(request: AssignRequest): void {
     if (request.valid === true && this.#executor.wants(request)) this.#orderer.routing.reassign(request);
     this.#pump();
@@ -234,13 +238,13 @@ export class Replica {
     this.#pump();
   }
 
-  /** First after construction, if there is a saved state. Throws DecodeError if it is none. */
+  /** Start-up step 1: loads the saved state, if there is one. Throws DecodeError if it is invalid. */
   restore(checkpoint: RestoredCheckpoint): void {
     this.#keeper.restore(checkpoint);
     this.#proofs.startFrom(checkpoint.seq);
   }
 
-  /** Then every record of the log, checked like a message of a peer. */
+  /** Start-up step 2: replays one log record, which was checked like a peer's message. */
   recover(record: LogRecord): void {
     if (record.message instanceof Anchor) this.#keeper.recover(record.message);
     else if (record.message instanceof Roster) this.#members.recover(record.message);
@@ -248,7 +252,7 @@ export class Replica {
     else this.#recovered.push(record);
   }
 
-  /** Last: the replica takes part from here on. */
+  /** Start-up step 3: begins to take part in the protocol. */
   start(): void {
     this.#memory?.start();
     this.#members.start();
@@ -259,13 +263,13 @@ export class Replica {
     this.#pump();
   }
 
-  /** Tells the peers how far we are, when one of them has just come back. */
+  /** Broadcasts this replica's progress: in every status period, and when a peer reconnects. */
   announce(): void {
     this.#status.announce();
     this.#memory?.announce();
   }
 
-  /** Shows others what the service has under a key after the newest stable checkpoint; null if this replica cannot. */
+  /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
   readonly prove: StateKeeper["prove"] = (key) => this.#keeper.prove(key);
 
   /** Who coordinates a client's commands now, as far as this replica has executed. */
@@ -320,7 +324,7 @@ export class Replica {
     };
   }
 
-  // DQBFT 3.2.2 and linear-hybster.md 5.
+  // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
   #execute(delivery: Delivery): void {
     const { self, hash } = this.#options;
     const execution = this.#executor.execute(delivery);
@@ -332,7 +336,7 @@ export class Replica {
     if (delivery.coordinator === self) this.#desk.onDelivered(requestsOf(delivery.value, hash));
   }
 
-  /** What was executed for us, by others: our clients are answered from the table when they ask again. */
+  /** Skips to a transferred state. Clients that retry are answered from its client table. */
   #onInstalled(seq: SequenceNumber): void {
     this.#transfers += 1;
     this.#proofs.retire(seq);
@@ -358,7 +362,9 @@ export class Replica {
     else this.#pacer.expire();
   }
 
-  /** What every event may have made possible: a batch, and help for what waits. */
+  /**
+   * Runs after events: settles checkpoints, proposes batches, and arms the retry timer for missing proofs.
+   */
   #pump(): void {
     this.#keeper.settle();
     this.#orderer.propose(this.#batches);

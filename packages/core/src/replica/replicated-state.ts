@@ -13,7 +13,7 @@ export interface Seal {
   readonly root: Digest;
   readonly pages: readonly ChangedPage[];
   readonly pageCount: number;
-  /** From page 0, the orderer's part, to the root. */
+  /** The Merkle path from page 0, the orderer's part, to the root. */
   readonly path: readonly Digest[];
   /** The digests of all pages. */
   readonly leaves: readonly Digest[];
@@ -45,7 +45,7 @@ export class ReplicatedState {
     return this.#servicePages + this.#service.pageCount;
   }
 
-  /** A page of clients or service as it is now; null if it is none of them. */
+  /** The current bytes of a page of the client table or the service; null for any other index. */
   page(index: number): Uint8Array | null {
     if (index < OWN_PAGES || index >= this.pageCount) return null;
     const first = this.#servicePages;
@@ -70,7 +70,9 @@ export class ReplicatedState {
     return { root: tree.root, pages, pageCount, path: tree.path(0), leaves, shape };
   }
 
-  /** Takes over a whole state. Returns the orderer's part. Throws {@link DecodeError} if the pages are none. */
+  /**
+   * Loads a whole state and returns the orderer's part. Throws {@link DecodeError} if the pages are invalid.
+   */
   load(pages: readonly Uint8Array[]): Uint8Array {
     const [ordererPart, shape] = pages;
     const first = this.#servicePages;
@@ -84,7 +86,10 @@ export class ReplicatedState {
     return ordererPart;
   }
 
-  /** Takes over a state whose every page was verified. What changed is told against the seal before. */
+  /**
+   * Loads a state whose pages are all verified. The result lists only the pages that differ from the previous
+   * seal.
+   */
   replace(pages: readonly Uint8Array[]): Seal {
     const before = this.#leaves;
     this.#leaves = [];

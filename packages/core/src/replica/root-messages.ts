@@ -18,7 +18,7 @@ import type { ClientDesk } from "./client-desk.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
-/** The parts of a replica that take such messages. */
+/** The handlers of messages that are addressed to the replica itself and not to an instance. */
 export interface RootDesks {
   readonly proofs: ExecutionProofs;
   readonly status: StatusExchange;
@@ -42,7 +42,7 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   return plain ? [] : null;
 }
 
-/** Hands a message that is not about states to the part of the replica layer that it is for. */
+/** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
 export function dispatchRoot(from: ReplicaId, message: Message, parts: RootDesks): void {
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);

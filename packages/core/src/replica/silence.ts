@@ -1,17 +1,20 @@
 import type { ReplicaId } from "../kernel/ids.ts";
 
 /**
- * Notices who has sent no status for two whole periods. So whoever has stopped is noticed once, by the clock, and not by each part of the protocol that waits for it in vain.
+ * Detects peers that have sent no status for two whole periods. A crashed peer is thus detected once, instead
+ * of by a separate timeout in each part of the protocol.
  */
 export class Silence {
   readonly #peers: readonly ReplicaId[];
-  /** Those, and whom others add; they take from it, too. */
+  /** Peers presumed down: the `unheard` peers, except that protocols also add and remove entries. */
   readonly silent: Set<ReplicaId> = new Set();
-  /** Those alone. */
+  /** Peers that have sent no status for two periods. Only this class changes the set. */
   readonly unheard: Set<ReplicaId> = new Set();
-  /** Who is in the set by our word: whom others have put there, a status does not take out. */
+  /** The entries of `silent` that this class added. A status removes only these entries. */
   readonly #ours = new Set<ReplicaId>();
-  /** In this period and in the one before, which at the start counts as heard. */
+  /**
+   * Peers heard in this period and in the previous one. At the start, all count as heard in the previous one.
+   */
   #heard = new Set<ReplicaId>();
   #heardBefore: Set<ReplicaId>;
 

@@ -13,23 +13,23 @@ export interface ChangedPage {
 /** The replicated state at one point, with its digest. */
 export interface TakenState {
   readonly root: Digest;
-  /** What an anchor needs, beside the orderer's part and the proof. */
+  /** The fields of an anchor other than the orderer's part and the proof. */
   readonly opening: { readonly pageCount: number; readonly path: readonly Digest[] };
-  /** What the disk has to be told. */
+  /** The changes to write to the disk. */
   readonly saved: Pick<SavedCheckpoint, "pages" | "pageCount" | "nodes">;
-  /** For peers. */
+  /** Serves this state to peers. */
   readonly snapshot: Snapshot;
 }
 
-/** A state that is being taken: it is as it was when that began, whatever is executed meanwhile. */
+/** A checkpoint that is being hashed incrementally. Commands that execute meanwhile do not affect it. */
 export interface Taking {
-  /** Hashes about so many bytes more. Null until all is done. */
+  /** Hashes about `bytes` more bytes. Returns null until the checkpoint is complete. */
   advance(bytes: number): TakenState | null;
 }
 
-/** A state that the disk gave back. */
+/** A state restored from the disk. */
 export interface RestoredState {
-  /** The orderer's. */
+  /** The orderer's part of the state. */
   readonly part: Uint8Array;
   readonly taken: TakenState;
 }
@@ -37,20 +37,28 @@ export interface RestoredState {
 /** An earlier checkpoint that the disk still holds: a peer may need just this one. */
 export interface OlderCheckpoint {
   readonly seq: SequenceNumber;
-  /** Null where the newest one has the same page. */
+  /** The pages in order; null where a page is the same as in the newest checkpoint. */
   readonly pages: Iterable<Uint8Array | null>;
 }
 
-/** The whole replicated state, in one of the forms that its digest, its pages and its transfer can have. */
+/**
+ * A representation of the replicated state, which determines how the state is hashed, saved and transferred.
+ */
 export interface StateForm {
-  /** Begins to take the state as it is now, together with the orderer's part. */
+  /** Begins a checkpoint of the current state and the given orderer's part. */
   take(part: Uint8Array): Taking;
-  /** Prepares about so many bytes of the next one, so that little is left to do then. */
+  /**
+   * Hashes and writes about `bytes` bytes ahead of the next checkpoint, to reduce the work at that
+   * checkpoint.
+   */
   relieve(bytes: number): void;
-  /** Takes over a state from the disk. Throws `DecodeError` if the pages are none. */
+  /** Loads a state from the disk. Throws `DecodeError` if the pages are invalid. */
   restore(pages: readonly Uint8Array[]): RestoredState;
-  /** What peers may fetch of an older state on the disk, given the one that was restored. Throws `DecodeError`. */
+  /**
+   * Builds the snapshot of an older checkpoint on the disk. `newest` holds the pages of the restored
+   * checkpoint. Throws `DecodeError`.
+   */
   recall(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot;
-  /** Takes over a state that has come. Throws `DecodeError` if this software cannot read it. */
+  /** Installs a transferred state. Throws `DecodeError` if this software cannot read it. */
   install(anchor: Anchor, collected: Collecting): TakenState;
 }

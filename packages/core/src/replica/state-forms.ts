@@ -7,7 +7,7 @@ import { JoinedPages } from "./joined-pages.ts";
 import type { StateForm } from "./state-form.ts";
 import { type StateParts, TreeForm } from "./tree-form.ts";
 
-/** Checkpoint periods before the state becomes a tree, in which it is copied there. */
+/** Number of checkpoint periods before `treeFrom` during which the state is copied into the tree. */
 const PREPARED_PERIODS = 16;
 
 export interface StateFormsOptions extends StateParts {
@@ -20,7 +20,7 @@ export class StateForms {
   readonly #options: StateFormsOptions;
   readonly #nodes: HotNodes;
   #current: StateForm;
-  /** The one that the state will have soon. */
+  /** The tree that is being filled ahead of `treeFrom`. */
   #next: TreeForm | null = null;
 
   constructor(nodes: HotNodes, options: StateFormsOptions) {
@@ -54,7 +54,7 @@ export class StateForms {
     return new FlatForm(hash, { clients: new JoinedPages(clients, members), service });
   }
 
-  /** If the state will be a tree soon: copies a little of it there. */
+  /** Copies a slice of the state into the tree, if `treeFrom` is near. */
   prepare(executed: SequenceNumber, bytes: number): void {
     const { treeFrom = Number.POSITIVE_INFINITY, checkpointPeriod } = this.#options.parameters;
     const isSoon = executed >= treeFrom - PREPARED_PERIODS * checkpointPeriod;

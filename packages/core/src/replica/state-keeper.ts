@@ -33,15 +33,15 @@ import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
 import { isTreeOnDisk, TREE_LEAVES, TreeForm } from "./tree-form.ts";
 
 /**
- * Bytes of a checkpoint that are hashed and written in one go: a millisecond's work or two. A command takes many events, one after the other, and
- * each may find a slice before it.
+ * Bytes of a checkpoint that are hashed and written in one slice, which takes one or two milliseconds. Slices
+ * are small because a command needs many consecutive events, and a slice can delay each of them.
  */
 const SLICE_BYTES = 131_072;
-/** The same between checkpoints, when so much changes that memory should not hold it: no timer helps there. */
+/** The slice size for writing changes early, between checkpoints. No timer drives those slices. */
 const RELIEF_BYTES = 524_288;
-/** Commands that never wait for the disk to take more of the state: 16 KiB change little of it. */
+/** Queued commands of at most this size are proposed even while the disk is behind. */
 const FEW_BYTES = 16_384;
-/** Until the next go, if nothing happens before. */
+/** Delay until the next slice, unless another event comes first. */
 const SLICE_DELAY = 1_000;
 
 export interface StateKeeperOptions {
@@ -53,10 +53,10 @@ export interface StateKeeperOptions {
   readonly nodes: NodeStore;
   readonly port: Port;
   readonly jobs: Jobs;
-  /** Who has sent no status lately. */
+  /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly timer: TimerId;
-  /** Wakes a checkpoint that is not hashed to its end yet. */
+  /** The timer that continues a partly hashed checkpoint. */
   readonly takingTimer: TimerId;
   readonly clients: ClientTable;
   readonly members: PagedState;
@@ -65,7 +65,9 @@ export interface StateKeeperOptions {
   readonly push: (effect: Effect) => void;
   /** Slots up to this one are covered by a stable checkpoint, and executed here. */
   readonly covered: (seq: SequenceNumber) => void;
-  /** Clients and service are as after this slot now, without its having been executed here. */
+  /**
+   * Called after a state transfer has set the client table and the service to their state after this slot.
+   */
   readonly installed: (seq: SequenceNumber) => void;
 }
 
@@ -73,7 +75,7 @@ export interface StateKeeperOptions {
 export interface RestoredCheckpoint {
   readonly seq: SequenceNumber;
   readonly pages: readonly Uint8Array[];
-  /** Earlier ones that the disk still holds, the oldest first. */
+  /** Earlier checkpoints that the disk still holds, oldest first. */
   readonly older?: readonly OlderCheckpoint[];
 }
 
@@ -84,13 +86,19 @@ interface Pending {
   readonly taking: Taking;
 }
 
-/** Our state as it was when another one began to be fetched: what both have in common stays on the disk meanwhile. */
+/**
+ * The local checkpoint at the start of a transfer. It stays on the disk, as the new state reuses its nodes.
+ */
 interface Base {
   readonly seq: SequenceNumber;
   readonly root: Branch | null;
 }
 
-/** The replicated state from the outside: taken, proven, saved, served to others, and fetched from them (dqbft.md 5). */
+/**
+ * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
+ * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of it, and `settle` truncates the
+ * log. `Snapshots` serves saved states to peers. When `Need` says so, `StateTransfer` fetches a state.
+ */
 export class StateKeeper {
   readonly #options: StateKeeperOptions;
   readonly #nodes: HotNodes;
@@ -106,7 +114,7 @@ export class StateKeeper {
   /** The orderer's part of a restored state, until it starts from there. */
   #restored: Uint8Array | null = null;
   #base: Base | null = null;
-  /** Nodes on the disk that are of no checkpoint: of a state that was not fetched to its end, here or in an earlier life. */
+  /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
   #lost: readonly number[];
 
   constructor(options: StateKeeperOptions) {
@@ -154,7 +162,7 @@ export class StateKeeper {
     return this.#transfer.progress;
   }
 
-  /** Whether the whole state is on its way, and comes. */
+  /** Whether a state transfer is running and has recently made progress. */
   get isFetching(): boolean {
     return this.#transfer.isMoving;
   }
@@ -167,7 +175,7 @@ export class StateKeeper {
     return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), hash);
   }
 
-  /** Whether so many bytes of our clients' commands have to wait, as more of the state waits for the disk than memory should hold. */
+  /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */
   holds(bytes: number): boolean {
     return bytes > FEW_BYTES && this.#options.nodes.isBehind;
   }
@@ -184,7 +192,7 @@ export class StateKeeper {
 
   /** A slot is executed to its end, and a checkpoint is due after it. */
   take(seq: SequenceNumber, part: Uint8Array): void {
-    this.#proceed(Number.POSITIVE_INFINITY); // The one before, if it has taken that long.
+    this.#proceed(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     const form = this.#forms.at(seq);
     if (form instanceof TreeForm) form.forget(this.#takeLost());
     this.#pending = { seq, part, taking: form.take(part) };
@@ -197,7 +205,7 @@ export class StateKeeper {
     this.#proceed(SLICE_BYTES);
   }
 
-  /** First after construction, if there is a saved state. Throws DecodeError if it is none. */
+  /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
   restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
     const isFlat = this.#forms.current instanceof FlatForm && !isTreeOnDisk(pages);
     const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#restoreTree(seq, pages);
@@ -211,7 +219,7 @@ export class StateKeeper {
     this.#snapshots.onSaved(seq, taken.snapshot);
   }
 
-  /** From our own log. */
+  /** Restores an anchor from this replica's log. */
   recover(anchor: Anchor): void {
     if (this.#forms.isTree(anchor.seq) && anchor.pageCount !== TREE_LEAVES) {
       throw new ConfigurationError(
@@ -222,7 +230,7 @@ export class StateKeeper {
     this.#anchors.recover(anchor);
   }
 
-  /** Vouches for what was restored, and says what the orderer restarts from. */
+  /** Signs a share for the restored checkpoint, and returns the state that the orderer restarts from. */
   start(): Omit<Saved, "records"> {
     const { seq, root } = this.#checkpoint;
     if (root !== null) this.#checkpoints.startFrom(seq, root);
@@ -231,7 +239,7 @@ export class StateKeeper {
     return { part, anchor: this.#anchors.newest };
   }
 
-  /** Whether it is a message about states, and handled. */
+  /** Handles a message of checkpointing or state transfer. Returns false for any other message. */
   receive(from: ReplicaId, message: Message): boolean {
     if (message instanceof Anchor) this.#onAnchor(from, message);
     else if (message instanceof CheckpointSig) this.#checkpoints.onCheckpointSig(from, message);
@@ -254,7 +262,7 @@ export class StateKeeper {
     this.#transfer.tick();
   }
 
-  /** Checkpoints wait for shares. */
+  /** Resends the shares of checkpoints that are not stable yet. */
   help(): void {
     this.#checkpoints.tick();
   }
@@ -266,7 +274,10 @@ export class StateKeeper {
     this.#transfer.renew();
   }
 
-  /** What every event may have made possible: to forget what is covered, or to fetch a state. No instance is on the stack. */
+  /**
+   * Runs after events, outside any call of an instance: continues hashing, truncates the log below stable
+   * checkpoints, and starts a state transfer if one is needed.
+   */
   settle(): void {
     this.#nodes.check();
     this.#forms.prepare(this.#options.orderer().executed, RELIEF_BYTES);
@@ -281,7 +292,7 @@ export class StateKeeper {
     if (this.#need.isUrgent(this.#options.orderer().executed, this.#anchors.newest)) this.#transfer.start();
   }
 
-  /** From numbered pages, although the genesis says by now that this slot has a tree: its operator was late, so it is made now. */
+  /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */
   #restoreFlat(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
     const restored = this.#forms.current.restore(pages);
     if (!this.#forms.isTree(seq)) return restored;
@@ -335,7 +346,7 @@ export class StateKeeper {
     return lost;
   }
 
-  /** What is executed until the state has come may still need the form that ours has now. */
+  /** Prepares to fetch an anchor's state. The local form is not switched yet, as execution continues. */
   #collect(anchor: Anchor, before: Collecting | null): Collecting {
     const root = this.#forms.current instanceof TreeForm ? this.#forms.current.saved : null;
     if (before === null) this.#base = { seq: this.#checkpoint.seq, root };
@@ -374,7 +385,7 @@ export class StateKeeper {
       return this.#forms.at(anchor.seq).install(anchor, collected);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      // f + 1 replicas vouch for these bytes: it is this software that cannot read them.
+      // f + 1 replicas certified these bytes, so the fault is in this software.
       throw new InvariantViolation(`a certified state that this replica cannot read: ${error.message}`);
     }
   }

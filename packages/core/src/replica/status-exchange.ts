@@ -10,7 +10,9 @@ import type { Silence } from "./silence.ts";
 
 /** Pulls that one peer may send in one status period, at least: each costs at most about a MiB of answers. */
 const PULLS_MIN = 256;
-/** And for each instance, where there are many: a peer that comes back is behind in all of them at once. */
+/**
+ * The limit per instance, used if the total is higher: a returning peer is behind in all instances at once.
+ */
 const PULLS_PER_INSTANCE = 32;
 
 /** How far a peer has said that it is. */
@@ -26,11 +28,14 @@ export interface StatusExchangeOptions {
   readonly orderer: Orderer;
   readonly anchors: Anchors;
   readonly silence: Silence;
-  /** Of the protocol that runs. */
+  /** The message table of the running protocol. */
   readonly messages: MessageTable;
 }
 
-/** Tells peers now and then how far we are, and learns from them what we miss (dqbft.md 8, Status). */
+/**
+ * Reports this replica's progress to its peers periodically, and uses their reports to catch up (dqbft.md 8,
+ * Status).
+ */
 export class StatusExchange {
   readonly #port: Port;
   readonly #orderer: Orderer;
@@ -43,7 +48,7 @@ export class StatusExchange {
   /** How far each peer said it was, in this status period and in the one before. */
   #said = new Map<ReplicaId, SequenceNumber>();
   #saidBefore: ReadonlyMap<ReplicaId, SequenceNumber> = new Map();
-  /** Null until first needed: the orderer is being made while this is. */
+  /** Computed on first use, because the orderer is not ready during construction. */
   #pullsMax: number | null = null;
 
   constructor({ faults, port, orderer, anchors, silence, messages }: StatusExchangeOptions) {
@@ -56,8 +61,8 @@ export class StatusExchange {
   }
 
   /**
-   * Slots by which some peer says it is ahead. Null if none does and so few have spoken lately that the others may have gone on
-   * without us and them.
+   * Slots by which the most advanced peer claims to be ahead. Null if no peer is ahead but so few have
+   * reported lately that the other replicas could form a quorum.
    */
   get lag(): number | null {
     const said = new Map([...this.#saidBefore, ...this.#said]);
@@ -66,12 +71,12 @@ export class StatusExchange {
     return said.size + 1 >= this.#faults.inEveryQuorum ? 0 : null;
   }
 
-  /** What each peer said last of itself. */
+  /** The progress that each peer last reported. */
   get peers(): readonly PeerProgress[] {
     return [...this.#progress.values()];
   }
 
-  /** Another status period begins: what peers said and asked for is counted anew. */
+  /** Starts a new status period: resets the pull quotas and ages the peers' reports. */
   renew(): void {
     this.#silence.renew();
     this.#pulls.clear();
@@ -96,7 +101,7 @@ export class StatusExchange {
     this.#orderer.pursue(from, status);
   }
 
-  /** Whether a peer may have this message handled now. */
+  /** Counts a rate-limited message against the peer's quota. Returns false if the quota is exceeded. */
   allows(from: ReplicaId, message: Message): boolean {
     const entry = this.#messages[message.kind] ?? COMMON_MESSAGES[message.kind];
     if (entry?.limited !== true) return true;

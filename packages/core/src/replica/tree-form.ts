@@ -20,14 +20,14 @@ import { ClientPart, findPart, PagedPart, Part, partKey, type ToldPart } from ".
 
 /** Pages of a checkpoint on the disk: the orderer's part, and where the tree is. */
 const OWN_PAGES = 2;
-/** Leaves of the root: the orderer's part, and the tree. In the other form there are many more. */
+/** Leaves under a checkpoint's root: the orderer's part and the tree. The flat form has many more. */
 export const TREE_LEAVES = 2;
-/** How page 1 begins. In the other form that is a number of pages, and never 0. */
+/** The first four bytes of page 1. In the flat form they hold the page count, which is never 0. */
 const MARK = 0;
 /** Bytes of changes that memory holds between two checkpoints before they go to the disk: 64 MiB. With more, fewer branches are written twice. */
 const CHANGED_BYTES_MAX = 67_108_864;
 
-/** Entries that are copied in one go before the state has this form: some milliseconds' work. */
+/** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
 const ENTRIES_PER_SLICE = 256;
 
 /** What the replicated state consists of, beside the orderer's part. */
@@ -38,8 +38,8 @@ export interface StateParts {
 }
 
 /**
- * The state as a tree of small pages: a checkpoint, its digest, its place on the disk and its way to peers cost what has changed.
- * The root is over two leaves, as anchors show it: the orderer's part, and the tree.
+ * The state as a tree of small pages. The cost of hashing, saving and transferring a checkpoint is
+ * proportional to the changes. A checkpoint's root covers two leaves: the orderer's part and the tree.
  */
 export class TreeForm implements StateForm {
   readonly #nodes: HotNodes;
@@ -48,16 +48,16 @@ export class TreeForm implements StateForm {
   readonly #service: PagedState;
   /** Where the service has its entries, if it is a map. */
   readonly #map: Entries;
-  /** As the newest checkpoint has it. */
+  /** The root of the tree at the newest checkpoint. */
   #saved: Branch | null = null;
-  /** Nodes of that which are not in the tree any more. */
+  /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
   #replaced: readonly Replaced[] = [];
-  /** On the disk, and in no tree. */
+  /** Ids of nodes that are on the disk but in no tree. */
   #lost: readonly number[] = [];
-  /** What goes to the disk before the next checkpoint. */
+  /** The running early write of changes, ahead of the next checkpoint. */
   #relief: Sealing | null = null;
 
-  /** `isNext`: the state has another form still, until {@link begin}. */
+  /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
   constructor(nodes: HotNodes, { clients, members, service }: StateParts, isNext = false) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
@@ -72,13 +72,13 @@ export class TreeForm implements StateForm {
     if (!isNext) this.begin();
   }
 
-  /** Before the state has this form: copies some of what there is, so that no client has to wait for all of it. */
+  /** Copies a slice of the service's entries into the tree before the switch, so that the switch is short. */
   prepare(bytes: number): void {
     this.#service.copyInto?.(this.#map, ENTRIES_PER_SLICE);
     this.relieve(bytes);
   }
 
-  /** The state has this form now. */
+  /** Switches the service to keeping its entries in the tree. */
   begin(): void {
     this.#service.moveInto?.(this.#map);
   }
@@ -103,14 +103,16 @@ export class TreeForm implements StateForm {
     };
   }
 
-  /** Puts about so many bytes of what has changed onto the disk, once there is much of it. */
+  /**
+   * Writes about `bytes` bytes of changes to the disk, once the changes have exceeded `CHANGED_BYTES_MAX`.
+   */
   relieve(bytes: number): void {
     if (this.#relief === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
       this.#relief = new Sealing(this.#capture(), this.#nodes);
     if (this.#relief?.advance(bytes) === true) this.#relief = null;
   }
 
-  /** These nodes are on the disk and belong to nothing. */
+  /** Marks unreferenced nodes on the disk, so that the next checkpoint drops them. */
   forget(ids: readonly number[]): void {
     this.#lost = [...this.#lost, ...ids];
   }
@@ -174,7 +176,7 @@ export function isTreeOnDisk([, record]: readonly Uint8Array[]): boolean {
   return record !== undefined && record.length >= 4 && new Reader(record).u32() === MARK;
 }
 
-/** The number of the tree's root, which page 1 of a checkpoint on the disk says. Throws {@link DecodeError}. */
+/** Reads the id of the tree's root from page 1 of a saved checkpoint. Throws {@link DecodeError}. */
 export function rootIn(record: Uint8Array): number {
   const input = new Reader(record);
   if (input.u32() !== MARK) throw new DecodeError("a state that is no tree");

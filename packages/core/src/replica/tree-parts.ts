@@ -5,7 +5,7 @@ import type { ClientTable } from "./client-table.ts";
 
 /** First byte of every key in the tree: the part of the state that the entry belongs to. */
 export const Part = {
-  /** What is remembered of clients, a record each. */
+  /** The client table, with one record per client. */
   Clients: 1,
   /** Which trusted subsystems speak for the replicas. */
   Members: 2,
@@ -16,7 +16,7 @@ export const Part = {
 } as const;
 export type Part = (typeof Part)[keyof typeof Part];
 
-/** A part's key as the tree has it. */
+/** Prefixes a key with the byte of its part. */
 export function partKey(part: Part, key: Uint8Array): Uint8Array {
   const full = new Uint8Array(1 + key.length);
   full[0] = part;
@@ -24,10 +24,10 @@ export function partKey(part: Part, key: Uint8Array): Uint8Array {
   return full;
 }
 
-/** Bytes of one entry, where something larger is cut. */
+/** Maximum size of one entry. Larger values are split. */
 const PIECE_BYTES = 65_536;
 
-/** A part of the state whose values may be larger than an entry should be: they lie in as many pieces as it takes. */
+/** Stores the values of one part of the state, each split into entries of at most `PIECE_BYTES`. */
 class CutEntries {
   readonly #entries: Entries;
   readonly #part: Part;
@@ -46,7 +46,7 @@ class CutEntries {
     this.#deleteFrom(name, piece);
   }
 
-  /** Says whether it was there. */
+  /** Returns whether the value existed. */
   delete(name: Uint8Array): boolean {
     return this.#deleteFrom(name, 0) > 0;
   }
@@ -67,15 +67,15 @@ class CutEntries {
   }
 }
 
-/** What the tree holds of such a part: the values by their names, put together again. */
+/** The reassembled values of one part of the state, by name. */
 export type Found = ReadonlyMap<string, Uint8Array>;
 
-/** A part of the state that is not kept in the tree, but told to it before a checkpoint is taken. */
+/** A part of the state that lives outside the tree and is copied into the tree before each checkpoint. */
 export interface ToldPart {
   readonly part: Part;
-  /** Tells the tree what has changed, or all that there is. */
+  /** Writes the changed values to the tree, or all values if `all` is set. */
   tell(all: boolean): void;
-  /** Takes over what the tree says. Throws DecodeError. */
+  /** Replaces the part's contents with the values read from the tree. Throws DecodeError. */
   load(found: Found): void;
 }
 
@@ -139,7 +139,7 @@ export class ClientPart implements ToldPart {
   }
 }
 
-/** The values of a part that is told to the tree, by their names. */
+/** Reassembles the values of a {@link ToldPart} from its entries in the tree. */
 export function findPart(entries: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>): Found {
   const names = new Map<string, Uint8Array[]>();
   for (const { key, value } of entries) {

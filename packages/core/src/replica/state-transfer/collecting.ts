@@ -1,38 +1,40 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 import type { Message } from "../../wire/messages.ts";
 
-/** Something to be asked of anybody who has the state. What it says is for who made it. */
+/**
+ * A unit of data to request from any peer that has the state. Opaque outside the `Collecting` that made it.
+ */
 export type Task = object;
 
-/** What taking in an answer came to. */
+/** The outcome of processing an answer. */
 export interface Taken {
-  /** Whoever sent bytes that the root does not vouch for. */
+  /** The peer whose data does not match the certified root, if any. */
   readonly culprit: ReplicaId | null;
-  /** What is to be asked now, of anybody. */
+  /** Tasks to request next, from any source. */
   readonly next: readonly Task[];
 }
 
-/** How much of what is not here yet has come, in pages; 0 of 0 while nobody knows. */
+/** Pages fetched and pages to fetch; 0 of 0 while the total is unknown. */
 export interface Progress {
   readonly done: number;
   readonly of: number;
 }
 
-/** One certified state while it is fetched: what has to be asked for, and what has come. */
+/** Tracks the download of one certified state: the parts still to request and the parts received. */
 export interface Collecting {
-  /** Asked of every source first: the answer shows that it has the state. */
+  /** The first request to every source. The answer shows whether the source has the state. */
   readonly opening: Task;
   readonly complete: boolean;
   readonly progress: Progress;
-  /** Numbers of the nodes that it has put onto the disk. */
+  /** Ids of the nodes that this download has written to the disk. */
   readonly written: readonly number[];
   request(task: Task, ticket: number): Message;
-  /** Takes in what a source answered. */
+  /** Verifies and stores a source's answer. */
   take(task: Task, answer: Message, from: ReplicaId): Taken;
   /** Whether all that a task asks for has come. */
   has(task: Task): boolean;
-  /** Whether this source may be asked. */
+  /** Whether the task may be requested from this source. */
   mayCome(task: Task, from: ReplicaId): boolean;
-  /** A source is given up: what it alone was to send must be asked for again from the start. */
+  /** Gives up on a source. Returns the tasks that were reserved for that source and must start over. */
   forsake(source: ReplicaId): readonly Task[];
 }

@@ -9,7 +9,7 @@ import { Manifest } from "./manifest.ts";
 
 const NO_PIECES: readonly Piece[] = [];
 
-/** Page digests from the first one of a subtree on, or pages. */
+/** A request for the page digests of the subtree that starts at `first`, or for pages. */
 type FlatTask = { readonly first: number } | Chunk;
 
 export interface FlatCollectingOptions {
@@ -17,7 +17,7 @@ export interface FlatCollectingOptions {
   readonly hash: Hash;
   /** A page of our own state as it is now; null if there is none. */
   readonly own: (index: number) => Uint8Array | null;
-  /** An older state that was being fetched until now: pages that are the same need not come again. */
+  /** The superseded download of an older state, whose unchanged pages are reused. */
   readonly before: Collecting | null;
 }
 
@@ -82,7 +82,7 @@ export class FlatCollecting implements Collecting {
     return this.#gathering.forsake(source);
   }
 
-  /** The digests that the first ones have left to ask for; once all are here, the pages. */
+  /** The next tasks: the remaining subtrees of digests, and the pages once all digests have arrived. */
   #plan(): readonly FlatTask[] {
     if (this.#planned) return [];
     if (this.#manifest.complete) {

@@ -12,11 +12,11 @@ export interface Chunk {
   readonly pieces: readonly Piece[];
 }
 
-/** What taking in a chunk came to. */
+/** The outcome of processing a chunk. */
 export interface Taken {
-  /** Whoever sent bytes that the root does not vouch for. */
+  /** The peer whose data does not match the certified root, if any. */
   readonly culprit: ReplicaId | null;
-  /** What must be asked for again, of anybody. */
+  /** Chunks to request again, from any source. */
   readonly again: readonly Chunk[];
 }
 
@@ -24,14 +24,17 @@ export interface Taken {
 interface LargePage {
   readonly chunks: readonly Chunk[];
   readonly parts: Map<number, { readonly bytes: Uint8Array; readonly from: ReplicaId }>;
-  /** Pieces of several sources did not fit together, and nobody knows whose fault it was: one alone sends it now. */
+  /**
+   * Set when the assembled page failed verification. All pieces must then come from one source, `owner`, so
+   * that the next failure identifies the culprit.
+   */
   exclusive: boolean;
   owner: ReplicaId | null;
 }
 
 const DONE: Taken = { culprit: null, again: [] };
 
-/** The pages of a state that are here, by their digests: what is the same in a newer state need not come again. */
+/** The pages collected so far, keyed by digest so that a download of a newer state can reuse them. */
 export class Gathering {
   readonly #hash: Hash;
   #manifest: Manifest | null = null;
@@ -53,7 +56,9 @@ export class Gathering {
     return this.#manifest !== null && this.#lacking === 0;
   }
 
-  /** Sets out for a state. `own` is a page of ours as it is now. Returns what has to be fetched. */
+  /**
+   * Sets the state to fetch and returns the missing chunks. `own` returns a page of the current local state.
+   */
   aim(manifest: Manifest, own: (index: number) => Uint8Array | null): Chunk[] {
     const before = this.#pages;
     const begun = this.#begun(manifest);
@@ -71,7 +76,7 @@ export class Gathering {
     return this.#plan(lacking).filter((chunk) => !this.has(chunk));
   }
 
-  /** Nothing is fetched any more. */
+  /** Discards the target and all collected pages. */
   clear(): void {
     this.#manifest = null;
     this.#pages = new Map();
@@ -97,7 +102,7 @@ export class Gathering {
     return page.owner === from;
   }
 
-  /** Takes in what a source sent for a chunk; lengths that are not those asked for are a lie. */
+  /** Verifies and stores a source's answer for a chunk. Wrong lengths count as misbehaviour. */
   take(chunk: Chunk, bytes: readonly Uint8Array[], from: ReplicaId): Taken {
     const fits = chunk.pieces.length === bytes.length;
     if (!fits || chunk.pieces.some(({ length }, at) => bytes[at]?.length !== length)) {
@@ -109,7 +114,7 @@ export class Gathering {
     return whole ? DONE : { culprit: from, again: [chunk] };
   }
 
-  /** A source is given up: what it alone was to send must be asked for again from the start. */
+  /** Gives up on a source. Returns the chunks that were reserved for that source and must start over. */
   forsake(source: ReplicaId): Chunk[] {
     const again: Chunk[] = [];
     for (const page of this.#large.values()) {
@@ -133,7 +138,7 @@ export class Gathering {
     if (manifest.lengths[index] === 0) return NOTHING;
     const bytes = own(index);
     if (bytes === null || bytes.length !== manifest.lengths[index]) return null;
-    // A copy: it may be a view of a state that goes on.
+    // The bytes are copied, because they may be a view into the live state.
     return pageLeaf(index, bytes, this.#hash) === manifest.leaves[index] ? bytes.slice() : null;
   }
 
@@ -158,7 +163,7 @@ export class Gathering {
     return chunks;
   }
 
-  /** Large pages of which something has come, and that are the same in the state to aim at now. */
+  /** The partly fetched large pages that are unchanged in the new manifest. */
   #begun(manifest: Manifest): Map<number, LargePage> {
     const leaves = this.#manifest?.leaves ?? [];
     return new Map([...this.#large].filter(([index]) => leaves[index] === manifest.leaves[index]));
@@ -181,7 +186,7 @@ export class Gathering {
 
   #takePart(page: LargePage, chunk: Chunk, bytes: Uint8Array, from: ReplicaId): Taken {
     const { index, offset } = present(chunk.pieces[0], "a chunk of one piece");
-    if (page.exclusive && page.owner !== from) return DONE; // Late: somebody else has taken it over.
+    if (page.exclusive && page.owner !== from) return DONE; // Another source has taken over this page.
     page.parts.set(offset, { bytes, from });
     if (page.parts.size < page.chunks.length) return DONE;
     const whole = page.chunks.map(({ pieces }) => page.parts.get(pieces[0]?.offset ?? 0)?.bytes ?? NOTHING);
@@ -196,7 +201,7 @@ export class Gathering {
     return { culprit: senders.size === 1 ? from : null, again: page.chunks };
   }
 
-  /** Whether these are the page's bytes. */
+  /** Stores a page if its digest matches the manifest. Returns whether the page is now present. */
   #keep(index: number, bytes: Uint8Array): boolean {
     const digest = present(this.#manifest?.leaves[index], "a page of the state aimed at");
     if (this.#pages.has(digest)) return true;

@@ -9,28 +9,29 @@ interface LeftNode {
   readonly digest: Digest;
 }
 
-/** A branch on the disk, and what it has below it. */
+/** A branch on the disk, with its children. */
 interface LeftBranch extends LeftNode {
   readonly pages: readonly LeftNode[];
   readonly branches: readonly LeftNode[];
 }
 
 /**
- * Nodes of a state that was not fetched to its end, by their digests: what a process had on the disk when it ended. A branch is there only with
- * all that is below it. So pages in a branch are known from the branch, and are not read.
+ * Indexes by digest the nodes that an interrupted transfer left on the disk. A branch is included only if its
+ * whole subtree is present. The digests of pages under a branch come from the branch, so those pages are not
+ * read.
  */
 export function indexLeft(store: NodeStore, ids: readonly number[], hash: Hash): Map<Digest, number> {
   const found = new Map<Digest, number>();
   const left = new Set(ids);
   for (const { id, digest, pages, branches } of readBranches(store, ids, { hash, found }).reverse()) {
     for (const page of pages) if (left.has(page.id)) found.set(page.digest, page.id);
-    // Part of it may be of a checkpoint that is not kept any more.
+    // A child may have belonged to a checkpoint that has since been deleted.
     if ([...pages, ...branches].every((child) => found.get(child.digest) === child.id)) found.set(digest, id);
   }
   return found;
 }
 
-/** The branches, those first that were written last. Notes the pages that are in none. */
+/** Reads the branches, most recently written first. Adds the pages that are in no branch to `found`. */
 function readBranches(
   store: NodeStore,
   ids: readonly number[],
@@ -38,7 +39,7 @@ function readBranches(
 ): LeftBranch[] {
   const branches: LeftBranch[] = [];
   const inBranches = new Set<number>();
-  // A branch has a higher number than what is below it.
+  // A branch has a higher id than its descendants.
   for (const id of ids.toSorted((a, b) => b - a)) {
     const bytes = inBranches.has(id) ? undefined : readNode(store, id);
     if (bytes?.[0] === Leaf.TreeBranch) {
@@ -61,7 +62,7 @@ function readBranch(id: number, bytes: Uint8Array, hash: Hash): LeftBranch {
   return { id, digest: hash(encoded), pages, branches };
 }
 
-/** What cannot be read is fetched again. */
+/** Returns undefined for an unreadable node, which is then fetched again. */
 function readNode(store: NodeStore, id: number): Uint8Array | undefined {
   try {
     return store.read(id);

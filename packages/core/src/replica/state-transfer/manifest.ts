@@ -36,7 +36,10 @@ export class Manifest {
     return this.#lengths !== null && this.missing().length === 0;
   }
 
-  /** First leaves of the subtrees that have not come; of the first one only, until that tells how many there are. */
+  /**
+   * The first leaf index of each missing subtree. Only subtree 0 is listed until it has supplied the page
+   * count.
+   */
   missing(): number[] {
     const count = this.#lengths?.length ?? 1;
     const missing: number[] = [];
@@ -44,7 +47,7 @@ export class Manifest {
     return missing;
   }
 
-  /** Takes a subtree in. False if the root does not vouch for it. */
+  /** Adds a subtree. Returns false if the subtree does not match the certified root. */
   add(message: StateDigests): boolean {
     const { first, digests } = message;
     if (this.#known.has(first)) return true;
@@ -56,7 +59,10 @@ export class Manifest {
     return true;
   }
 
-  /** The shape under the digest that the message gives for it: if that leads to the root, so does the page count. */
+  /**
+   * Decodes the shape if it matches its digest in the message. Verifying that digest against the root then
+   * also authenticates the page count.
+   */
   #openShape({ digests, shape }: StateDigests): readonly number[] | null {
     if (digests[SHAPE_PAGE] !== pageLeaf(SHAPE_PAGE, shape, this.#hash)) return null;
     try {

@@ -3,19 +3,30 @@ import type { Anchor } from "../../wire/anchor.ts";
 
 /** Status periods without a slot executed, after which peers' logs are given up. */
 const STALLED_PERIODS = 3;
-/** Status periods after a transfer in which one such is enough: what follows it may be gone from the logs too. */
+/**
+ * For this many status periods after a transfer, one stalled period triggers the next transfer: the slots
+ * after the installed state may also be gone from the peers' logs.
+ */
 const RECENT_PERIODS = 30;
 
-/** When to fetch the state: when peers' logs do not help, or would take longer. A small lag is made good from their logs. */
+/**
+ * Decides when to start a state transfer: when the peers' logs do not help or would take longer. A small lag
+ * is repaired from the logs.
+ */
 export class Need {
   readonly #window: number;
-  /** An instance has moved on to here: below, nothing can be decided in it any more. */
+  /**
+   * The highest checkpoint that an instance has skipped to. That instance decides no earlier slots any more.
+   */
   #floor: SequenceNumber = 0;
   #executed: SequenceNumber = 0;
   #stalled = 0;
   #sinceTransfer: number = RECENT_PERIODS;
 
-  /** `window` is how far ahead a stable checkpoint may be, in slots of the global order, before logs are not asked at all. */
+  /**
+   * `window` is the largest lag behind a stable checkpoint, in slots of the global order, that is repaired
+   * from logs.
+   */
   constructor(window: number) {
     this.#window = window;
   }

@@ -11,9 +11,9 @@ export function shapeBytes(pageCount: number): number {
 }
 
 /**
- * Page 1 of the replicated state: the length of every page in bytes, its own too. Who fetches a state learns from it what to
- * ask for, and how much memory that will take, under the certified root: a root alone says neither how many leaves it
- * has nor how large they are.
+ * Encodes page 1 of the replicated state: the length in bytes of every page, including page 1. A fetching
+ * replica needs these certified lengths to plan its requests and memory, because a Merkle root reveals
+ * neither the number nor the size of its leaves.
  */
 export function encodeShape(lengths: readonly number[]): Uint8Array {
   const out = new Writer(shapeBytes(lengths.length)).u32(lengths.length);

@@ -10,10 +10,10 @@ export const REQUESTS_MAX = 128;
 const IDLE_PERIODS_MAX = 5;
 /** Status periods for which a checkpoint stays pinned at least while somebody fetches it. */
 const PINNED_PERIODS = 60;
-/** And bytes for each of which, beyond, one more period is granted: who is slower than that has to start anew. */
+/** A pin lasts one more period for each this many bytes of state. A slower peer has to start over. */
 const BYTES_PER_PERIOD = 1_048_576;
 
-/** Checkpoints that are not stable yet and stay on the disk all the same. */
+/** Maximum number of earlier checkpoints that are kept on the disk while they are not stable. */
 const UNSTABLE_MAX = 4;
 
 /** A part of a state that a peer asks for. */
@@ -21,9 +21,9 @@ export type Request = FetchState | FetchNodes;
 
 /** A checkpoint that was taken here, as peers fetch it. */
 export interface Snapshot {
-  /** Of the whole state, about. */
+  /** Approximate size of the whole state. */
   readonly bytes: number;
-  /** Answers a request, or returns false: it has no such part. */
+  /** Answers a request. Returns false if the snapshot has no such part. */
   answer(from: ReplicaId, request: Request, port: Port): boolean;
 }
 
@@ -32,10 +32,10 @@ interface Held {
   readonly snapshot: Snapshot;
 }
 
-/** The checkpoint that somebody fetches: it stays on the disk until that has ended. */
+/** A checkpoint that stays on the disk because peers are fetching it. */
 interface Pin {
   readonly seq: SequenceNumber;
-  /** Who fetches it. */
+  /** The peers that are fetching the checkpoint. */
   readonly users: Set<ReplicaId>;
   idle: number;
   left: number;
@@ -48,16 +48,16 @@ export interface SnapshotsOptions {
 }
 
 /**
- * The checkpoints that peers may fetch: the newest stable one, those after it that may become stable next, and the one that is
- * being fetched, which would else be gone before it has left. One is pinned at a time, for everybody; whoever found another
- * one pinned comes first when that is free, so that nobody can keep all others from their turn.
+ * Serves checkpoints to peers and decides which stay on the disk: the newest stable one, later ones that may
+ * become stable, and one that is pinned while peers fetch it. There is a single pin for all peers. Peers that
+ * found another checkpoint pinned get the pin next, so that no peer can starve the others.
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #held = new Map<SequenceNumber, Held>();
   readonly #requests = new Map<ReplicaId, number>();
   #pin: Pin | null = null;
-  /** Who found another one pinned than the one that it asked for. */
+  /** Peers that wait for the pin, each with the checkpoint that it requested. */
   readonly #waiting = new Map<ReplicaId, SequenceNumber>();
   #waited = 0;
 
@@ -108,7 +108,9 @@ export class Snapshots {
     this.#waited = 0;
   }
 
-  /** The pinned one, the newest that is stable, and those after it: they may be stable next. */
+  /**
+   * The checkpoints to keep: the pinned one, the newest stable one, and later ones that may become stable.
+   */
   #worthKeeping(): Set<SequenceNumber> {
     const stable = this.#options.newest()?.seq ?? 0;
     const seqs = [...this.#held.keys()].sort((a, b) => a - b);
@@ -118,7 +120,10 @@ export class Snapshots {
     return kept;
   }
 
-  /** It is not here, or not any more. What is here is offered in its place, and kept for a moment. */
+  /**
+   * Declines a request for a checkpoint that is not held. A newer stable checkpoint is offered instead, and
+   * pinned if possible.
+   */
   #decline(from: ReplicaId, { seq, ticket }: Request): void {
     const { port, newest } = this.#options;
     const anchor = newest();
@@ -138,7 +143,7 @@ export class Snapshots {
       pin.idle = 0;
       return;
     }
-    pin?.users.delete(from); // It has what it wanted, or wants it no more.
+    pin?.users.delete(from); // The peer has moved on to another checkpoint.
     if (pin !== null && pin.users.size > 0) return void this.#waiting.set(from, held.seq);
     const waitedFor = new Set(this.#waiting.values());
     const next = waitedFor.size === 0 || this.#waiting.has(from) || waitedFor.has(held.seq);

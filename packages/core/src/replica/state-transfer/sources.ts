@@ -4,32 +4,44 @@ import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
 const SOURCES_MAX = 4;
 /** Requests to one source that are under way. */
 const OUTSTANDING_MAX = 2;
-/** Requests to one source in one status period: half of what it answers, for its periods are not ours. */
+/**
+ * Maximum requests to one source per status period. This is half of the source's own limit, because the
+ * periods of two replicas are not aligned.
+ */
 const ASKED_MAX = 64;
-/** Ticks for which a source may take at first, and at most: thrice as long as its last answer took, twice if none came. */
+/**
+ * Initial and maximum timeout of a source, in ticks. The timeout becomes three times the latency of the last
+ * answer, and doubles after a missed answer.
+ */
 const PATIENCE = 5;
 const PATIENCE_MAX = 100;
-/** Ticks for which a peer is left alone that does not have the state. */
+/** Ticks before a peer that does not have the state is asked again. */
 const DECLINED_REST = 5;
 
 /** A peer that may have the state. */
 export interface Source {
   readonly id: ReplicaId;
-  /** Whether it is asked at present, and may be asked for pages: it has shown that it has the state. */
+  /**
+   * `idle`: not in use. `asked`: the opening request is sent. `serving`: the peer has shown that it has the
+   * state.
+   */
   standing: "idle" | "asked" | "serving";
-  /** It had the state aimed at when it last answered. */
+  /** Whether the peer had the target state when it last answered. */
   hasIt: boolean;
   outstanding: number;
   asked: number;
   patience: number;
-  /** Answers in a row that did not come. */
+  /** Number of consecutive timeouts. */
   failures: number;
   restUntil: number;
-  /** It sent something false. */
+  /** Whether the peer has sent invalid data. */
   condemned: boolean;
 }
 
-/** Whom to ask: a few peers at a time, in turn; who fails rests, ever longer; who lied is not asked again. */
+/**
+ * Selects the peers to fetch from, a few at a time in round-robin order. A peer that times out is paused for
+ * increasing periods, and a peer that sends invalid data is excluded.
+ */
 export class Sources {
   readonly #sources: readonly Source[];
   #cursor: number;
@@ -46,10 +58,10 @@ export class Sources {
       restUntil: 0,
       condemned: false,
     }));
-    this.#cursor = self; // Each replica starts with another one.
+    this.#cursor = self; // Each replica starts with a different peer.
   }
 
-  /** Those that may be asked for more now. */
+  /** The sources that may be sent another request now. */
   get ready(): Source[] {
     return this.#sources.filter(
       ({ standing, outstanding, asked }) =>
@@ -71,7 +83,10 @@ export class Sources {
     return this.#sources.find((source) => source.id === id);
   }
 
-  /** The next peers to turn to at this tick. If all have lied, it must have been our mistake: they are forgiven. */
+  /**
+   * Activates and returns the next sources. If all peers are excluded, the fault must be local, so all are
+   * allowed again.
+   */
   recruit(now: number): Source[] {
     if (this.#sources.every(({ condemned }) => condemned)) {
       for (const source of this.#sources) source.condemned = false;
@@ -91,10 +106,10 @@ export class Sources {
     return recruits;
   }
 
-  /** It sent something good, in so many ticks. */
+  /** Records a valid answer that took `ticks` ticks. */
   praise(source: Source, ticks: number): void {
     source.failures = 0;
-    source.restUntil = 0; // It was late, and is awake all the same.
+    source.restUntil = 0; // A late answer also shows that the peer is alive.
     source.hasIt = true;
     source.patience = Math.max(PATIENCE, Math.min(PATIENCE_MAX, 3 * ticks));
     if (source.standing === "asked") source.standing = "serving";
@@ -107,7 +122,7 @@ export class Sources {
     this.#rest(source, now + source.failures * DECLINED_REST);
   }
 
-  /** It does not have the state. */
+  /** Records that the source does not have the state. */
   decline(source: Source, now: number): void {
     source.hasIt = false;
     this.#rest(source, now + DECLINED_REST);
@@ -119,7 +134,7 @@ export class Sources {
     this.#rest(source, 0);
   }
 
-  /** Another state is aimed at: who did not have the last one may have this one. */
+  /** Resets the sources for a new target state. Peers that lacked the previous state may have the new one. */
   turn(): void {
     for (const source of this.#sources) {
       source.hasIt = false;

@@ -6,11 +6,11 @@ import { StateDigests, type StatePages } from "../../wire/state-transfer.ts";
 import type { Collecting, Task } from "./collecting.ts";
 import { type Source, Sources } from "./sources.ts";
 
-/** Ticks after which an answer that did not come is not waited for any more, even late. */
+/** Ticks after its deadline during which a late answer is still accepted. */
 const LATE_TICKS_MAX = 200;
-/** Ticks without anything new, after which peers' logs may be quicker. */
+/** Ticks without progress after which the transfer counts as slow, and the peers' logs are pulled again. */
 const SLOW_TICKS = 15;
-/** Ticks without anything new, after which a newer state is aimed at although somebody had this one. */
+/** Ticks without progress after which a newer state is fetched, even if a source has the current target. */
 const STUCK_TICKS = 50;
 
 export interface StateTransferOptions {
@@ -18,22 +18,22 @@ export interface StateTransferOptions {
   readonly n: number;
   readonly port: Port;
   readonly timer: TimerId;
-  /** Length of a tick: deadlines are so many of them. */
+  /** Length of a tick, the unit of all deadlines. */
   readonly delay: Micros;
   readonly executed: () => SequenceNumber;
   /** The newest stable checkpoint known. */
   readonly newest: () => Anchor | null;
-  /** Sets out for the state of an anchor; what has come of an older one may serve for it. */
+  /** Begins the download of an anchor's state, reusing data from the superseded download `before`. */
   readonly collect: (anchor: Anchor, before: Collecting | null) => Collecting;
-  /** Whether the disk cannot keep up with what comes: then no more is asked for. */
+  /** Whether the disk is behind with writing received data. Meanwhile, only opening requests are sent. */
   readonly isBehind?: () => boolean;
-  /** What has come is not needed any more. */
+  /** Called when the downloaded data is no longer needed. */
   readonly abandon?: (collecting: Collecting) => void;
   /** All of the state that the anchor certifies is here, and verified. */
   readonly install: (anchor: Anchor, collected: Collecting) => void;
 }
 
-/** How far a transfer is, for people. */
+/** The progress of a transfer, for status reports. */
 export interface TransferProgress {
   /** The checkpoint that is fetched. */
   readonly seq: SequenceNumber;
@@ -48,7 +48,7 @@ interface Errand {
   readonly task: Task;
   readonly asked: number;
   readonly deadline: number;
-  /** It did not come in time, and was asked of another. */
+  /** Whether the request was given up and its task queued for another source. */
   late: boolean;
 }
 
@@ -59,9 +59,10 @@ interface Target {
 }
 
 /**
- * Fetches a certified state that is ahead of ours (pbft.md 9; hybster.md 7; dqbft.md 5): what differs from ours, of several
- * peers at once. Nothing of it counts before all of it is here. If nobody has that state any more, what has come serves for a
- * newer one.
+ * Fetches a certified state that is ahead of the local one (pbft.md 9; hybster.md 7; dqbft.md 5). A
+ * `Collecting` lists the parts that differ and verifies the answers; `Sources` selects several peers to ask
+ * in parallel. The state is installed only when complete. If no peer has the state any more, the transfer
+ * switches to a newer one and reuses the data already received.
  */
 export class StateTransfer {
   readonly #options: StateTransferOptions;
@@ -101,7 +102,7 @@ export class StateTransfer {
     return { seq: anchor.seq, pagesDone: done, pages: of };
   }
 
-  /** Goes for the newest stable state, unless it is under way already. */
+  /** Starts fetching the newest stable state, unless a transfer is already running. */
   start(): void {
     const newest = this.#options.newest();
     if (this.active || newest === null || newest.seq <= this.#options.executed()) return;
@@ -147,12 +148,12 @@ export class StateTransfer {
     this.#go();
   }
 
-  /** What can be done now. */
+  /** Advances the transfer: abandons it, installs the complete state, or sends more requests. */
   #go(): void {
     if (this.#target === null) return;
     const { anchor, collecting } = this.#target;
     if (this.#options.executed() >= anchor.seq) {
-      this.#end(); // Its peers' logs were quicker.
+      this.#end(); // Replay from the peers' logs has reached the checkpoint first.
       return this.#options.abandon?.(collecting);
     }
     if (collecting.complete) {
@@ -176,7 +177,7 @@ export class StateTransfer {
     return collecting;
   }
 
-  /** Nobody has the state any more, or whoever has it gives none of it: a newer one, if there is one by now. */
+  /** Switches to a newer stable state, if there is one and no source has or delivers the current target. */
   #turn(anchor: Anchor): void {
     const newest = this.#options.newest();
     if (newest === null || newest.seq <= anchor.seq) return;
@@ -201,10 +202,10 @@ export class StateTransfer {
   }
 
   #taskFor(source: Source, collecting: Collecting): Task | null {
-    // The newest first: so a tree is fetched branch by branch, and few things are known of that are missing.
+    // Newest task first: a tree is then fetched depth first, which keeps the set of tasks small.
     for (const task of [...this.#tasks].reverse()) {
       if (collecting.has(task))
-        this.#tasks.delete(task); // It came late, after all.
+        this.#tasks.delete(task); // A late answer has completed the task.
       else if (collecting.mayCome(task, source.id)) {
         this.#tasks.delete(task);
         return task;
@@ -213,7 +214,7 @@ export class StateTransfer {
     return null;
   }
 
-  /** To be asked of somebody. What comes first is asked of everybody who is turned to. */
+  /** Queues a task for any source. The opening task is not queued, because every new source receives it. */
   #queue(task: Task): void {
     if (task !== this.#target?.collecting.opening) this.#tasks.add(task);
   }
@@ -228,7 +229,10 @@ export class StateTransfer {
     this.#options.port.send(source.id, this.#target.collecting.request(task, this.#ticket));
   }
 
-  /** The request that this answers; null, and a report, if there is none. Late answers are as good as others. */
+  /**
+   * Removes and returns the request that a message answers, even if the answer is late. Null if there is no
+   * such request or the source is excluded.
+   */
   #errandOf(from: ReplicaId, { seq, ticket }: StateDigests | StatePages): Errand | null {
     const errand = this.#errands.get(ticket);
     if (errand === undefined || errand.source.id !== from || seq !== this.#target?.anchor.seq) return null;
@@ -255,7 +259,7 @@ export class StateTransfer {
     this.#giveUp(source);
   }
 
-  /** What was asked of it is to be asked of others. */
+  /** Queues a source's outstanding tasks for other sources. */
   #giveUp(source: Source): void {
     for (const errand of this.#errands.values()) {
       if (errand.source !== source || errand.late) continue;

@@ -27,13 +27,13 @@ import {
 } from "../../wire/state-transfer.ts";
 import type { Collecting, Progress, Taken } from "./collecting.ts";
 
-/** What a branch is reckoned with when requests are cut: its exact length is not known before. */
+/** Estimated size of a branch, used to fill requests. The exact size is unknown until the branch arrives. */
 const BRANCH_BYTES = 700;
 
-/** A branch of which something below is missing. */
+/** A branch whose subtree is incomplete. */
 interface Opened {
   readonly branch: Branch;
-  /** Children that are not on the disk with all below them. */
+  /** Number of children whose subtrees are not completely on the disk. */
   left: number;
   readonly above: Opened | null;
 }
@@ -42,11 +42,11 @@ interface Opened {
 interface Missing {
   readonly place: NodePlace;
   readonly digest: Digest;
-  /** What the branch above has in its place, to be completed. */
+  /** The stub in the parent branch that the fetched data fills in. */
   readonly node: Node;
-  /** Of the node itself. */
+  /** Size of the node itself, without its descendants. */
   readonly bytes: number;
-  /** What other trees have in the same place, or the page that they have instead of several there. */
+  /** The nodes of local trees at the same position, or the page that covers this position in such a tree. */
   readonly others: readonly Node[];
   readonly above: Opened | null;
   isHere: boolean;
@@ -63,13 +63,14 @@ export interface TreeCollectingOptions {
   readonly own: Branch | null;
   /** An older state that was being fetched until now. */
   readonly before: Collecting | null;
-  /** Numbers of nodes on the disk that are of no checkpoint, and some of them by their digests: they need not come again. */
+  /** Ids of nodes that an interrupted transfer left on the disk, and the reusable ones by digest. */
   readonly left?: { readonly ids: readonly number[]; readonly found: Map<Digest, number> };
 }
 
 /**
- * A state's tree while it is fetched, from the root down. Every node is verified by itself, against the digest that the branch above
- * gives, and goes to the disk at once. Where another tree that is here has the same digest, all below is the same: what comes is what differs.
+ * Downloads a state tree from the root down. Each node is verified against the digest in its parent. A page
+ * is written to the disk at once, and a branch when its subtree is complete. A subtree whose digest matches a
+ * local tree is reused, so only the differences are fetched.
  */
 export class TreeCollecting implements Collecting {
   readonly opening: NodeTask;
@@ -78,9 +79,9 @@ export class TreeCollecting implements Collecting {
   readonly #nodes: HotNodes;
   readonly #root: Branch;
   readonly #left: Map<Digest, number>;
-  /** Nothing was here that could be the same. */
+  /** Whether the download began without any local nodes to reuse. */
   readonly #isNew: boolean;
-  /** Pages that differ from ours; known from the root on, and less with every branch that shows which do not. */
+  /** Number of pages to fetch. Starts at the root's page count and falls as reusable subtrees are found. */
   #pages = 0;
   #done = 0;
 
@@ -110,7 +111,10 @@ export class TreeCollecting implements Collecting {
     return { done: this.#done, of: this.#pages };
   }
 
-  /** Numbers of all its nodes, ascending, if each has come; null if some were here before. Only when {@link complete}. */
+  /**
+   * Ids of all nodes of the tree, ascending; null if local nodes may have been reused. Only when {@link
+   * complete}.
+   */
   get numbers(): Float64Array | null {
     return this.#isNew ? Float64Array.from(this.written) : null;
   }
@@ -165,7 +169,7 @@ export class TreeCollecting implements Collecting {
     this.#settle(above);
   }
 
-  /** The children of a branch are known. Notes what is missing below it. */
+  /** Fills in the children of a branch, reusing local nodes, and adds the missing nodes to `found`. */
   #open(
     branch: Branch,
     children: readonly ChildSummary[],
@@ -191,7 +195,10 @@ export class TreeCollecting implements Collecting {
     this.#settle(opened);
   }
 
-  /** What is known of a child. It may be on the disk, left there by an earlier transfer; one without entries may have several places. */
+  /**
+   * Creates the stub of a child, linked to a node left by an earlier transfer if one matches. Empty pages are
+   * not reused, because one digest may occur at several positions.
+   */
   #stubOf(child: ChildSummary): Node {
     const node = stubOf(child);
     const id = child.length > EMPTY_PAGE.length ? this.#left.get(child.digest) : undefined;
@@ -201,7 +208,9 @@ export class TreeCollecting implements Collecting {
     return node;
   }
 
-  /** A child is not here with all below it. It may be a branch of which we know what it has. */
+  /**
+   * Handles a child with an incomplete subtree: expands it if it is a locally known branch, else requests it.
+   */
   #want(
     child: ChildSummary,
     fields: Pick<Missing, "node" | "others" | "above" | "place">,
@@ -221,7 +230,7 @@ export class TreeCollecting implements Collecting {
     found.push({ place, digest, node, bytes, others, above, isHere: false });
   }
 
-  /** One thing less is missing below a branch. */
+  /** Counts one child as complete. Writes each ancestor that becomes complete to the disk. */
   #settle(from: Opened | null): void {
     for (let opened = from; opened !== null; opened = opened.above) {
       opened.left -= 1;
@@ -232,7 +241,7 @@ export class TreeCollecting implements Collecting {
     }
   }
 
-  /** What other trees have in a place of a branch. */
+  /** The nodes that the local trees have in one cell of a branch. */
   #below(others: readonly Node[], cell: number): readonly Node[] {
     if (others.length === 0) return others;
     return others
@@ -241,20 +250,20 @@ export class TreeCollecting implements Collecting {
   }
 }
 
-/** Whether a node is on the disk, or is a branch of which we know what it has. */
+/** Whether a node is on the disk, or is a branch whose children are known. */
 function isHere(node: Node): boolean {
   return node.id > 0 || (node instanceof Branch && node.cells !== null);
 }
 
 /**
- * Whether a node is what a branch has in this place. One without entries may stand for several places, each of which needs a node of
- * its own.
+ * Whether a local node can be reused as this child. An empty page must also match in depth, because it may
+ * correspond to several positions, each of which needs its own node.
  */
 function isSame(other: Node, { digest, depth, length }: ChildSummary): boolean {
   return other.digest === digest && (other.depth === depth || length > EMPTY_PAGE.length);
 }
 
-/** A node of ours as it is in another tree: a page may have another depth there, though it is the same. */
+/** Adapts a local node for reuse: an identical page may have a different depth in the new tree. */
 function atDepth(node: Node, depth: number): Node {
   if (node.depth === depth || node instanceof Branch) return node;
   const page = new Page({ depth, length: node.length, bytes: null, owner: null });
@@ -275,13 +284,13 @@ function placeOf(path: string, depth: number, child: ChildSummary): NodePlace {
   return { depth: child.depth, path: extend(path, depth, child.cell).slice(0, Math.ceil(child.depth / 8)) };
 }
 
-/** The path to a place in a branch, as far as the branch tells paths apart. */
+/** Appends the four bits of a cell index to the path of a branch. */
 function extend(path: string, depth: number, cell: number): string {
   if (depth % 8 === 0) return path + String.fromCharCode(cell << 4);
   return path.slice(0, -1) + String.fromCharCode(path.charCodeAt(path.length - 1) | cell);
 }
 
-/** As many nodes in a request as it may ask for. */
+/** Groups the missing nodes into requests that respect the limits on count and size. */
 function cut(found: readonly Missing[]): readonly NodeTask[] {
   const tasks: NodeTask[] = [];
   let nodes: Missing[] = [];
@@ -298,7 +307,9 @@ function cut(found: readonly Missing[]): readonly NodeTask[] {
   return nodes.length > 0 ? [...tasks, { nodes }] : tasks;
 }
 
-/** f + 1 replicas vouch for these bytes: if they cannot be read, it is this software that cannot. */
+/**
+ * Runs a decoder on certified bytes. f + 1 replicas vouch for them, so a failure is a fault of this software.
+ */
 function readable<T>(read: () => T): T {
   try {
     return read();

@@ -6,12 +6,12 @@ import { type EntryProof, proofOf } from "../../state-tree/proof.ts";
 import { FetchNodes, NODES_BYTES_MAX, type NodePlace, StatePages } from "../../wire/state-transfer.ts";
 import type { Request, Snapshot } from "./snapshots.ts";
 
-/** A state's tree as it was: it shares with the present one what has not changed since. */
+/** The state tree at a checkpoint. Unchanged nodes are shared with the live tree. */
 export class TreeSnapshot implements Snapshot {
   readonly #root: Branch;
   readonly #nodes: HotNodes;
 
-  /** All of it is on the disk. */
+  /** The whole tree under `root` must be on the disk. */
   constructor(root: Branch, nodes: HotNodes) {
     this.#root = root;
     this.#nodes = nodes;
@@ -32,7 +32,7 @@ export class TreeSnapshot implements Snapshot {
     return true;
   }
 
-  /** Shows what the state has under a key of the tree. */
+  /** Builds the Merkle proof for a key of the tree. */
   prove(key: Uint8Array): EntryProof {
     return proofOf(this.#nodes, this.#root, key);
   }
