@@ -3,14 +3,14 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
 const KIB = 1_024;
 const GIB = 2 ** 30;
-/** What a store's file is mapped into, where there is room: a terabyte. */
+/** Size of the memory mapping of a store's file when address space is plentiful: 1 TiB. */
 const MAP_BYTES_MAX: number = 1_024 * GIB;
 const MAP_BYTES_MIN = GIB;
 
 /**
- * Address space for a store's file of this size: half of what is left at most, for the process needs some itself. LMDB's binding
- * does not survive a mapping that fails, so this is to be known before.
- * @throws ConfigurationError when there is too little
+ * The size of the memory mapping for a store's file: at most half of the free address space, since the
+ * process needs the rest. The size is checked beforehand because LMDB's binding crashes if the mapping fails.
+ * @throws ConfigurationError when too little address space is free
  */
 export function mapBytesFor(fileBytes: number, free: number = freeAddressSpace()): number {
   const bytes = Math.min(MAP_BYTES_MAX, Math.floor(free / 2));
@@ -27,8 +27,8 @@ function inGib(bytes: number): string {
 }
 
 /**
- * Bytes of address space that this process can still map, as far as the system says: a limit (`ulimit -v`) leaves little, and so
- * do the 39-bit kernels of small boards.
+ * Bytes of address space that this process can still map; infinite except on Linux. The space can be small
+ * under `ulimit -v` and on the 39-bit kernels of small boards.
  */
 export function freeAddressSpace(): number {
   if (process.platform !== "linux") return Number.POSITIVE_INFINITY;
@@ -36,19 +36,19 @@ export function freeAddressSpace(): number {
   return Math.min(limitIn(proc("limits")), topIn(proc("maps"))) - used;
 }
 
-/** In `/proc/self/limits`: `Max address space  SOFT  HARD  bytes`. */
+/** Parses the soft limit from `/proc/self/limits`: `Max address space  SOFT  HARD  bytes`. */
 export function limitIn(limits: string): number {
   const soft = /^Max address space\s+(\d+)/m.exec(limits)?.[1];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
-/** In `/proc/self/maps`: the stack lies at the top of what a process can have. */
+/** Parses the end of the stack from `/proc/self/maps`, which is the top of the usable address space. */
 export function topIn(maps: string): number {
   const end = /^[0-9a-f]+-([0-9a-f]+) .*\[stack\]$/m.exec(maps)?.[1];
   return end === undefined ? Number.POSITIVE_INFINITY : Number.parseInt(end, 16);
 }
 
-/** Nothing where there is no such file. */
+/** Reads a file in `/proc/self`; returns the empty string if that fails. */
 function proc(name: string): string {
   try {
     return readFileSync(`/proc/self/${name}`, "utf8");

@@ -8,7 +8,7 @@ import { PageVersions } from "./page-versions.ts";
 import type { SealedDatabase } from "./sealed-database.ts";
 import { type Change, type Unit, unitOf } from "./unit.ts";
 
-/** Bytes of pages in one piece of a checkpoint: records that come meanwhile wait for one piece at most. */
+/** Bytes of pages written as one piece of a checkpoint. Concurrent log records wait for at most one piece. */
 const PIECE_BYTES = 524_288;
 
 /** What identifies a checkpoint. */
@@ -16,43 +16,43 @@ interface CheckpointHeader {
   readonly seq: SequenceNumber;
   /** Of each D-instance, the last slot that the checkpoint covers. */
   readonly cut: readonly SequenceNumber[];
-  /** Pages of the whole state: indices run from 0 to below it. */
+  /** Number of pages in the whole state. */
   readonly pageCount: number;
-  /** Of a state that is a tree: all its nodes have numbers below. */
+  /** If the state is a tree: the exclusive upper bound of its node numbers. */
   readonly nodesEnd?: number | undefined;
 }
 
-/** Where the nodes are noted that may be deleted later: no node has this number. */
+/** Key of the record that lists nodes to be deleted later. No real node has number 0. */
 const GARBAGE_KEY: Buffer = nodeKey(0);
 
 /** A checkpoint to be saved: the pages that changed since the last one. */
 export interface NewCheckpoint extends CheckpointHeader {
-  /** Of the caller's own making. */
+  /** Opaque bytes that the caller stores with the checkpoint. */
   readonly meta: Uint8Array;
   readonly pages: Iterable<{ readonly index: number; readonly bytes: Uint8Array }>;
-  /** Of its tree, if the state is one: they were written before. */
+  /** Describes the nodes of the checkpoint's tree, if the state is a tree. The nodes were written earlier. */
   readonly nodes?: SavedNodes;
   /** Earlier checkpoints that stay readable beside it; none if absent. */
   readonly kept?: readonly SequenceNumber[];
-  /** Whether nothing that is written later may be durable before it. */
+  /** Whether the checkpoint must become durable before any later write. */
   readonly first?: boolean;
 }
 
 /** A checkpoint that was saved. */
 export interface Checkpoint extends StoredCheckpoint {
   readonly meta: Uint8Array;
-  /** Those that are kept beside it, the oldest first. */
+  /** The earlier checkpoints that are still kept, oldest first. */
   readonly older: readonly StoredCheckpoint[];
 }
 
 /** A checkpoint whose pages are on the disk. */
 export interface StoredCheckpoint extends CheckpointHeader {
   /**
-   * A copy of a page; undefined when it was never saved.
-   * @throws DamagedRecordError when it is not what was saved
+   * Returns a copy of a page; undefined if the page was never saved.
+   * @throws DamagedRecordError when the page's checksum does not match
    */
   page(index: number): Uint8Array | undefined;
-  /** The checkpoint that saved this page as it is here. */
+  /** The sequence number of the checkpoint that wrote this version of the page. */
   version(index: number): SequenceNumber | undefined;
 }
 
@@ -66,24 +66,25 @@ export interface NeededCheckpoints {
   readonly nodes: Float64Array;
 }
 
-/** The checkpoints of a store: the newest, and those that are kept beside it for as long as peers fetch them. */
+/** The checkpoints of a store: the newest one, and earlier ones that are kept while peers fetch them. */
 export class Checkpoints {
   readonly #database: SealedDatabase;
   readonly #versions: PageVersions = new PageVersions();
-  /** Pages of a checkpoint that was not saved to its end. */
+  /** Keys of the pages of a checkpoint whose saving was interrupted. */
   readonly #leftovers: Buffer[] = [];
-  /** As they will be once all that was added is durable, the oldest first. */
+  /** The checkpoint headers, oldest first, including changes that are not durable yet. */
   #headers: readonly CheckpointHeader[];
   readonly #nodes: NodeTable;
   readonly #garbage: NodeGarbage;
 
-  /** @throws DamagedRecordError when they cannot be read */
+  /** @throws DamagedRecordError when the checkpoint records cannot be read */
   constructor(database: SealedDatabase, nodes: NodeTable) {
     this.#database = database;
     this.#nodes = nodes;
     this.#garbage = NodeGarbage.decode(database.read(GARBAGE_KEY) ?? new Uint8Array(0));
     this.#headers = database.readJson<readonly CheckpointHeader[]>(METADATA_KEYS.checkpoints) ?? [];
-    this.newest(); // What cannot be read is to be known before anything is built on it.
+    // Read the newest checkpoint now, so that damage is detected before the store is used.
+    this.newest();
     const newest = this.#headers.at(-1)?.seq ?? -1;
     const end = Math.max(1, ...this.#headers.map(({ nodesEnd = 1 }) => nodesEnd));
     nodes.startFrom(end, this.#garbage.loose);
@@ -95,15 +96,16 @@ export class Checkpoints {
     }
   }
 
-  /** Removes what an earlier process left of a checkpoint that it did not save to its end; null if there is nothing. */
+  /** Returns a unit that deletes the pages of an interrupted checkpoint; null if there are no such pages. */
   takeLeftovers(): Unit | null {
     const keys = this.#leftovers.splice(0);
     return keys.length === 0 ? null : unitOf(keys.map((key) => ({ key, value: null })));
   }
 
   /**
-   * All that saving a checkpoint changes, in pieces: the pages count for nothing until the last piece is there, which names them. Gives
-   * null while the nodes of its tree are not all in the file, unless it is told not to wait: then it takes them along.
+   * Yields the units that save a checkpoint. The last unit writes the header, and only then do the pages take
+   * effect. While nodes of the checkpoint's tree are not yet durable, yields null if `mayWait()`; otherwise
+   * the missing nodes are written to the database in the last unit.
    */
   *save(checkpoint: NewCheckpoint, mayWait: () => boolean): Generator<Unit | null, Unit | null> {
     const { seq, nodes, kept = [] } = checkpoint;
@@ -116,12 +118,13 @@ export class Checkpoints {
     this.#garbage.add(seq, nodes, () => this.#nodes.numbers());
     changes.push({ key: GARBAGE_KEY, value: this.#garbage.encode(this.#nodes.doomed), isNode: true });
     yield unitOf(changes);
-    // Once it is in the file. Else the next one does it, as after a crash.
+    // Unless urgent, this runs after the last unit is stored, so dropped nodes can be deleted. Otherwise the
+    // next checkpoint deletes them, as after a crash.
     if (mayWait()) this.#nodes.remove(this.#garbage.take(others.map(rangeOf)));
     return null;
   }
 
-  /** Gives large changes in pieces, and returns the last one. */
+  /** Yields full pieces of changed pages, and returns the remaining changes, which include the header. */
   *#change(checkpoint: NewCheckpoint, others: readonly CheckpointHeader[]): Generator<Unit, Change[]> {
     const { seq, cut, pageCount, meta, pages, nodes } = checkpoint;
     let changes: Change[] = [];
@@ -153,7 +156,7 @@ export class Checkpoints {
     ]);
   }
 
-  /** The newest durable one, if there is one. */
+  /** The newest durable checkpoint, if there is one. */
   newest(): Checkpoint | undefined {
     const headers = this.#database.readJson<readonly CheckpointHeader[]>(METADATA_KEYS.checkpoints) ?? [];
     const header = headers.at(-1);

@@ -4,7 +4,7 @@ import { syncDirectory } from "@destiny/crypto/files/writing";
 import { dataPath, nodesPath } from "./opening.ts";
 import { withAdvice } from "./opening-errors.ts";
 
-/** The folder in which a compaction writes its copy of a store. Nothing depends on it. */
+/** The folder in which a compaction writes its copy of a store. An unfinished copy can be deleted safely. */
 export function draftDirectory(dir: string): string {
   return join(dir, "compacting");
 }
@@ -14,7 +14,10 @@ function completeDirectory(dir: string): string {
   return join(dir, "compacted");
 }
 
-/** Replaces a store's files by those of the draft. One rename decides; {@link finishCompaction} does the rest, also after a crash. */
+/**
+ * Replaces a store's files by the draft's. Renaming the draft folder is the commit point; {@link
+ * finishCompaction} then moves the files, also after a crash.
+ */
 export function commitCompaction(dir: string): void {
   syncDirectory(draftDirectory(dir));
   renameSync(draftDirectory(dir), completeDirectory(dir));

@@ -146,7 +146,10 @@ function* piecesOf(nodes: NodeTable, ids: Iterable<number>): Generator<NewNode[]
   if (piece.length > 0) yield piece;
 }
 
-/** Writes records into a new database in transactions of limited size, and keeps their account. */
+/**
+ * Writes records into a new database in transactions of limited size, and tracks their key count and
+ * checksum.
+ */
 class RecordWriter {
   readonly #database: SealedDatabase;
   #account: Account = { keys: 0, checksum: 0 };
@@ -163,7 +166,7 @@ class RecordWriter {
     if (this.#bytes >= PIECE_BYTES) await this.#flush();
   }
 
-  /** Writes the account. It keeps the original's position among the keeper's records. */
+  /** Writes the account (key count and checksum), with the original's position in the keeper's journal. */
   async finish(original: StoredAccount): Promise<void> {
     await this.#flush();
     const value = Buffer.from(JSON.stringify({ ...original, ...this.#account }));

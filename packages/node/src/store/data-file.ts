@@ -26,7 +26,7 @@ const VERSION_OFFSET = 28;
 const ADDRESS_OFFSET = 32;
 const META_PAGE = 8;
 const PAGE_BYTES_OFFSET = 48;
-/** Of each of LMDB's two trees, that of free pages and that of records. */
+/** Header offsets of the descriptors of LMDB's two trees: the free list and the records. */
 const TREE_OFFSETS = { free: 48, main: 96 } as const;
 const TREE_FLAGS_OFFSET = 4;
 const TREE_DEPTH_OFFSET = 6;
@@ -42,9 +42,12 @@ const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 const PAGE_BYTES_MIN = 256;
 const PAGE_BYTES_MAX = 65_536;
 
-/** The file grows by this much at once, in zeroes that are written: see {@link DataFile.reserve}. */
+/** The file grows in steps of this size: see {@link DataFile.reserve}. */
 const GROWTH_BYTES = 16 * 1024 * 1024;
-/** A commit of so many bytes and more takes its room as it comes: writing zeroes first would double what is written, and take longer than it saves. */
+/**
+ * For commits of at least this size the file grows sparsely. Writing zeroes first would double the bytes
+ * written and cost more time than it saves.
+ */
 const LARGE_BYTES = 256 * 1024;
 /** Growth starts when less than this is left, so that no commit has to wait for it. */
 const HEADROOM_BYTES = 8 * 1024 * 1024;
@@ -57,18 +60,18 @@ interface Header {
   readonly rootPage: bigint;
   readonly lastPage: number;
   readonly transaction: bigint;
-  /** Its trees as they are described: flags that never change, and where each is. */
+  /** The flags of both trees, joined for comparison. They never change. */
   readonly flags: string;
   readonly trees: readonly TreeHeader[];
 }
 
 /**
- * What must hold of LMDB's file before it is mapped into memory: reading a mapped file that was cut short
- * kills the process, and LMDB falls back without a word to the commit before when its newest header is
- * damaged.
+ * Checks LMDB's file before it is mapped into memory, and preallocates its space. The checks are needed
+ * because reading a truncated mapped file kills the process, and because LMDB silently falls back to the
+ * previous commit when its newest header is damaged.
  *
- * LMDB itself may leave a file shorter than its header says. {@link DataFile.reserve} keeps it longer, so
- * that a short file is always a truncated one.
+ * LMDB itself may leave a file shorter than its header says. {@link DataFile.reserve} keeps the file longer,
+ * so a short file is always a truncated one.
  */
 export class DataFile {
   readonly #path: string;
@@ -92,8 +95,8 @@ export class DataFile {
   }
 
   /**
-   * Whether there is a store's file at all.
-   * @throws ConfigurationError when there is one and it is damaged
+   * Checks the structure of a store's file. Returns false if the file does not exist.
+   * @throws ConfigurationError when the file is damaged
    */
   static check(path: string): boolean {
     if (!existsSync(path)) return false;
@@ -113,7 +116,9 @@ export class DataFile {
     return true;
   }
 
-  /** Gives a file that LMDB wrote without reservations, and has closed, the length that its header says. */
+  /**
+   * Sets the length of a closed file, written without {@link reserve}, to the length that its header states.
+   */
   static fit(path: string): void {
     const fd = openSync(path, "r+");
     try {
@@ -131,11 +136,12 @@ export class DataFile {
   }
 
   /**
-   * Runs a commit of so many bytes in so many values, once the file is long enough for it and for all other commits under way.
+   * Runs a commit of `values` values and `valueBytes` bytes, once the file is long enough for this commit and
+   * all other pending commits.
    *
-   * The space is filled with zeroes and synced beforehand: a sync of blocks that the file has had before costs
-   * a third of one that must also record where new blocks are, and does not wait for the other processes on
-   * the same file system. For a large commit that is nothing beside its bytes.
+   * New space is filled with zeroes and synced in advance: syncing allocated blocks costs a third of a sync
+   * that must also record new blocks, and does not wait for other processes on the same file system. Large
+   * commits skip the zeroes, because that saving is negligible for them.
    */
   async reserve(values: number, valueBytes: number, commit: () => Promise<void>): Promise<void> {
     const pages = Math.ceil(valueBytes / this.#pageBytes) + 2 * values + COMMIT_OVERHEAD_PAGES;
@@ -148,7 +154,7 @@ export class DataFile {
       const needed = (this.#lastPageBound + 1) * this.#pageBytes;
       const isLarge = valueBytes >= LARGE_BYTES;
       while (needed > this.#bytes) await this.#grow(isLarge);
-      // A failure comes up again when the space is needed.
+      // Grow ahead of need. An error is ignored here, as it recurs when the space is needed.
       if (needed + HEADROOM_BYTES > this.#bytes) this.#grow(isLarge).catch(() => undefined);
       await commit();
     } finally {
@@ -156,7 +162,7 @@ export class DataFile {
     }
   }
 
-  /** Once a growth under way has ended: it may still be writing. */
+  /** Closes the file after any pending growth has finished writing. */
   async close(): Promise<void> {
     await this.#growing?.catch(() => undefined);
     closeSync(this.#fd);
@@ -167,7 +173,10 @@ export class DataFile {
     return Math.max(...[0, this.#pageBytes].map((at) => readHeader(this.#fd, at, this.#path).lastPage));
   }
 
-  /** One growth at a time, beyond all pages that LMDB may use: its length counts only once it is written. */
+  /**
+   * Extends the file by one step; concurrent callers share that step. The new length counts only after the
+   * step is complete, so LMDB never uses pages that are still being zeroed.
+   */
   #grow(isSparse: boolean): Promise<void> {
     this.#growing ??= this.#append(isSparse).finally(() => {
       this.#growing = null;
@@ -196,7 +205,8 @@ function newestHeader(fd: number, path: string): Header {
 }
 
 /**
- * Every commit of ours writes the root anew: a root of another transaction than its header's betrays either.
+ * Checks that each header and its root page name the same transaction. Every commit of the store rewrites the
+ * root, so a mismatch means that the header or the root is damaged.
  */
 function checkRoots(fd: number, path: string, pageBytes: number): void {
   for (const offset of [0, pageBytes]) {
@@ -231,13 +241,13 @@ function readHeader(fd: number, offset: number, path: string): Header {
   };
 }
 
-/** LMDB's binding does not survive an opening that fails for some of these. */
+/** Validates the fixed fields of a header. LMDB's binding crashes on opening if some of them are wrong. */
 function isHeader(bytes: Buffer, offset: number): boolean {
   const { number, kind } = pageHead(bytes);
   const isMeta = number === (offset === 0 ? 0n : 1n) && kind === META_PAGE;
   const isKnown =
     bytes.readUInt32LE(MAGIC_OFFSET) === MAGIC && bytes.readUInt32LE(VERSION_OFFSET) === VERSION;
-  // No mapping at a fixed address.
+  // The store never maps its file at a fixed address, so that field must be zero.
   return isMeta && isKnown && bytes.readBigUInt64LE(ADDRESS_OFFSET) === 0n;
 }
 
@@ -261,7 +271,7 @@ function checkTrees(fd: number, path: string, header: Header): void {
   for (const tree of header.trees) TreeCheck.run({ ...header, fd, claims, refuse }, tree);
 }
 
-/** The same advice for whatever kind of damage. */
+/** The error for any damage to a store's file, with advice for the operator. */
 export function damaged(path: string, what: string): ConfigurationError {
   return new ConfigurationError(
     `The store's file ${path} is damaged: ${what}. Do not start this replica from it: what it promised ` +

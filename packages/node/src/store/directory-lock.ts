@@ -4,12 +4,12 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-/** Takes a lock on an open file, or says that another process has it. */
+/** Tries to lock an open file. Returns false if the lock is already held. */
 type TryLock = (fd: number) => boolean;
 
 /**
- * Holds a directory for one store. The operating system lets go of the lock when the process dies, however it
- * dies, so that there is never a stale one to clean up.
+ * An exclusive lock on a store's directory. The operating system releases the lock when the process ends for
+ * any reason, so stale locks cannot occur.
  */
 export class DirectoryLock {
   #fd: number | null;
@@ -40,7 +40,9 @@ export class DirectoryLock {
   }
 }
 
-/** That of the native package; undefined where it has no binary, as for musl (Alpine). */
+/**
+ * The lock function of the native package; undefined on platforms without a binary, such as musl (Alpine).
+ */
 function nativeLock(): TryLock | undefined {
   try {
     return (createRequire(import.meta.url)("fs-native-extensions") as { readonly tryLock: TryLock }).tryLock;
@@ -52,8 +54,8 @@ function nativeLock(): TryLock | undefined {
 const HELD = 1;
 
 /**
- * By the command `flock`, which every Linux has. The lock belongs to the open file, which the command shares with us: it stays until
- * we close the file or die.
+ * Locks a file by running the `flock` command. The lock belongs to the open file description, which the child
+ * shares with this process, so it lasts until this process closes the file or exits.
  */
 export function commandLock(fd: number): boolean {
   const { status, error } = spawnSync("flock", ["-x", "-n", "3"], {

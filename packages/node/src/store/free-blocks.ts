@@ -1,23 +1,23 @@
-/** So much of a file may be free before it grows: an eighth. */
+/** Free blocks are reused only while they make up more than 1/8 of the file; otherwise the file grows. */
 const FREE_SHARE = 8;
 const BLOCKS_MIN = 1_024;
 /** Runs of free blocks that are looked at before the file grows. */
 const TRIES_MAX = 64;
 
-/** Which blocks of a file are in use, and by how many things. */
+/** Allocates the blocks of a file, with a reference count for each block. */
 export class FreeBlocks {
   #users: Uint8Array = new Uint8Array(BLOCKS_MIN);
   #blocks = 0;
   #free = 0;
-  /** Where to look next. */
+  /** The block at which the next search starts. */
   #cursor = 0;
 
-  /** Blocks of the file: from here on none was ever used. */
+  /** Number of blocks in the file. */
   get end(): number {
     return this.#blocks;
   }
 
-  /** The first of so many free blocks that follow each other. They are free until they are in use. */
+  /** Returns the first of `blocks` consecutive free blocks. They remain free until {@link use} is called. */
   find(blocks: number): number {
     const found = this.#free * FREE_SHARE > this.#blocks ? this.#search(blocks) : -1;
     if (found >= 0) return found;
@@ -26,26 +26,28 @@ export class FreeBlocks {
     return end;
   }
 
-  /** How many things use a block. */
+  /** The reference count of a block. */
   usersOf(block: number): number {
     return this.#users[block] as number;
   }
 
-  /** One more uses a block. */
+  /** Increments the reference count of a block. */
   use(block: number): void {
     this.#extend(block + 1);
     if (this.#users[block] === 0) this.#free -= 1;
     this.#users[block] = (this.#users[block] as number) + 1;
   }
 
-  /** One less does. */
+  /** Decrements the reference count of a block. */
   release(block: number): void {
     const left = (this.#users[block] as number) - 1;
     this.#users[block] = left;
     if (left === 0) this.#free += 1;
   }
 
-  /** Looks at some free blocks, and goes on from there the next time; -1 if there was no room. */
+  /**
+   * Next-fit search for consecutive free blocks, with a bounded number of tries. Returns -1 if it finds none.
+   */
   #search(blocks: number): number {
     const users = this.#users.subarray(0, this.#blocks);
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {

@@ -7,15 +7,18 @@ import { StoreFailure } from "./store-errors.ts";
 import { type Account, accountAfter, type StoredAccount, type Unit } from "./unit.ts";
 import { WriteAhead } from "./write-ahead.ts";
 
-/** Bytes after which a group takes no further unit. Larger ones only add latency. */
+/** Maximum size of a group, unless a single unit is larger. Larger groups only add latency. */
 export const GROUP_BYTES_MAX: number = 16 * 1024 * 1024;
-/** How long what nobody waits for may wait for company. */
+/** Maximum delay before writes that are not urgent are flushed. */
 const LEISURE_MILLIS = 20;
-/** The same where others wait for a keeper, and the file only takes its load off. */
+/** The same delay when a keeper makes urgent writes durable, so that flushing only relieves the keeper. */
 const KEPT_LEISURE_MILLIS = 200;
-/** Bytes that nobody waits for and that go out all the same. */
+/** Pending bytes at which a flush starts although no write is urgent. */
 const LEISURE_BYTES_MAX = 1024 * 1024;
-/** A disk that has not answered when we looked so often has failed. Time in which we were stopped does not count. */
+/**
+ * The disk counts as failed when a commit is still pending after this many watchdog checks. Counting checks
+ * instead of time excludes periods in which the process was suspended.
+ */
 const PATIENCE_CHECKS = 12;
 const PATIENCE_CHECK_MILLIS = 5_000;
 
@@ -25,23 +28,25 @@ interface Waiter {
   readonly reject: (reason: Error) => void;
 }
 
-/** Who hears of groups. */
+/** Is notified of each synced group and of a disk failure. */
 interface GroupCommitListener {
   failed(failure: StoreFailure): void;
   synced(units: number, seconds: number): void;
 }
 
-/** A second place where units may become durable first. */
+/** A keeper (the signer's journal), in which units can become durable before they reach the store's file. */
 export interface KeptRun {
   readonly keeper: RecordKeeper;
-  /** Names this run's units among those that are kept. */
+  /** Identifies this opening of the store among the keeper's records. */
   readonly run: number;
 }
 
 /**
- * Makes units durable in order. Those that somebody waits for are given to a keeper, if there is one. The file takes all, one
- * transaction and sync at a time; whatever comes meanwhile forms the next group. Positions count units from 1: all units
- * up to the durable position are on the disk, and all up to the stored one in the file.
+ * Makes units (atomic sets of changes) durable in order. All units are written to the LMDB file, one
+ * transaction and sync at a time; units added meanwhile form the next group. If there is a keeper (the
+ * signer's journal), urgent units go there first, through `WriteAhead`. Positions number the units from 1.
+ * Units up to the durable position are in the file or with the keeper; units up to the stored position are in
+ * the file.
  */
 export class GroupCommit {
   readonly #database: SealedDatabase;
@@ -57,12 +62,12 @@ export class GroupCommit {
   #stored = 0;
   #groups = 0;
   #pendingBytes = 0;
-  /** Somebody waits until the file has this position. */
+  /** Units up to this position must be written to the file without delay. */
   #wanted = 0;
   #leisure: NodeJS.Timeout | null = null;
   #scheduled = false;
   #startedMillis: number | null = null;
-  /** How often we looked since then. */
+  /** Number of watchdog checks since the pending commit started. */
   #checks = 0;
   #failure: StoreFailure | null = null;
   /** Called at the end of each group. */
@@ -81,7 +86,7 @@ export class GroupCommit {
     this.#watchdog = setInterval(() => this.#watch(), PATIENCE_CHECK_MILLIS).unref();
   }
 
-  /** Nothing can become durable any more. */
+  /** Whether the disk has failed, so that no further unit can become durable. */
   get hasFailed(): boolean {
     return this.#failure !== null;
   }
@@ -94,12 +99,12 @@ export class GroupCommit {
     return Math.max(this.#stored, this.#ahead?.durablePosition ?? 0);
   }
 
-  /** Everything up to here is durable before anything that the keeper is asked to do from now on. */
+  /** Units up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
     return Math.max(this.#stored, this.#ahead?.entrustedPosition ?? 0);
   }
 
-  /** Everything up to here can be read. */
+  /** Units up to this position are in the file and can be read. */
   get storedPosition(): number {
     return this.#stored;
   }
@@ -109,14 +114,14 @@ export class GroupCommit {
     return this.#groups;
   }
 
-  /** Bytes added and not in the file yet. Bounded by the caller: nothing here slows it down. */
+  /** Bytes added but not yet in the file. There is no backpressure: the caller must bound this number. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
 
   /**
-   * A unit that is wanted goes out at once, any other with the next one that is, or after a moment: a sync that nobody
-   * waits for would keep the one that somebody does wait for from starting.
+   * Queues a unit. An urgent (`wanted`) unit is flushed at once. Other units are flushed with the next urgent
+   * unit or after a delay, because an unneeded sync would delay the start of an urgent one.
    * @throws StoreFailure once the disk has failed: nothing can become durable any more
    */
   add(unit: Unit, wanted: boolean): void {
@@ -147,7 +152,7 @@ export class GroupCommit {
     this.#listeners.push(listener);
   }
 
-  /** Waits until the file has all that was added, or fails. */
+  /** Waits until all added units are in the file, or the disk has failed. */
   async close(): Promise<void> {
     while (this.#stored < this.#position && this.#failure === null) {
       this.#wanted = this.#position;
@@ -161,12 +166,12 @@ export class GroupCommit {
     if (this.#leisure !== null) clearTimeout(this.#leisure);
   }
 
-  /** Somebody waits for the newest unit. */
+  /** Makes all added units urgent: sends them to the keeper, or else marks them for an immediate commit. */
   #want(): void {
     if (this.#ahead?.send() !== true) this.#wanted = this.#position;
   }
 
-  /** All that one turn of the caller adds joins one group. */
+  /** Schedules the next commit. It starts in a microtask, so units added synchronously join one group. */
   #schedule(): void {
     if (this.#scheduled || this.#startedMillis !== null || this.#queue.length === 0) return;
     if (this.#wanted <= this.#stored && this.#pendingBytes < LEISURE_BYTES_MAX) return this.#linger();
@@ -205,7 +210,7 @@ export class GroupCommit {
     );
   }
 
-  /** A transaction beside the groups, for what none of them has to wait for. */
+  /** Commits a transaction outside the ordered groups, for writes that the groups need not wait for. */
   commit(operations: readonly Operation[]): Promise<void> {
     return this.#commit(
       operations,
@@ -252,7 +257,9 @@ export class GroupCommit {
     this.#ended();
   }
 
-  /** The keeper has made more durable, or will no more: then the file has to. */
+  /**
+   * Called when the keeper has made more units durable, or has failed; then the file must take over at once.
+   */
   #onKept(): void {
     if (this.#failure !== null) return;
     if (this.#ahead?.isOver === true) {
@@ -269,7 +276,7 @@ export class GroupCommit {
     for (const listener of this.#listeners) listener(durable);
   }
 
-  /** The disk has failed: nothing becomes durable any more. */
+  /** Records a disk failure and rejects all waiters. No further unit becomes durable. */
   fail(reason: unknown): void {
     if (this.#failure !== null) return;
     const what = reason instanceof Error ? reason.message : String(reason);

@@ -38,7 +38,7 @@ export interface Inspection {
     readonly pageCount: number;
     readonly pages: number;
     readonly metaBytes: number;
-    /** Of the state's tree, also in earlier checkpoints that are kept; 0 if the state is none. */
+    /** Number of tree nodes in this and the kept earlier checkpoints; 0 if the state is not a tree. */
     readonly nodes: number;
   } | null;
   /** A sentence for each thing that is damaged; empty for a sound store. */
@@ -128,7 +128,7 @@ function inspectCheckpoint(
   return { seq, cut, pageCount, pages, metaBytes: meta.byteLength, nodes: seen.size };
 }
 
-/** Notes damage and goes on. */
+/** Runs `read`. If it throws because of damage, adds the message to `damage` and returns undefined. */
 function attempt<T>(damage: string[], read: () => T): T | undefined {
   try {
     return read();

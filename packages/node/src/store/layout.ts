@@ -12,7 +12,7 @@ export interface LogKey {
   readonly seq: SequenceNumber;
 }
 
-/** Version of this layout. Another version is refused, never guessed at. */
+/** Version of this layout. A store of any other version is refused. */
 export const FORMAT = 3;
 /** Largest kind of a log record. */
 export const KIND_MAX = 0xff;
@@ -38,7 +38,7 @@ export const METADATA_KEYS: {
   readonly watermarks: Buffer;
   /** Sequence numbers, cuts and page counts of the checkpoints, the newest last. */
   readonly checkpoints: Buffer;
-  /** What the caller gave with the newest checkpoint. */
+  /** The caller's opaque metadata for the newest checkpoint. */
   readonly checkpointMeta: Buffer;
 } = {
   identity: Buffer.of(METADATA, 1),
@@ -81,7 +81,7 @@ export function parseLogKey(bytes: Uint8Array): LogKey | null {
   return { instance: key.readUInt16BE(1), kind: key.readUInt8(3), seq: key.readUIntBE(4, 6) };
 }
 
-/** Key of a page of the replicated state, as the checkpoint at `seq` saved it. Versions of a page sort by it. */
+/** Key of the version of a page that the checkpoint at `seq` saved. Versions of one page sort by `seq`. */
 export function pageKey(index: number, seq: SequenceNumber): Buffer {
   invariant(within(index, INDEX_MAX), "a page index has 32 bits");
   invariant(within(seq, COUNTER_MAX), "a sequence number has 48 bits");
@@ -114,7 +114,7 @@ export function nodeNumber(key: Uint8Array): number {
   return asBuffer(key).readUIntBE(1, 6);
 }
 
-/** Key of the places of so many nodes, by their numbers: those of a group, or what changed of any. */
+/** Key of a record of node locations: a snapshot of one group of nodes, or a numbered record of changes. */
 export function placesKey(kind: "group" | "change", number: number): Buffer {
   const bytes = Buffer.alloc(8);
   bytes.writeUInt8(PLACES, 0);
@@ -123,7 +123,7 @@ export function placesKey(kind: "group" | "change", number: number): Buffer {
   return bytes;
 }
 
-/** The number in such a key. */
+/** The number in a key made by {@link placesKey}. */
 export function placesNumber(key: Uint8Array): number {
   return asBuffer(key).readUIntBE(2, 6);
 }
@@ -135,7 +135,9 @@ interface KeyRange {
 
 /** First key of a family and the first key after it. */
 export const RANGES: {
-  /** All but the nodes of the state's tree, whose digests say what must be there. */
+  /**
+   * The keys that the account covers. Tree nodes are excluded, because their parents' digests verify them.
+   */
   readonly counted: KeyRange;
   readonly retirements: KeyRange;
   readonly log: KeyRange;
@@ -153,18 +155,17 @@ export const RANGES: {
   placeChanges: { start: Buffer.of(PLACES, 1), end: Buffer.of(PLACES, 2) },
 };
 
-/** Checksum of a key alone, for the account of what must be there. */
+/** Checksum of a key alone. The account sums these checksums to detect missing or extra keys. */
 export function keyChecksum(key: Uint8Array): number {
   return crc32(key);
 }
 
 /**
- * CRC-32 over key and value, kept with the value: a flipped bit, or a value under another's key, is found
- * out.
+ * CRC-32 over key and value, stored with the value. It detects flipped bits and values under the wrong key.
  */
 export function seal(key: Uint8Array, value: Uint8Array): number {
   const start = crc32(key);
-  // zlib starts afresh when it is given no bytes.
+  // An empty value is skipped, because zlib would reset the checksum.
   return value.length === 0 ? start : crc32(value, start);
 }
 

@@ -7,18 +7,21 @@ import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";
 import { DamagedRecordError } from "./store-errors.ts";
 
-/** What the file is written in: a page of a state's tree, with its head, is at most as long. */
+/** The unit of allocation and writing. A page of the state's tree fits in one block with its header. */
 const BLOCK_BYTES = 4_096;
 /** Nodes in one block begin at multiples of this. */
 const SLOT_BYTES = 256;
-/** Before a node: its length and a checksum over its number and its bytes. */
+/** Size of the header before each node: the node's length and a checksum over its number and bytes. */
 const HEAD_BYTES = 8;
-/** Nodes up to this length lie in what longer ones leave of their blocks. */
+/** Nodes up to this length are packed into the unused rest of other nodes' blocks. */
 const SMALL_BYTES: number = BLOCK_BYTES / 2;
-/** A place is a block, and in its lowest byte the slot in there; or, above this, how many blocks a node has for itself. */
+/**
+ * A place (a node's location) is `block * PLACE_STEP + kind`. A kind below `SEVERAL` is the slot within the
+ * block; a larger kind is `SEVERAL` plus the number of blocks of a multi-block node.
+ */
 const PLACE_STEP = 256;
 const SEVERAL = 16;
-/** Nodes that may need one block. */
+/** Reference count of a block at which it is no longer used as the base of further differences. */
 const USERS_MAX = 128;
 
 const writeTo = promisify(write);
@@ -30,7 +33,10 @@ export interface NewNode {
   readonly bytes: Uint8Array;
 }
 
-/** What is written as one. Never anything but nodes, as what lies between them goes to the disk too. */
+/**
+ * The buffer for one batch of writes. It must never hold other data, as the gaps between nodes are written
+ * too.
+ */
 interface Draft {
   buffer: Buffer;
   readonly runs: Run[];
@@ -38,7 +44,7 @@ interface Draft {
   end: number;
 }
 
-/** Blocks that follow each other, and where their bytes are until they are written. */
+/** Consecutive blocks of the file, and the offset of their bytes in the draft's buffer. */
 interface Run {
   readonly block: number;
   readonly at: number;
@@ -53,17 +59,17 @@ interface OpenBlock {
 }
 
 /**
- * The bytes of the nodes of the state's tree, in blocks that are used again when nothing in them is needed any more. Which node is where,
- * the caller remembers: a place is a number.
+ * The file that holds the nodes of the state's tree. A block is reused once no node needs it. Each node's
+ * location is a number, its place; the caller keeps the mapping from nodes to places.
  */
 export class NodeFile {
-  /** Null if there is none, and nothing will be written. */
+  /** Null if the file was opened read-only and does not exist. */
   readonly #fd: number | null;
   readonly #blocks = new FreeBlocks();
-  /** What was read last. Not a Buffer, which is slower to read. */
+  /** Holds the first block of the node read last. A plain Uint8Array is faster to read than a Buffer. */
   readonly #first: Uint8Array = new Uint8Array(BLOCK_BYTES);
   readonly #head: DataView = new DataView(this.#first.buffer);
-  /** Used again, as it is large. */
+  /** The write buffer, reused because it is large. */
   readonly #draft: Draft = newDraft();
 
   constructor(path: string, readOnly = false) {
@@ -77,20 +83,23 @@ export class NodeFile {
     return this.#blocks.end * BLOCK_BYTES;
   }
 
-  /** Whether it is as long as the places in use say. */
+  /** Whether the file is long enough for all places in use. */
   get isWhole(): boolean {
     return this.bytes === 0 || (this.#fd !== null && fstatSync(this.#fd).size >= this.bytes);
   }
 
   /**
-   * A copy of the node in a place.
-   * @throws DamagedRecordError when it is not what was written there under this number
+   * Returns a copy of the node at a place.
+   * @throws DamagedRecordError when the length or the checksum does not match the node `id`
    */
   read(place: number, id: number): Uint8Array {
     return new Uint8Array(this.look(place, id));
   }
 
-  /** The same bytes for a moment: until the next call of this or of {@link read}. Copies are what a reader of many nodes pays most for. */
+  /**
+   * Like {@link read}, but without the copy, which dominates the cost of reading many nodes. The bytes are
+   * valid only until the next call of either method.
+   */
   look(place: number, id: number): Uint8Array {
     const kind = place % PLACE_STEP;
     const slot = kind < SEVERAL ? kind : 0;
@@ -104,7 +113,7 @@ export class NodeFile {
     return bytes;
   }
 
-  /** These places will be read next: the disk gets all requests at once, not one after the other. */
+  /** Asks the operating system to read these places ahead, so that the disk serves them in parallel. */
   prefetch(places: readonly number[]): void {
     if (this.#fd === null) return;
     const ranges: { readonly first: number; end: number }[] = [];
@@ -119,7 +128,7 @@ export class NodeFile {
       prefetchFilePages(this.#fd, first * BLOCK_BYTES, (end - first) * BLOCK_BYTES);
   }
 
-  /** Writes nodes and syncs them, and all that was written before. Gives their places, in the same order. One call at a time. */
+  /** Writes nodes and syncs the file. Returns their places in the same order. Calls must not overlap. */
   async write(nodes: readonly NewNode[]): Promise<readonly number[]> {
     const places = this.#arrange(nodes, this.#draft);
     for (const { block, at, blocks } of this.#draft.runs.splice(0))
@@ -129,7 +138,10 @@ export class NodeFile {
     return places;
   }
 
-  /** Writes nodes before it returns, also during a {@link write}. They are durable after the next one that begins later. */
+  /**
+   * Writes nodes synchronously, without a sync; allowed during a {@link write}. The nodes are durable after
+   * the next `write` that starts later.
+   */
   writeNow(nodes: readonly NewNode[]): readonly number[] {
     const draft = newDraft();
     const places = this.#arrange(nodes, draft);
@@ -138,18 +150,21 @@ export class NodeFile {
     return places;
   }
 
-  /** What was in a place is not needed any more, and nothing on the disk says that it is there. */
+  /** Drops one reference to a place. No durable record may still name the place for that reference. */
   release(place: number): void {
     const first = Math.floor(place / PLACE_STEP);
     for (let block = first; block < first + blocksOf(place); block += 1) this.#blocks.release(block);
   }
 
-  /** Whether one more node may need what is in a place: there is a node that begins a block of its own. */
+  /**
+   * Whether a place can be the base of another difference: it starts a single block that has few enough
+   * users.
+   */
   isBase(place: number): boolean {
     return place % PLACE_STEP === 0 && this.#blocks.usersOf(place / PLACE_STEP) < USERS_MAX;
   }
 
-  /** A place is in use. */
+  /** Adds one reference to the blocks of a place. */
   occupy(place: number): void {
     const first = Math.floor(place / PLACE_STEP);
     for (let block = first; block < first + blocksOf(place); block += 1) this.#blocks.use(block);
@@ -159,7 +174,7 @@ export class NodeFile {
     if (this.#fd !== null) closeSync(this.#fd);
   }
 
-  /** A node that the first block has only the beginning of. */
+  /** Reads a node that extends beyond its first block. */
   #readLong(from: number, found: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
     bytes.set(this.#first.subarray(HEAD_BYTES, found));
@@ -185,12 +200,12 @@ export class NodeFile {
     }
   }
 
-  /** Finds places for nodes: long ones first, then each of the others where it leaves least. */
+  /** Assigns places and fills the draft: long nodes first, then short nodes by best fit, longest first. */
   #arrange(nodes: readonly NewNode[], draft: Draft): readonly number[] {
     const most = BLOCK_BYTES + nodes.reduce((sum, { bytes }) => sum + shareOf(bytes.length), 0);
     if (most > draft.buffer.length) draft.buffer = Buffer.alloc(Math.max(most, 2 * draft.buffer.length));
     const places = new Array<number>(nodes.length);
-    /** By the slots that are left. */
+    /** Partly filled blocks, indexed by their number of free slots. */
     const byFreeSlots: OpenBlock[][] = Array.from({ length: BLOCK_BYTES / SLOT_BYTES + 1 }, () => []);
     const put = (index: number, open: OpenBlock, kind: number): void => {
       places[index] = this.#put(draft.buffer, open, nodes[index] as NewNode, kind);
@@ -215,7 +230,7 @@ export class NodeFile {
     return places;
   }
 
-  /** Free blocks that follow each other, to be written with the others. */
+  /** Allocates consecutive blocks and adds them to the draft. */
   #take(blocks: number, draft: Draft): OpenBlock {
     const block = this.#blocks.find(blocks);
     if (block * PLACE_STEP >= PLACES_END)
@@ -228,7 +243,7 @@ export class NodeFile {
     return { block, at, used: 0 };
   }
 
-  /** Returns the place, which is in use from now on. */
+  /** Copies a node with its header into the draft, marks its place as used, and returns the place. */
   #put(buffer: Buffer, open: OpenBlock, { id, bytes }: NewNode, kind: number): number {
     const at = open.at + open.used;
     buffer.writeUInt32LE(bytes.length, at);
@@ -245,7 +260,10 @@ function newDraft(): Draft {
   return { buffer: Buffer.alloc(0), runs: [], end: 0 };
 }
 
-/** Bytes that a node takes up at most, with what it leaves free: a block is more than half full when a short node does not fit any more. */
+/**
+ * Upper bound on the space that a node takes, including waste. A short node counts twice, because a block in
+ * which it does not fit is about half full or more.
+ */
 function shareOf(length: number): number {
   const unit = length > SMALL_BYTES ? BLOCK_BYTES : SLOT_BYTES;
   const bytes = Math.ceil((HEAD_BYTES + length) / unit) * unit;
@@ -256,7 +274,7 @@ function checksumOf(id: number, bytes: Uint8Array): number {
   return crc32(bytes, id >>> 0);
 }
 
-/** Blocks that a place has a share in. */
+/** Number of blocks that a place spans. */
 function blocksOf(place: number): number {
   return Math.max(1, (place % PLACE_STEP) - SEVERAL);
 }

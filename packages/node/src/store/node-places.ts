@@ -6,43 +6,47 @@ import { GROUP, PlaceGroup } from "./place-group.ts";
 import type { Operation, SealedDatabase } from "./sealed-database.ts";
 
 const ENTRY_BYTES = 8;
-/** Added to the number of a node that is stored as a difference: names the place of the other node. No node has such a number. */
+/**
+ * For a node stored as a difference, the place of its base is kept under the node's number plus this offset.
+ * No real node has such a number.
+ */
 const BASES = 2 ** 47;
 
 /** A node in the file. */
 export interface PlacedNode {
   readonly id: number;
   readonly place: number;
-  /** If it is stored as a difference: where the other node is. */
+  /** If the node is stored as a difference: the place of its base. */
   readonly base?: number | undefined;
 }
 
-/** What has changed since the last time. */
+/** Nodes added and removed since the previous change. */
 export interface PlaceChanges {
   readonly added: readonly PlacedNode[];
   readonly removed: readonly number[];
 }
 
 /**
- * Where each node is in the file of nodes: in memory, about ten bytes for each, and on the disk. There every change is noted with others in a
- * record, and some groups are written anew with it, one after the other. Once all have been, the changes from before that are not needed.
- * A number is given once: so a node is there if any record names it, and none says that it was removed.
+ * The index from node numbers to places in the file of nodes. It is held in memory (about ten bytes per node)
+ * and persisted as a log of change records plus a snapshot of each group of nodes. Every change also rewrites
+ * some snapshots, in rounds; when a round is complete, the change records from before the round are deleted.
+ * Node numbers are never reused, so a node exists if any record names it and no record removes it.
  */
 export class NodePlaces {
   readonly #groups = new Map<number, PlaceGroup>();
-  /** Groups that the disk has. */
+  /** The groups that have a snapshot in the database. */
   readonly #written = new Set<number>();
   /** Numbers of the records of changes. */
   #changes: number[] = [];
   #next = 1;
   #end = 1;
-  /** Groups that are to be written anew before the changes below a number can go. */
+  /** Groups whose snapshots must be rewritten before the change records below `#before` can be deleted. */
   #round: number[] = [];
   #before = 1;
-  /** Bytes of groups that may be written: as many as there were of changes. */
+  /** Byte budget for rewriting snapshots. Each change record adds its own size. */
   #due = 0;
 
-  /** @throws DamagedRecordError when they cannot be read */
+  /** @throws DamagedRecordError when a snapshot or a change record cannot be read */
   constructor(database: SealedDatabase) {
     for (const key of database.keys(RANGES.placeGroups.start, RANGES.placeGroups.end)) {
       const group = placesNumber(key);
@@ -62,7 +66,7 @@ export class NodePlaces {
     for (const id of removed) this.#remove(id);
   }
 
-  /** No node that was ever named has a number from here on. */
+  /** Exclusive upper bound of the node numbers seen in any record. */
   get end(): number {
     return this.#end;
   }
@@ -71,12 +75,12 @@ export class NodePlaces {
     return this.#groups.get(Math.floor(id / GROUP))?.get(indexOf(id));
   }
 
-  /** Where the other node is, if what is in this one's place is a difference. */
+  /** The place of a node's base, if the node is stored as a difference. */
   baseOf(id: number): number | undefined {
     return this.get(BASES + id);
   }
 
-  /** The places of these nodes, and of those that they are differences to. */
+  /** The places of these nodes and of their bases. */
   usedBy(ids: readonly number[]): number[] {
     const places: number[] = [];
     for (const id of ids)
@@ -84,12 +88,12 @@ export class NodePlaces {
     return places;
   }
 
-  /** Every place in use; one that several nodes share comes several times. */
+  /** Visits every place in use, once for each node that refers to it. */
   visit(visitor: (place: number) => void): void {
     for (const places of this.#groups.values()) places.visit((_, place) => visitor(place));
   }
 
-  /** Numbers of all nodes from one on, in no order. */
+  /** The numbers of all nodes that are at least `from`, unsorted. */
   numbers(from: number): number[] {
     const found: number[] = [];
     for (const [group, places] of this.#groups) {
@@ -101,7 +105,7 @@ export class NodePlaces {
     return found;
   }
 
-  /** Takes changes in, and gives what has to be written for them, as one. */
+  /** Applies changes in memory, and returns the operations that persist them in one transaction. */
   change(changes: PlaceChanges): readonly Operation[] {
     const added = entriesOf(changes.added);
     const removed = changes.removed.flatMap((id) => (this.baseOf(id) === undefined ? id : [id, BASES + id]));
@@ -169,7 +173,7 @@ export class NodePlaces {
 
 type PlaceEntry = readonly [id: number, place: number];
 
-/** In its group. The remainder of a number above 2^31 would take many times as long. */
+/** A node's index within its group. A mask is used because `%` is many times slower above 2^31. */
 function indexOf(id: number): number {
   return id & (GROUP - 1);
 }

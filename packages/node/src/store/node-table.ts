@@ -7,32 +7,39 @@ import { NodePlaces } from "./node-places.ts";
 import type { Operation, SealedDatabase } from "./sealed-database.ts";
 import { readNode, type StoredNode, shorten } from "./stored-nodes.ts";
 
-/** Bytes of nodes that are written and synced at once: a group of log records waits for them at most. */
+/** Bytes of nodes written and synced as one piece. A group of log records waits for at most one piece. */
 const PIECE_BYTES = 524_288;
-/** The same for a fetched state, and while very much waits: each piece costs two syncs, whatever its size. */
+/** Piece size during a state transfer or a large backlog. Each piece costs two syncs, whatever its size. */
 const LARGE_PIECE_BYTES = 4_194_304;
-/** So much is that: 48 MiB, three quarters of what may wait. */
+/** Backlog above which large pieces are used: 48 MiB, three quarters of `WAITING_BYTES_MAX`. */
 const MUCH_BYTES = 50_331_648;
 const PAUSE_MILLIS_MAX = 100;
-/** Nodes deleted at once: some milliseconds' work. After many commands a checkpoint drops hundreds of thousands. */
+/**
+ * Nodes deleted per transaction (a few milliseconds of work). A checkpoint can drop hundreds of thousands.
+ */
 const REMOVED_MAX = 2_048;
-/** For so long nodes are compared with what the file has before the event loop turns: a command needs some twenty turns. */
+/**
+ * Bounds on the time spent computing differences before yielding to the event loop. Slices are short because
+ * a command needs about twenty turns of the loop.
+ */
 const SLICE_MILLIS_MIN = 0.3;
 const SLICE_MILLIS_MAX = 4;
-/** Between the two: this part of what the rest of the last turn took, so that nodes do not pile up under load. */
+/**
+ * Within those bounds, a slice is this share of the time that other work took, so nodes keep up under load.
+ */
 const SLICE_SHARE = 0.25;
-/** Bytes that may wait for the file before what is not urgent has to wait: 64 MiB. */
+/** Backlog above which `isBehind` tells callers to defer work that is not urgent: 64 MiB. */
 const WAITING_BYTES_MAX = 67_108_864;
-/** Bytes that memory holds for a disk that is slower than our peers': 128 MiB. What comes beyond is written at once, however long that takes. */
+/** Maximum backlog held in memory: 128 MiB. Beyond it, `write` blocks while it writes a piece to the file. */
 const HELD_BYTES_MAX = 134_217_728;
 
 export interface NodeTableOptions {
   readonly database: SealedDatabase;
-  /** Has the nodes' bytes; the database says where each is. */
+  /** Holds the nodes' bytes; the database holds their places. */
   readonly file: NodeFile;
   /** One transaction. Rejects if the disk fails. */
   readonly commit: (operations: readonly Operation[]) => Promise<void>;
-  /** More is in the file. */
+  /** Called after each piece of nodes has become durable. */
   readonly stored: () => void;
   readonly failed: (reason: unknown) => void;
   /** For tests. */
@@ -40,38 +47,42 @@ export interface NodeTableOptions {
 }
 
 /**
- * The nodes of the state's tree: each is written once, and read one by one. What is not on the disk yet can be read as well. They go
- * there beside the log, which does not wait for them: only a checkpoint does.
+ * Stores the nodes of the state's tree. Each node is written once and is readable immediately. `write`
+ * buffers the node in memory. In the background, `#store` takes a piece of the buffer, encodes nodes as
+ * differences where possible, writes and syncs the `NodeFile`, and then commits the nodes' places
+ * (`NodePlaces`) to the database. Checkpoints wait for nodes to become durable; log records do not.
  */
 export class NodeTable implements NodeStore {
   readonly #options: NodeTableOptions;
   readonly #places: NodePlaces;
-  /** Nodes that the database has itself: a checkpoint that could not wait took them along. */
+  /** Nodes stored in the database itself, by an urgent checkpoint that could not wait for the file. */
   readonly #inDatabase = new Set<number>();
-  /** Not on the disk, ascending. */
+  /** Nodes buffered in memory and not yet durable, in ascending order. */
   readonly #waiting: Map<number, Uint8Array> = new Map();
-  /** Pages that have much in common with some of them. */
+  /** For a buffered node, the number of a similar earlier page: the candidate base for a difference. */
   readonly #formers = new Map<number, number>();
   #heldBytes = 0;
-  /** Those of them that are being written have numbers up to this one. */
+  /** The highest node number in the piece being written; 0 if there is none. */
   #underWay = 0;
-  /** Where in the file those are that memory could not hold any more. They are not synced. */
+  /**
+   * Places of the nodes that were written early because the buffer was full. These nodes are not synced yet.
+   */
   readonly #written: Map<number, number> = new Map();
   #writtenBytes = 0;
   #doomed: number[] = [];
-  /** Nodes below have to go to the disk, however few they are. */
+  /** Nodes below this number must be written even if they do not fill a piece. */
   #wanted = 0;
-  /** Nodes below go there without pauses. */
+  /** Nodes below this number are written without pauses. */
   #hurried = 0;
   #end = 1;
   #left: readonly number[] = [];
   #committing: Promise<void> | null = null;
   #hasFailed = false;
   #isClosing = false;
-  /** Until when the disk is left to others. */
+  /** Timer of the pause between pieces, which leaves the disk to the log. */
   #pause: NodeJS.Timeout | null = null;
 
-  /** @throws DamagedRecordError when it cannot be read where the nodes are */
+  /** @throws DamagedRecordError when the index of places cannot be read */
   constructor(options: NodeTableOptions) {
     this.#options = options;
     const { database, file } = options;
@@ -97,17 +108,17 @@ export class NodeTable implements NodeStore {
     return this.#options.file.bytes;
   }
 
-  /** Bytes that are not on the disk. */
+  /** Bytes of nodes that are not yet durable. */
   get waitingBytes(): number {
     return this.#heldBytes + this.#writtenBytes;
   }
 
-  /** Bytes of these that memory holds. */
+  /** The part of {@link waitingBytes} that is buffered in memory. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** @throws DamagedRecordError when it is not what was written */
+  /** @throws DamagedRecordError when the node's checksum does not match */
   read(id: number): Uint8Array | undefined {
     const waiting = this.#waiting.get(id);
     if (waiting !== undefined) return waiting;
@@ -115,7 +126,7 @@ export class NodeTable implements NodeStore {
     const place = this.#written.get(id) ?? this.#places.get(id);
     if (place !== undefined) return readNode(file, { id, place, base: this.#places.baseOf(id) });
     const bytes = this.#inDatabase.has(id) ? database.read(nodeKey(id)) : undefined;
-    // Not a Buffer, which is slower to read.
+    // A plain Uint8Array is faster to read than a Buffer.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
@@ -137,7 +148,7 @@ export class NodeTable implements NodeStore {
     this.#hurried = this.#end;
   }
 
-  /** Whether the disk has all nodes below a number. If not, they go there now. */
+  /** Whether all nodes below `end` are durable. If not, starts writing them now. */
   has(end: number): boolean {
     if (this.#first >= end) return true;
     this.#wanted = Math.max(this.#wanted, end);
@@ -145,7 +156,10 @@ export class NodeTable implements NodeStore {
     return false;
   }
 
-  /** For a checkpoint that cannot wait: all nodes below a number that are not on the disk, and that none before it took along. */
+  /**
+   * For an urgent checkpoint: yields database writes for the nodes below `end` that are not yet durable and
+   * that no earlier checkpoint has put into the database.
+   */
   *missing(end: number): Generator<Operation> {
     for (const id of [...this.#written.keys(), ...this.#waiting.keys()]) {
       if (id >= end || this.#inDatabase.has(id)) continue;
@@ -155,29 +169,32 @@ export class NodeTable implements NodeStore {
     }
   }
 
-  /** Nodes that are to be deleted, and may still be there. */
+  /** Nodes that are scheduled for deletion and may still exist. */
   get doomed(): readonly number[] {
     return this.#doomed;
   }
 
-  /** Deletes nodes, some time. */
+  /** Schedules nodes for deletion in the background. */
   remove(ids: readonly number[]): void {
     this.#doomed = this.#doomed.concat(ids);
     this.#go();
   }
 
-  /** Numbers of all nodes from one on, ascending. */
+  /** The numbers of all nodes that are at least `from`, ascending. */
   numbers(from = 1): Float64Array {
     const found = this.#places.numbers(from);
     for (const ids of [this.#inDatabase, this.#written.keys(), this.#waiting.keys()])
       for (const id of ids) if (id >= from) found.push(id);
-    // One that is being written may be in two places.
+    // Remove duplicates: a node that is being written can be in two of these collections.
     return Float64Array.from(found)
       .sort()
       .filter((id, at, all) => id !== all[at - 1]);
   }
 
-  /** First of all: no checkpoint has nodes from this number on, nor those that are loose. */
+  /**
+   * Called once on opening. No checkpoint refers to nodes from `end` on or to the `loose` nodes; such nodes
+   * are reported by {@link left}. New nodes are numbered above all existing ones.
+   */
   startFrom(end: number, loose: readonly number[]): void {
     const isThere = (id: number): boolean => this.#places.get(id) !== undefined || this.#inDatabase.has(id);
     this.#left = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
@@ -185,8 +202,8 @@ export class NodeTable implements NodeStore {
   }
 
   /**
-   * Waits until all nodes are on the disk, or for what is being written if that has failed. What was to be deleted is so after the next
-   * start.
+   * Waits until all nodes are durable, or after a failure only for the pending write, and closes the file.
+   * Pending deletions are left to the next start.
    */
   async close(hasFailed: boolean): Promise<void> {
     this.#hasFailed ||= hasFailed;
@@ -206,12 +223,15 @@ export class NodeTable implements NodeStore {
     return Math.min(written, waiting);
   }
 
-  /** Whether nodes go first, in large pieces and without pauses. */
+  /** Whether nodes have priority over the log, and are written in large pieces without pauses. */
   get #isPressed(): boolean {
     return this.waitingBytes > MUCH_BYTES || this.#first < this.#hurried;
   }
 
-  /** Others do not wait for our disk: it is the commands here that do, as with every write that the system has no room for. */
+  /**
+   * Writes a piece synchronously to free memory. Peers do not slow down for our disk, so blocking local
+   * execution is the only backpressure.
+   */
   #writeNow(): void {
     const nodes = this.#nextPiece(this.#underWay + 1);
     let places: readonly number[];
@@ -260,7 +280,10 @@ export class NodeTable implements NodeStore {
     return nodes;
   }
 
-  /** First the nodes, and then where they are, together with what is not needed any more: its room is free only after that. */
+  /**
+   * Writes and syncs a piece of nodes, then commits their places together with some pending deletions. The
+   * space of deleted nodes is released only after that commit.
+   */
   async #store(nodes: readonly NewNode[]): Promise<void> {
     const { file, commit } = this.#options;
     this.#underWay = nodes.at(-1)?.id ?? 0;
@@ -271,7 +294,7 @@ export class NodeTable implements NodeStore {
     const next = this.#doomed.slice(0, REMOVED_MAX);
     const kept = next.filter(isWaiting);
     const removed = [...new Set(next.filter((id) => !isWaiting(id)))];
-    // They are waiting themselves, and go first.
+    // No progress was possible: the nodes to delete are still buffered, so they must be written first.
     if (nodes.length + written.length + removed.length === 0) this.#wanted = this.#end;
     const free = this.#places.usedBy(removed);
     const added = [
@@ -290,7 +313,7 @@ export class NodeTable implements NodeStore {
     this.#underWay = 0;
   }
 
-  /** A few at a time: commands are executed meanwhile. */
+  /** Encodes nodes as differences where possible, in time slices so that commands execute meanwhile. */
   async #shortenAll(nodes: readonly NewNode[]): Promise<readonly StoredNode[]> {
     const stored: StoredNode[] = [];
     let end = performance.now() + SLICE_MILLIS_MIN;
@@ -301,7 +324,10 @@ export class NodeTable implements NodeStore {
     return stored;
   }
 
-  /** As a difference to a page that is whole in the file, if that is much shorter. That page's place is in use for as long as this one's. */
+  /**
+   * Encodes a node as a difference to a page stored whole in the file, if that is much shorter. The base
+   * page's place then stays in use as long as the node exists.
+   */
   #shorten(node: NewNode): StoredNode {
     let former = this.#formers.get(node.id);
     while (former !== undefined && this.#waiting.has(former)) former = this.#formers.get(former);
@@ -313,7 +339,7 @@ export class NodeTable implements NodeStore {
     return stored;
   }
 
-  /** Memory need not hold these any more. */
+  /** Removes these nodes from the memory buffer. */
   #release(nodes: readonly NewNode[]): void {
     for (const { id, bytes } of nodes) {
       this.#waiting.delete(id);
@@ -322,7 +348,10 @@ export class NodeTable implements NodeStore {
     }
   }
 
-  /** Records that others wait for are synced by the same disk: it is theirs for as long as it was ours, unless nodes go first. */
+  /**
+   * Pauses for as long as the last piece took (up to a limit), so that the log's syncs get their share of the
+   * disk. There is no pause while closing or while nodes have priority.
+   */
   #rest(millis: number): void {
     if (this.#isClosing || this.#isPressed) return this.#go();
     this.#pause = setTimeout(() => this.#resume(), Math.min(millis, PAUSE_MILLIS_MAX)).unref();
@@ -341,7 +370,7 @@ export function readOnlyNodes(database: SealedDatabase, file: NodeFile): NodeTab
   return new NodeTable({ database, file, commit: async () => undefined, stored: nothing, failed: nothing });
 }
 
-/** Lets the event loop turn. Gives the time at which it has to turn again. */
+/** Yields to the event loop, and returns the time at which the next slice must end. */
 async function nextSlice(): Promise<number> {
   const before = performance.now();
   await setImmediate();

@@ -3,7 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { damaged } from "./data-file.ts";
 import { DamagedRecordError } from "./store-errors.ts";
 
-/** What an operator does about an error of the system that says nothing about what the file holds. */
+/** Advice for the operator, for system errors that do not indicate a damaged file. */
 const REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: "The disk is full: free some space, then start the replica again.",
   EDQUOT: "The disk quota is used up: raise it or free some space, then start the replica again.",
@@ -17,10 +17,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EIO: "The disk does not read or write: check it, then start the replica again.",
 };
 
-/** LMDB's own codes that speak of what is in the file: from MDB_PAGE_NOTFOUND to MDB_INVALID, and MDB_BAD_CHECKSUM. */
+/** LMDB's codes for a damaged file: MDB_PAGE_NOTFOUND to MDB_INVALID, and MDB_BAD_CHECKSUM. */
 const DAMAGE_CODES: readonly number[] = [-30_797, -30_796, -30_795, -30_794, -30_793, -30_778];
 
-/** Tells an operator why a store's file could not be opened or read. Only damage is called damage. */
+/** Explains why a store's file could not be opened or read, and distinguishes damage from system errors. */
 export function openingError(path: string, error: unknown): ConfigurationError {
   if (error instanceof ConfigurationError) return error;
   const message = error instanceof Error ? error.message : String(error);
@@ -32,7 +32,7 @@ export function openingError(path: string, error: unknown): ConfigurationError {
   });
 }
 
-/** Runs what touches the file, and turns what it throws into advice for the operator. */
+/** Runs an operation on the file, and converts any error into advice for the operator. */
 export function withAdvice<T>(path: string, work: () => T): T {
   try {
     return work();
@@ -41,11 +41,12 @@ export function withAdvice<T>(path: string, work: () => T): T {
   }
 }
 
-/** The system's name for the error, LMDB's number if it is one of LMDB's, or null for what has neither. */
+/** The name of a system error or the number of an LMDB error; null for any other error. */
 function codeOf(error: unknown): string | null {
   if (error instanceof DamagedRecordError || !(error instanceof Error) || !("code" in error)) return null;
   const { code } = error;
-  if (typeof code === "string") return code.startsWith("ERR_") ? null : code; // Node's own: what it read makes no sense.
+  // Node's own `ERR_` codes mean that the data read was invalid, which counts as damage.
+  if (typeof code === "string") return code.startsWith("ERR_") ? null : code;
   if (typeof code !== "number") return null;
   return code > 0 ? getSystemErrorName(-code) : String(code);
 }

@@ -23,7 +23,7 @@ import type { Retention, Retirement, Span, Watermark } from "./retention.ts";
 import { SealedDatabase } from "./sealed-database.ts";
 import { type Account, accountAfter, type Progress, type StoredAccount, unitOf } from "./unit.ts";
 
-/** Whose store it is. */
+/** The format of a store, and the cluster and replica that it belongs to. */
 export interface Identity {
   readonly format: number;
   /** Digest of the cluster's configuration, in hexadecimal. */
@@ -37,7 +37,7 @@ export function dataPath(dir: string): string {
 }
 
 /**
- * Opens the file beside it that has the nodes of the state's tree, and makes it if it is not there.
+ * Opens the file that holds the nodes of the state's tree, and creates it unless `readOnly`.
  * @throws ConfigurationError when it cannot be opened
  */
 export function openNodes(dir: string, readOnly = false): NodeFile {
@@ -79,17 +79,17 @@ export function prepareDirectory(dir: string): void {
   }
 }
 
-/** Opens LMDB's file, made or checked before. */
+/** Opens LMDB's file, which must have been created or checked before. */
 export function openDatabase(dir: string, readOnly = false): SealedDatabase {
   return openFile(dataPath(dir), readOnly);
 }
 
-/** LMDB maps a table of readers into memory: bytes of its file, more than it needs. */
+/** Zeroes that preallocate LMDB's lock file (its memory-mapped table of readers), with room to spare. */
 const READER_TABLE: Uint8Array = new Uint8Array(16_384);
 
 /**
- * What LMDB is going to map has its place first, on the disk and in memory: a full disk or too little address space is an error
- * here, and the end of the process there.
+ * Allocates the lock file and checks the address space before LMDB maps anything. A full disk or too little
+ * address space then causes an error here instead of a crash inside LMDB.
  */
 function openFile(path: string, readOnly = false): SealedDatabase {
   return withAdvice(path, () => {
@@ -123,7 +123,7 @@ async function writeStore(path: string, identity: Identity, progress?: Progress)
   const database = openFile(path);
   const { operations, keys, checksum } = unitOf([
     { key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(identity)), isNew: true },
-    // Always there, so that one that is missing is missed.
+    // These records always exist, so that the loss of one is detected.
     { key: METADATA_KEYS.watermarks, value: Buffer.from("[]"), isNew: true },
     { key: METADATA_KEYS.checkpoints, value: Buffer.from("[]"), isNew: true },
     { key: METADATA_KEYS.checkpointMeta, value: Buffer.alloc(0), isNew: true },
@@ -161,7 +161,7 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
   if (found.replica !== expected.replica) refuse(`belongs to replica ${found.replica}`);
 }
 
-/** @throws ConfigurationError when the store does not say whose it is */
+/** @throws ConfigurationError when the store has no identity record */
 export function identityIn(database: SealedDatabase, dir: string): Identity {
   const found = database.readJson<Identity>(METADATA_KEYS.identity);
   if (found === undefined) throw damaged(dataPath(dir), "it does not say whose it is");
@@ -169,8 +169,8 @@ export function identityIn(database: SealedDatabase, dir: string): Identity {
 }
 
 /**
- * Rebuilds what is live and what is history from the keys, and returns the account.
- * @throws ConfigurationError when records are missing, or there are some that nobody wrote
+ * Rebuilds the retention state from the stored keys, and returns the account (key count and checksum).
+ * @throws ConfigurationError when the keys do not match the account: records are missing or unexpected
  */
 export function restore(database: SealedDatabase, dir: string, retention: Retention): Account {
   retention.restore(
@@ -224,12 +224,15 @@ export function after(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
-/** Turns what reading the store's own records may throw into advice for the operator. */
+/** Runs a read of the store's records, and converts any error into advice for the operator. */
 export function readingErrors<T>(dir: string, read: () => T): T {
   return withAdvice(dataPath(dir), read);
 }
 
-/** @throws ConfigurationError when the file is there and damaged; false when it is not there */
+/**
+ * Checks LMDB's file. Returns false if the file does not exist.
+ * @throws ConfigurationError when the file is damaged
+ */
 export function checkDataFile(dir: string): boolean {
   return withAdvice(dataPath(dir), () => DataFile.check(dataPath(dir)));
 }

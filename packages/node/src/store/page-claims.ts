@@ -2,8 +2,8 @@
 const HEADER_PAGES = 2;
 
 /**
- * Which pages of LMDB's file are spoken for. LMDB writes to whatever its list of free pages names: one that is also in use is
- * overwritten, and a stale page in use is on that list. So each page may be claimed once, by a tree or by the list.
+ * Checks that each page of LMDB's file is claimed at most once, by a tree or by the free list. A page that is
+ * both in use and on the free list indicates damage, such as a stale reference, and LMDB would overwrite it.
  */
 export class PageClaims {
   readonly #lastPage: number;
@@ -14,7 +14,7 @@ export class PageClaims {
     this.#claimed = new Uint8Array(Math.floor(lastPage / 8) + 1);
   }
 
-  /** Claims so many pages; false if they are not all in the file, or one was claimed before. */
+  /** Claims `count` pages from `first` on; false if any is outside the file or was claimed before. */
   take(first: number, count: number): boolean {
     const last = first + count - 1;
     if (!(first >= HEADER_PAGES && count >= 1 && last <= this.#lastPage)) return false;
@@ -29,7 +29,7 @@ export class PageClaims {
   }
 }
 
-/** Pages that a record of the free list names; null if it is none. */
+/** Yields the page ranges in a record of the free list, and null if the record is malformed. */
 export function* freeSpans(
   record: Buffer,
 ): Generator<{ readonly first: number; readonly count: number } | null> {
@@ -40,7 +40,7 @@ export function* freeSpans(
     const entry = Number(record.readBigInt64LE(8 * at));
     if (entry > 0) yield { first: entry, count: 1 };
     if (entry >= 0) continue;
-    // A negative number is a count, and the page where they begin follows.
+    // A negative entry is the length of a range, and the next entry is the range's first page.
     at += 1;
     yield at > length ? null : { first: Number(record.readBigInt64LE(8 * at)), count: -entry };
   }

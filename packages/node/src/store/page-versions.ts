@@ -1,23 +1,23 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { pageKey } from "./layout.ts";
 
-/** A checkpoint, as far as it says which versions of pages are its own. */
+/** The fields of a checkpoint that determine which page versions belong to it. */
 export interface PageTable {
   readonly seq: SequenceNumber;
   readonly pageCount: number;
 }
 
 /**
- * Which versions of each page are in the store. A page is saved under the sequence number of the checkpoint that changed it,
- * beside the versions that earlier checkpoints still need; what no checkpoint needs any more goes.
+ * Tracks the stored versions of each page. A page is saved under the sequence number of the checkpoint that
+ * changed it. Older versions stay as long as a kept checkpoint needs them.
  */
 export class PageVersions {
-  /** By page, ascending. */
+  /** The versions of each page, ascending, by page index. */
   readonly #versions: Map<number, readonly SequenceNumber[]> = new Map();
-  /** Pages of which there may be versions that nobody needs. */
+  /** Pages that may have versions which no checkpoint needs. */
   readonly #doubtful: Set<number> = new Set();
 
-  /** Takes up a version that an earlier process left. Versions of a page come in ascending order. */
+  /** Registers a version found on opening. The versions of a page must be given in ascending order. */
   restore(index: number, seq: SequenceNumber): void {
     this.#versions.set(index, [...(this.#versions.get(index) ?? []), seq]);
     this.#doubtful.add(index);
@@ -29,7 +29,10 @@ export class PageVersions {
     return this.#versions.get(index)?.findLast((version) => version <= seq);
   }
 
-  /** A checkpoint saves a page. False when it has saved it before. */
+  /**
+   * Registers the version of a page that checkpoint `seq` saves. Returns false if that version already
+   * exists.
+   */
   add(index: number, seq: SequenceNumber): boolean {
     const versions = this.#versions.get(index) ?? [];
     this.#versions.set(index, [...versions.filter((version) => version < seq), seq]);
@@ -37,7 +40,7 @@ export class PageVersions {
     return !versions.includes(seq);
   }
 
-  /** Takes all versions off the books that none of these checkpoints needs, and returns their keys. */
+  /** Forgets all versions that none of these checkpoints needs, and returns their keys for deletion. */
   prune(tables: readonly PageTable[]): Buffer[] {
     const pageCount = Math.max(0, ...tables.map((table) => table.pageCount));
     for (const index of this.#versions.keys()) if (index >= pageCount) this.#doubtful.add(index);

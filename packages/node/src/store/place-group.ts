@@ -1,11 +1,11 @@
-/** Numbers of nodes in one group. */
+/** How many consecutive node numbers form one group. */
 export const GROUP = 4_096;
-/** All places are below: those of a file of 32 TiB. */
+/** Exclusive upper bound of places, which corresponds to a file of 32 TiB. */
 export const PLACES_END: number = 2 ** 41;
 
 /**
- * The places of the nodes of one group, by their index in it. Index and place make one floating-point number, and these are kept ascending:
- * eight bytes for a node, which the garbage collector need not visit.
+ * The places of one group's nodes, by index within the group. Index and place are packed into one double in a
+ * sorted array, so a node takes eight bytes that the garbage collector need not trace.
  */
 export class PlaceGroup {
   readonly #entries: number[] = [];
@@ -32,7 +32,7 @@ export class PlaceGroup {
     if (at >= 0) this.#entries.splice(at, 1);
   }
 
-  /** By ascending index. */
+  /** Visits all entries in ascending order of index. */
   visit(visitor: (index: number, place: number) => void): void {
     for (const entry of this.#entries) {
       const index = Math.floor(entry / PLACES_END);
@@ -40,7 +40,7 @@ export class PlaceGroup {
     }
   }
 
-  /** Where the entry is; if there is none, the complement (`~`) of where it belongs. */
+  /** Binary search: the entry's position, or the complement (`~`) of its insertion point if it is absent. */
   #find(index: number): number {
     let low = 0;
     let high = this.size;

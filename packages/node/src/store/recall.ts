@@ -9,7 +9,10 @@ import { openingError } from "./opening-errors.ts";
 import type { SealedDatabase } from "./sealed-database.ts";
 import { accountAfter, decodeUnit, type Progress, type StoredAccount, type Unit } from "./unit.ts";
 
-/** What a keeper has of a store: the units that its file may lack, and how far the store was at least. */
+/**
+ * The store's records in the keeper (the signer's journal): recent units that the store's file may lack. They
+ * also show how far the store had been written, which exposes an old copy of the file.
+ */
 export class KeptTail {
   readonly #keeper: RecordKeeper;
   readonly #records: readonly KeptRecord[];
@@ -23,16 +26,16 @@ export class KeptTail {
     return new KeptTail(keeper, await keeper.recall());
   }
 
-  /** Where a new store begins that takes the place of a lost one. */
+  /** The newest run and position that the keeper knows. A store that replaces a lost one starts there. */
   get progress(): Progress {
     const { run = 0, position = 0 } = this.#records.at(-1) ?? {};
     return { run, position };
   }
 
   /**
-   * Puts into the file what a crash left with the keeper alone, and begins a new run. Both are one transaction: after a crash
-   * in the middle it is done again, or not needed any more.
-   * @throws ConfigurationError when the file lacks what the keeper was told that it has: it is an old copy
+   * Writes into the file the units that only the keeper has after a crash, and begins a new run. Both happen
+   * in one transaction, so the operation can be repeated safely after another crash.
+   * @throws ConfigurationError when the file is an old copy: it lacks units that the keeper has released
    */
   async takeOver(database: SealedDatabase, dir: string): Promise<KeptRun> {
     const account = database.readJson<StoredAccount>(METADATA_KEYS.account) as StoredAccount;
@@ -53,7 +56,10 @@ export class KeptTail {
     return { keeper: this.#keeper, run };
   }
 
-  /** Those of the file's own run that come after its end. They follow each other, or some were released that it lacks. */
+  /**
+   * The keeper's units that follow the file's position in the file's run. A gap in them, or a later run in
+   * the keeper, means that the file is an old copy.
+   */
   #missingFrom({ run = 0, position: stored = 0 }: StoredAccount, dir: string): Unit[] {
     const missing = this.#records.filter((record) => record.run === run && record.position > stored);
     const follow = missing.every(({ position }, index) => position === stored + 1 + index);

@@ -7,17 +7,17 @@ import { Writer } from "@destiny/core/wire/writer";
 import { syncDirectory, writeAll } from "@destiny/crypto/files/writing";
 import { withAdvice } from "./opening-errors.ts";
 
-/** Checksums of what executing one entry of the order came to. */
+/** Checksums of the outcome of executing one entry of the order. */
 export interface EntryResults {
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** Of the batch that was executed. */
+  /** Checksum of the digest of the executed batch. */
   readonly batch: number;
-  /** Of the result of each operation, in the order of execution. */
+  /** Checksum of each operation's result, in the order of execution. */
   readonly results: readonly number[];
-  /** Of what the entry wrote, for a service whose state is a map. */
+  /** Checksum of the entry's writes, for a service whose state is a map. */
   readonly writes: number | null;
-  /** Of the whole state after the entry, for other services. Recorded for some entries only. */
+  /** Checksum of the whole state after the entry, for other services. Recorded for some entries only. */
   readonly state: number | null;
 }
 
@@ -60,7 +60,7 @@ export class ResultLog {
     this.#deleteCovered();
   }
 
-  /** The newest record that an earlier process wrote for this entry. Each is given once. */
+  /** Removes and returns the newest record that an earlier process wrote for this entry. */
   take(place: Pick<EntryResults, "seq" | "entry">): EntryResults | undefined {
     const record = this.#recorded.get(keyOf(place));
     this.#recorded.delete(keyOf(place));
@@ -120,7 +120,7 @@ function keyOf({ seq, entry }: Pick<EntryResults, "seq" | "entry">): number {
   return seq * ENTRIES_PER_SLOT + entry;
 }
 
-/** The oldest first. */
+/** The segment files in a directory, oldest first. */
 function segmentsIn(dir: string): { readonly path: string; readonly number: number }[] {
   return readdirSync(dir)
     .filter((name) => SEGMENT_NAME.test(name))

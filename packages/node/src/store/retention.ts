@@ -1,7 +1,10 @@
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { LogKey } from "./layout.ts";
 
-/** That log records up to a sequence number became history. */
+/**
+ * Marks an instance's log records up to `seq` as retired: a stable checkpoint covers them, so they are
+ * history.
+ */
 export interface Watermark {
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
@@ -9,7 +12,7 @@ export interface Watermark {
 
 /** One or more neighbouring retirements, deleted as one. */
 export interface Retirement {
-  /** Orders retirements; their key on the disk. */
+  /** Orders the retirements, and forms their key on the disk. */
   readonly number: number;
   readonly watermarks: readonly Watermark[];
   /** Disk space of the records that these retirements made history. */
@@ -23,7 +26,7 @@ export interface Span {
   readonly last: SequenceNumber;
 }
 
-/** History is deleted in pieces of about this fraction of what may be kept. */
+/** History is deleted in pieces of about `historyBytesMax / PIECES` bytes. */
 const PIECES = 64;
 /** Above this, LMDB gives a value pages of its own. */
 const INLINE_BYTES_MAX = 1_900;
@@ -37,7 +40,7 @@ const RECORD_OVERHEAD_BYTES = 32;
 export class Retention {
   readonly #historyBytesMax: number;
   readonly #keptKinds: ReadonlySet<number>;
-  /** Of each instance and kind: value bytes by sequence number; null until known. */
+  /** For each instance and kind: the size of each live record by sequence number; null until it is known. */
   readonly #live: Map<number, Map<SequenceNumber, number | null>> = new Map();
   readonly #watermarks: Map<InstanceId, SequenceNumber> = new Map();
   readonly #evicted: Map<InstanceId, SequenceNumber> = new Map();
@@ -50,7 +53,7 @@ export class Retention {
     this.#keptKinds = new Set(keptKinds);
   }
 
-  /** Takes up what an earlier process left, retirements in order. */
+  /** Restores the stored watermarks and history on opening. Retirements must be given in order. */
   restore(watermarks: readonly Watermark[], history: readonly Retirement[]): void {
     for (const { instance, seq } of watermarks) this.#watermarks.set(instance, seq);
     this.#history = [...history];
@@ -68,14 +71,13 @@ export class Retention {
     return count;
   }
 
-  /** Whether a checkpoint already stands for the record. */
+  /** Whether a stable checkpoint covers the record. */
   isRetired(key: LogKey): boolean {
     return !this.#keptKinds.has(key.kind) && key.seq <= (this.#watermarks.get(key.instance) ?? -1);
   }
 
   /**
-   * Takes a record in; `bytes` null when its size is not known yet. True when it is new, false when it
-   * replaces one.
+   * Registers a live record; `bytes` is null if its size is unknown. Returns false if it replaces a record.
    */
   add(key: LogKey, bytes: number | null): boolean {
     const laneId = laneOf(key);
@@ -86,7 +88,7 @@ export class Retention {
     return isNew;
   }
 
-  /** The size of a live record that was not known. */
+  /** Sets the size of a live record once it has been read. */
   measured(key: LogKey, bytes: number): void {
     const lane = this.#live.get(laneOf(key));
     if (lane?.has(key.seq)) lane.set(key.seq, bytes);
@@ -106,7 +108,7 @@ export class Retention {
     });
   }
 
-  /** All that is retired, by instance. */
+  /** The highest retired sequence number of each instance. */
   watermarks(): Watermark[] {
     return [...this.#watermarks].map(([instance, seq]) => ({ instance, seq }));
   }
@@ -133,10 +135,7 @@ export class Retention {
     return { piece, isNew: piece.number === next };
   }
 
-  /**
-   * The oldest piece of history, taken off the books, when there is more than may be kept; the newest piece
-   * too.
-   */
+  /** Removes and returns the oldest piece of history, even the only one, if history exceeds its limit. */
   takeExcess(): Retirement | null {
     if (this.#historyBytes <= this.#historyBytesMax) return null;
     const oldest = this.#history.shift();

@@ -19,7 +19,7 @@ const syncData = promisify(fdatasync);
 
 /** How an LMDB file is opened. */
 export interface DatabaseOptions {
-  /** Address space for it. When the file outgrows it, LMDB maps more by itself, and dies if there is none. */
+  /** Size of the memory mapping. If the file outgrows it, LMDB remaps, and crashes without address space. */
   readonly mapBytes: number;
   readonly readOnly?: boolean;
 }
@@ -28,7 +28,7 @@ export interface DatabaseOptions {
 export class SealedDatabase {
   readonly #database: RootDatabase<Buffer, Buffer>;
   readonly mapBytes: number;
-  /** Where commits have to be flushed again, else null. */
+  /** Descriptor for the extra sync that each commit needs on macOS; otherwise null. */
   readonly #fd: number | null;
 
   constructor(path: string, { mapBytes, readOnly = false }: DatabaseOptions) {
@@ -39,15 +39,16 @@ export class SealedDatabase {
       noSubdir: true,
       keyEncoding: "binary",
       encoding: "binary",
-      // The version that lmdb keeps with a value is our checksum.
+      // The version field that lmdb stores with each value holds our checksum.
       useVersions: true,
       mapSize: mapBytes,
       // A commit is then resolved only after LMDB has synced its pages and, through O_DSYNC, its header.
       overlappingSync: false,
-      // Groups are ours to form.
+      // The caller batches writes itself.
       eventTurnBatching: false,
     });
-    // O_DSYNC, by which LMDB writes its header, ends in the disk's cache on macOS. Node's fdatasync goes through it.
+    // On macOS, LMDB's O_DSYNC write of its header stops in the disk's cache. Node's fdatasync flushes that
+    // cache.
     this.#fd = process.platform === "darwin" && !readOnly ? openSync(path, "r+") : null;
   }
 
@@ -77,7 +78,7 @@ export class SealedDatabase {
     return entry.value;
   }
 
-  /** A JSON value; only ever our own. */
+  /** Reads a JSON value without validating its shape, since only the store writes these values. */
   readJson<T>(key: Buffer): T | undefined {
     const value = this.read(key);
     return value === undefined ? undefined : (JSON.parse(Buffer.from(value).toString("utf8")) as T);
@@ -111,7 +112,7 @@ export class SealedDatabase {
   }
 }
 
-/** LMDB's own error, which its binding gives as a promise that rejects beside the commit's. */
+/** Extracts LMDB's own error, which the binding attaches to a failed commit as a rejected promise. */
 async function causeOf(error: unknown): Promise<unknown> {
   const cause: unknown = error instanceof Error && "commitError" in error ? error.commitError : undefined;
   if (!(cause instanceof Promise)) return error;

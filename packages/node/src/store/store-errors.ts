@@ -8,7 +8,7 @@ export class StoreFailure extends Error {
   override readonly name = "StoreFailure";
 }
 
-/** What was read back is not what was written. The bytes are never handed out. */
+/** Stored data failed its integrity check. The damaged bytes are never returned. */
 export class DamagedRecordError extends Error {
   override readonly name = "DamagedRecordError";
   /** Which log record is damaged, or null when it is part of a checkpoint. */

@@ -1,4 +1,4 @@
-// The store beside the least that could do its work, a file that is appended to and synced, in the store's
+// Compares the store with a minimal baseline, a file that is appended to and synced, under the store's
 // own access pattern. Run: npm run --silent build && npm run bench:store [directory]
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync, writev } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Store } from "./store.ts";
 
-/** What the benchmark needs of a log. */
+/** The operations that the benchmark needs of a log. */
 interface Log {
   append(seq: number, value: Uint8Array): void;
   whenDurable(): Promise<void>;
@@ -87,7 +87,7 @@ class AppendFile implements Log {
   }
 }
 
-/** One record at a time: how long until it is durable. */
+/** Measures the latency until durability, with one record at a time. */
 async function lone(log: Log, bytes: number, records: number): Promise<string> {
   const millis: number[] = [];
   for (let seq = 1; seq <= records; seq += 1) {
@@ -101,7 +101,7 @@ async function lone(log: Log, bytes: number, records: number): Promise<string> {
   return `${percentile(millis, 0.5)} / ${percentile(millis, 0.99)} ms`;
 }
 
-/** As many records outstanding as `depth`: what a busy replica sees. */
+/** Measures throughput and latency with `depth` records outstanding, as in a busy replica. */
 async function stream(log: Log, bytes: number, depth: number): Promise<string> {
   const records = Math.min(20_000, Math.ceil(STREAM_BYTES / bytes));
   const value = Buffer.alloc(bytes, "some value ");

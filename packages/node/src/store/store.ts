@@ -27,27 +27,22 @@ import { type Change, type Unit, unitOf } from "./unit.ts";
 
 /** What opening a store takes. */
 export interface StoreOptions {
-  /** Made if it is not there. One store each. */
+  /** The store's own directory; created if it does not exist. */
   readonly dir: string;
   readonly cluster: Digest;
   readonly replica: ReplicaId;
   /** Disk space that retired records may take before the oldest are deleted. */
   readonly historyBytesMax: number;
-  /**
-   * Kinds whose sequence number is no slot: retiring leaves them alone, and an append replaces the one
-   * before.
-   */
+  /** Kinds whose sequence number is not a slot. Such records are never retired, only overwritten. */
   readonly keptKinds?: readonly number[];
-  /**
-   * The disk has failed: nothing can become durable any more and the replica must stop. Called once at most.
-   */
+  /** Called at most once, when the disk has failed. The replica must stop. */
   readonly failed: (failure: StoreFailure) => void;
   /**
-   * Starts what makes records durable sooner than the store's file, and gives back what the file lacks after a crash. Called once
-   * nobody else has the directory.
+   * Starts the keeper (the signer's journal), which makes records durable sooner than the store's file and
+   * returns the records that the file lacks after a crash. Called after the directory is locked.
    */
   readonly keeper?: (() => Promise<RecordKeeper>) | undefined;
-  /** A group of records came into the store's file, so many in so long. */
+  /** Called after each group is synced to the file, with its number of records and its duration. */
   readonly synced?: (records: number, seconds: number) => void;
 }
 
@@ -67,22 +62,22 @@ export interface StoreStatistics {
   readonly groups: number;
 }
 
-/** How often pages of the file that were read are given back to the system. */
+/** Interval at which mapped pages of the file are released to the operating system. */
 const RELEASE_MILLIS = 250;
 /** Log records deleted in one go, so that no turn of the event loop takes long. */
 const EVICTION_RECORDS = 1_024;
 
 /**
- * Checkpoints and retirements that may wait for their turn. With more, all are written at once, and count as pending: as much as a large
- * state has changed, for which every command then waits. A single client that is always answered brings about two checkpoints a second.
+ * Maximum number of queued checkpoints and retirements. Beyond it, all are written at once, and commands wait
+ * for that write, which can be large. One busy client causes about two checkpoints a second.
  */
 const WRITING_MAX = 32;
-/** The same where each checkpoint has changed pages of the state with it. */
+/** The same limit when the state is not a tree, so that each checkpoint carries its changed pages. */
 const WRITING_PAGES_MAX = 4;
 
 /**
- * The durable memory of one replica: its log and its latest checkpoint. Writes join a group and are synced
- * off the event loop, in order; the reads see what is durable.
+ * The durable log and checkpoints of one replica. Each write becomes a `Unit`, and `GroupCommit` syncs units
+ * in order off the event loop; tree nodes go through `NodeTable`. Reads see only units in the file.
  */
 export class Store {
   readonly #dir: string;
@@ -91,18 +86,18 @@ export class Store {
   readonly #file: DataFile;
   readonly #retention: Retention;
   readonly #commit: GroupCommit;
-  /** All records of the newest retirement are on the disk, and can be found there, from this position on. */
+  /** Position of the newest retirement. Eviction waits until the file has all units up to it. */
   #retiredAt = 0;
   #eviction: { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null = null;
   #evictionAt = 0;
   readonly #release: NodeJS.Timeout;
   readonly #checkpoints: Checkpoints;
   readonly #nodes: NodeTable;
-  /** What is to be written must not wait for anything. */
+  /** Whether queued checkpoints must be written without waiting for their nodes. */
   #isUrgent = false;
-  /** Checkpoints and retirements, which are written in their order; the first may be half written. */
+  /** Queued checkpoints and retirements, written in order; the first may be partly written. */
   readonly #writing: Iterator<Unit | null, Unit | null>[] = [];
-  /** Where its newest piece is. */
+  /** Position of the checkpoint piece that was added last. */
   #pieceAt = 0;
   #closed = false;
 
@@ -135,7 +130,7 @@ export class Store {
       this.#write();
       this.#evict();
     });
-    // LMDB reads by a mapping of its file; what it has looked at would count as our memory for good.
+    // LMDB reads through a memory mapping, whose touched pages would otherwise stay in our resident set.
     const path = realpathSync(opening.dataPath(options.dir));
     this.#release = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
     this.#evict();
@@ -174,15 +169,14 @@ export class Store {
     }
   }
 
-  /** Where the nodes of the state's tree are. What is written there is durable before the next checkpoint. */
+  /** The store for the nodes of the state's tree. A written node is durable before the next checkpoint. */
   get nodes(): NodeStore {
     return this.#nodes;
   }
 
   /**
-   * Adds a record to the current group, or replaces the one under its key. The value must not change until it
-   * is durable. A record that a retired checkpoint stands for is not kept. `wanted` says that something
-   * waits for it.
+   * Adds a record to the current group, or replaces the record under its key. The value must not change until
+   * it is durable. A record at or below a retired watermark is dropped. `wanted` makes the write urgent.
    */
   append(key: LogKey, value: Uint8Array, wanted = true): void {
     const bytes = logKey(key);
@@ -201,7 +195,7 @@ export class Store {
     return this.#commit.durablePosition;
   }
 
-  /** Everything up to this position is durable before anything that the keeper is asked to do from now on. */
+  /** Writes up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
     return this.#commit.entrustedPosition;
   }
@@ -220,11 +214,10 @@ export class Store {
   }
 
   /**
-   * Replaces the checkpoint, as one with nothing in between: after a crash there is the old one or the new
-   * one, and with the new one everything written before it. Pages not given stay; those from `pageCount` on
-   * are dropped. Earlier checkpoints that are to be kept can still be read by {@link page}. The bytes must not
-   * change until they are durable. A large one is written in pieces between the records that come meanwhile, and is durable
-   * after them, unless it has to be first.
+   * Replaces the checkpoint atomically: a crash leaves the old one, or the new one with all earlier writes.
+   * Pages not given stay; pages from `pageCount` on are dropped. Checkpoints named in `kept` stay readable by
+   * {@link page}. The bytes must not change until they are durable. A large checkpoint is written in pieces,
+   * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
     this.#writing.push(this.#checkpoints.save(checkpoint, () => !this.#isUrgent));
@@ -238,9 +231,8 @@ export class Store {
   }
 
   /**
-   * The latest durable checkpoint. Its pages are read when asked for: to be used up before the next one is
-   * saved.
-   * @throws DamagedRecordError when it cannot be read, as its `page` may
+   * The latest durable checkpoint. Its pages are read lazily, and must be read before the next one is saved.
+   * @throws DamagedRecordError when the checkpoint, or later one of its pages, cannot be read
    */
   loadCheckpoint(): Checkpoint | undefined {
     return this.#checkpoints.newest();
@@ -256,7 +248,7 @@ export class Store {
   }
 
   /**
-   * All durable live records in key order, from a key on: those that no retired checkpoint stands for.
+   * All stored records that are not retired, in key order, starting at `from`.
    * @throws DamagedRecordError at a record whose checksum does not match
    */
   *records(from?: LogKey): Generator<StoredRecord> {
@@ -300,7 +292,7 @@ export class Store {
     this.#write();
   }
 
-  /** Only once the checkpoints before it are written: until then a restart needs the records. */
+  /** Runs only after the earlier checkpoints are written, because until then a restart needs the records. */
   *#retirement(watermarks: readonly Watermark[]): Generator<null, Unit | null> {
     const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(logKey(key)));
     if (retired === null) return null;
@@ -313,7 +305,9 @@ export class Store {
     return unitOf(changes);
   }
 
-  /** Goes on with checkpoints and retirements: with the next piece when the last one is in the file, or with all of them at once. */
+  /**
+   * Writes queued checkpoints and retirements: each piece after the previous one is stored, or all at once.
+   */
   #write(atOnce = false): void {
     this.#isUrgent = atOnce;
     for (let next = this.#writing[0]; next !== undefined; next = this.#writing[0]) {
@@ -336,7 +330,7 @@ export class Store {
     };
   }
 
-  /** Makes all that was written durable, then lets go of the directory. Nothing may be written any more. */
+  /** Makes all writes durable, then unlocks the directory. No write may follow. */
   async close(): Promise<void> {
     invariant(!this.#closed, `the store in ${this.#dir} is closed once`);
     if (!this.#commit.hasFailed) this.#write(true);
@@ -349,7 +343,7 @@ export class Store {
     this.#lock.release();
   }
 
-  /** A record that is deleted meanwhile is passed over. */
+  /** Yields the log records in a key range, and skips records that are deleted during the scan. */
   *#stored(start: Buffer, end: Buffer): Generator<StoredRecord> {
     for (const bytes of this.#database.keys(start, end)) {
       const key = parseLogKey(bytes);
@@ -360,7 +354,7 @@ export class Store {
     }
   }
 
-  /** Deletes a little of what history has too much, once it is all on the disk. Goes on after each group. */
+  /** Deletes a batch of excess history once the newest retirement is stored. Called after each group. */
   #evict(): void {
     const stored = this.#commit.storedPosition;
     if (this.#closed || stored < this.#retiredAt || stored < this.#evictionAt) return;

@@ -3,30 +3,35 @@ import type { NewNode, NodeFile } from "./node-file.ts";
 import type { PlacedNode } from "./node-places.ts";
 import { DamagedRecordError } from "./store-errors.ts";
 
-/** Before a difference: the number of the other node. */
+/** Size of the prefix of a difference, which holds the number of the base node. */
 const ID_BYTES = 6;
-/** With more a page is stored whole: of four changes in one page, one after the other, three are differences. */
+/**
+ * A page with a larger difference is stored whole. Typically three of four successive versions are
+ * differences.
+ */
 const DIFFERENCE_BYTES_MAX = 1_784;
-/** Longer nodes have several blocks. */
+/** Longest node that fits in one block. Longer nodes are always stored whole. */
 const PAGE_BYTES_MAX = 4_088;
 
-/** A node as the file has it: whole, or as a difference to one that is. */
+/** A node as it is stored: whole, or as a difference to a base node that is stored whole. */
 export interface StoredNode extends NewNode {
-  /** Where the other node is. */
+  /** The place of the base node, if this node is a difference. */
   readonly base?: number | undefined;
 }
 
 /**
- * A copy of a node.
- * @throws DamagedRecordError when it is not what was written
+ * Returns a copy of a node, applying its difference to its base if it has one.
+ * @throws DamagedRecordError when the node or its base is damaged
  */
 export function readNode(file: NodeFile, { id, place, base }: PlacedNode): Uint8Array {
   if (base === undefined) return file.read(place, id);
-  const bytes = Buffer.from(file.look(place, id)); // From Node's pool: it is needed for a moment only.
+  // Copy the difference, because the next `look` overwrites it. `Buffer.from` uses Node's pool, which is
+  // cheap.
+  const bytes = Buffer.from(file.look(place, id));
   return withDifference(file.look(base, baseIn(bytes)), bytes.subarray(ID_BYTES));
 }
 
-/** A node as it is best stored, if the file has a former one that is much like it. */
+/** Encodes a node as a difference to `former`, or to its base, if that at least halves the node's size. */
 export function shorten(file: NodeFile, node: NewNode, former: PlacedNode): StoredNode {
   const { id, bytes } = node;
   const base = former.base ?? former.place;
@@ -39,7 +44,8 @@ export function shorten(file: NodeFile, node: NewNode, former: PlacedNode): Stor
     head.writeUIntBE(other, 0, ID_BYTES);
     return { id, bytes: Buffer.concat([head, difference]), base };
   } catch (error) {
-    if (error instanceof DamagedRecordError) return node; // Whoever needs the other one will hear of it.
+    // A damaged base is reported when it is itself read; this node is stored whole.
+    if (error instanceof DamagedRecordError) return node;
     throw error;
   }
 }

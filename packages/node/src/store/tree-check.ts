@@ -23,7 +23,7 @@ export interface TreeHeader {
   readonly leafPages: number;
   readonly overflowPages: number;
   readonly entries: number;
-  /** Whether it is the list of free pages, by number of transaction; else it holds records, by the bytes of their keys. */
+  /** Whether this tree is the free list, keyed by transaction number, rather than the tree of records. */
   readonly isFreeList: boolean;
 }
 
@@ -32,15 +32,18 @@ export interface TreeFile {
   readonly fd: number;
   readonly pageBytes: number;
   readonly lastPage: number;
-  /** The newest. */
+  /** The newest committed transaction. */
   readonly transaction: bigint;
   /** Shared by all trees of the file. */
   readonly claims: PageClaims;
-  /** Throws what the operator is told. */
+  /** Throws an error that describes the damage to the operator. */
   readonly refuse: (what: string) => never;
 }
 
-/** What a page inherits from those above it: keys from the first, if there is one, to before the second; how young it may be. */
+/**
+ * Limits that a page inherits from its ancestors: its keys lie in [from, to), where null means unbounded, and
+ * it was written no later than `transaction`.
+ */
 interface Bounds {
   readonly from: Buffer | null;
   readonly to: Buffer | null;
@@ -48,9 +51,9 @@ interface Bounds {
 }
 
 /**
- * Walks one of LMDB's trees in the file itself. LMDB trusts its pages: a number in one of them that is not what was written
- * makes it read beyond the file, which kills the process, miss records that are there, find old ones in their place, or
- * write over pages that are in use.
+ * Validates one of LMDB's trees by reading the file directly. LMDB trusts its pages, so a corrupt number can
+ * make LMDB read beyond the file (which kills the process), miss records, return stale records, or overwrite
+ * pages that are in use.
  */
 export class TreeCheck {
   readonly #file: TreeFile;
@@ -65,7 +68,7 @@ export class TreeCheck {
     this.#header = header;
   }
 
-  /** Throws what `refuse` throws unless the tree is what its header says, on pages that nothing else uses. */
+  /** Calls `refuse` unless the tree matches its header and shares no page with another structure. */
   static run(file: TreeFile, header: TreeHeader): void {
     const check = new TreeCheck(file, header);
     const bounds = { from: null, to: null, transaction: file.transaction };
@@ -92,7 +95,7 @@ export class TreeCheck {
     });
     const nodes = nodesOf(page, isLeaf);
     if (nodes === null || !checkNodes(page, nodes)) return this.#damaged(number);
-    // The first key of a branch is not looked at, by LMDB neither.
+    // The first key of a branch page is skipped, as LMDB ignores it too.
     this.#checkOrder(number, isLeaf ? nodes : nodes.slice(1), bounds);
     if (isLeaf) this.#readLeaf(number, nodes, transaction);
     else this.#descend(nodes, depth, { ...bounds, transaction });
@@ -118,7 +121,7 @@ export class TreeCheck {
     }
   }
 
-  /** Pages that no transaction yet to come has freed: LMDB would look for them in vain. */
+  /** Checks that the key of a free-list record is the number of a transaction that has already committed. */
   #checkFreed(number: number, { key }: Node): void {
     const isNumber = key.length === 8;
     if (!isNumber || key.readBigUInt64LE(0) > this.#file.transaction) this.#damaged(number);
@@ -147,8 +150,9 @@ export class TreeCheck {
   }
 
   /**
-   * A value on pages of its own: as many as it needs at least, for LMDB leaves one on those of a longer one that it replaces
-   * within a transaction; written when its reference was. Returns the first.
+   * Checks a value on overflow pages and returns its first page. The value may have more pages than it needs,
+   * because LMDB reuses the pages of a longer value replaced in the same transaction. The first page must
+   * name the same transaction and page count as the reference.
    */
   #checkBigData(number: number, { target, value }: Node, youngest: bigint): number {
     const first = Number(value.readBigUInt64LE(0));
@@ -167,7 +171,8 @@ export class TreeCheck {
     const head = pageHead(page);
     const { kind, youngest } = expected;
     const isSame = head.number === BigInt(number) && head.kind === kind;
-    // LMDB takes a page that names a transaction yet to come for that transaction's own, and writes into it.
+    // LMDB would treat a page with a future transaction number as that transaction's own, and modify it in
+    // place.
     if (!isSame || head.transaction > youngest) this.#damaged(number);
     return head;
   }
@@ -185,7 +190,7 @@ export class TreeCheck {
     return page;
   }
 
-  /** The value that begins on this page, after its head. */
+  /** Reads the value that starts on overflow page `first`, after the page header. */
   #bytesAt(first: number, bytes: number): Buffer {
     return this.#read(first, HEADER_BYTES + bytes).subarray(HEADER_BYTES);
   }

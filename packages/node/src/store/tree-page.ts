@@ -1,8 +1,8 @@
-/** What a page says that it is. */
+/** The page types in an LMDB page header. */
 export const PageKind = { Branch: 1, Leaf: 2, Overflow: 4 } as const;
-/** What comes before the nodes of a page, or before a value on pages of its own, in bytes. */
+/** Size in bytes of the page header, which precedes a page's nodes or an overflow value. */
 export const HEADER_BYTES = 24;
-/** Flag of a node whose value is on pages of its own. */
+/** Flag of a node whose value is on overflow pages. */
 export const BIG_DATA = 1;
 
 const TRANSACTION_OFFSET = 8;
@@ -11,16 +11,16 @@ const LOWER_OFFSET = 20;
 const UPPER_OFFSET = 22;
 const OVERFLOW_PAGES_OFFSET = 20;
 const NODE_BYTES = 8;
-/** Page, transaction and page count of a value on pages of its own. */
+/** Size of a reference to an overflow value: first page, transaction and page count. */
 const BIG_DATA_BYTES = 24;
 
-/** What a page says of itself. */
+/** The header of a page. */
 export interface PageHead {
   readonly number: bigint;
-  /** That wrote it. */
+  /** The transaction that wrote the page. */
   readonly transaction: bigint;
   readonly kind: number;
-  /** Of the first page of a value. */
+  /** Number of pages of the value; meaningful only on the first overflow page. */
   readonly overflowPages: number;
 }
 
@@ -28,15 +28,15 @@ export interface PageHead {
 export interface Node {
   readonly key: Buffer;
   readonly flags: number;
-  /** Of a branch, the page below; of a leaf, the length of the value. */
+  /** In a branch, the number of the child page; in a leaf, the length of the value. */
   readonly target: number;
   readonly value: Buffer;
-  /** Where it begins, after the header, and how many bytes it takes. */
+  /** Offset of the entry, counted from the end of the page header; `bytes` is the entry's size. */
   readonly offset: number;
   readonly bytes: number;
 }
 
-/** The head of a page. */
+/** Parses the header of a page. */
 export function pageHead(page: Buffer): PageHead {
   return {
     number: page.readBigUInt64LE(0),
@@ -63,7 +63,7 @@ export function nodesOf(page: Buffer, isLeaf: boolean): Node[] | null {
   return nodes;
 }
 
-/** Whether the entries, one after the other, fill the page to its end: LMDB moves them by the lengths that they name. */
+/** Whether the entries fill the page to its end without gaps. LMDB moves entries by their stated lengths. */
 export function checkNodes(page: Buffer, nodes: readonly Node[]): boolean {
   let end = page.readUInt16LE(UPPER_OFFSET);
   for (const { offset, bytes } of [...nodes].sort((a, b) => a.offset - b.offset)) {
@@ -73,7 +73,7 @@ export function checkNodes(page: Buffer, nodes: readonly Node[]): boolean {
   return end === page.length - HEADER_BYTES;
 }
 
-/** Bytes that sort as LMDB sorts the key: as they are, or as a number, which it keeps with the low byte first. */
+/** Converts a key so that bytewise order equals LMDB's order: little-endian integer keys are reversed. */
 export function inSortingOrder(key: Buffer, isNumber: boolean): Buffer {
   return isNumber ? Buffer.from(key).reverse() : key;
 }

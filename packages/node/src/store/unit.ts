@@ -3,29 +3,31 @@ import { Writer } from "@destiny/core/wire/writer";
 import { keyChecksum } from "./layout.ts";
 import type { Operation } from "./sealed-database.ts";
 
-/** An operation, and what it means for what must be found again. */
+/** An operation, with the flags that determine its effect on the {@link Account}. */
 export interface Change extends Operation {
-  /** Whether it puts a key that is not there yet; what is removed is always there. */
+  /** Whether the operation adds a new key. A removal must always name an existing key. */
   readonly isNew?: boolean;
-  /** Whether it is a node of the state's tree, which is in no account. */
+  /** Whether the key belongs to a node of the state's tree. The account does not cover nodes. */
   readonly isNode?: boolean;
 }
 
-/** What must be found again: how many keys, and the sum of their checksums, modulo 2^32. */
+/**
+ * The number of keys and the sum of their checksums modulo 2^32. Compared on opening, to detect lost records.
+ */
 export interface Account {
   readonly keys: number;
   readonly checksum: number;
 }
 
-/** How far a store's file is in what the store wrote. */
+/** The point up to which the store's file contains the written units. */
 export interface Progress {
-  /** It has all of the runs before this one, */
+  /** The run (one opening of the store). The file contains all units of earlier runs. */
   readonly run: number;
-  /** and of this one all units up to here. */
+  /** The file contains this run's units up to this position. */
   readonly position: number;
 }
 
-/** The account as it is stored: with what it is the account of, if units may be elsewhere that the file has not. */
+/** The stored key count and checksum, plus the log position that they cover if the store has a keeper. */
 export interface StoredAccount extends Account, Partial<Progress> {}
 
 /** Changes that become durable together or not at all. */
@@ -50,7 +52,7 @@ export function unitOf(changes: readonly Change[]): Unit {
   return { operations: changes, bytes, keys, checksum };
 }
 
-/** The account once these units are in it. */
+/** The account after applying these units. */
 export function accountAfter(account: Account, units: readonly Account[]): Account {
   let { keys, checksum } = account;
   for (const unit of units) {
@@ -77,7 +79,7 @@ export function encodeUnit({ operations, keys, checksum, bytes }: Unit): Uint8Ar
   return out.finish();
 }
 
-/** The unit in these bytes, which are our own: their keeper has verified them. */
+/** Decodes a unit that {@link encodeUnit} wrote. The keeper has already verified the bytes. */
 export function decodeUnit(encoded: Uint8Array): Unit {
   const input = new Reader(encoded);
   const keys = input.u32() | 0;

@@ -4,11 +4,11 @@ import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { encodeUnit, type Unit } from "./unit.ts";
 
 /**
- * What is longer waits for the store's file, which takes it once. By the keeper it is copied three times and written twice, and
- * that costs more than the file's second flush.
+ * Larger writes bypass the keeper and wait for the store's file. The keeper's path copies the bytes three
+ * times and writes them twice, which for such sizes costs more than the file's second flush.
  */
 const KEPT_BYTES_MAX = 128 * 1024;
-/** Bytes that the keeper has and the store's file has not, above which the file comes first. */
+/** Maximum bytes that the keeper holds ahead of the store's file. Beyond it, writes wait for the file. */
 const AHEAD_BYTES_MAX = 2 * 1024 * 1024;
 
 interface Sent {
@@ -17,17 +17,18 @@ interface Sent {
 }
 
 /**
- * Makes small units durable before the store's own file has them, with a keeper that syncs for itself anyway. It has all
- * units from where the file ends, without a hole: what is durable is always a prefix of what was written.
+ * Makes small units durable ahead of the store's file by sending them to a keeper (the signer's journal),
+ * which syncs anyway. The keeper's units continue the file's without a gap, so the durable units always form
+ * a prefix of the written units.
  */
 export class WriteAhead {
   readonly #keeper: RecordKeeper;
   readonly #run: number;
-  /** More is durable. */
+  /** Called when the keeper has made more units durable, or has failed. */
   readonly #told: () => void;
-  /** Neither in the file nor given to the keeper; they follow each other up to the newest. */
+  /** The newest units, consecutive, that are neither in the file nor sent to the keeper. */
   #unsent: { readonly position: number; readonly unit: Unit }[] = [];
-  /** Given to the keeper and not in the file. */
+  /** Batches that were sent to the keeper and are not in the file yet. */
   #sent: Sent[] = [];
   #sentBytes = 0;
   #stored = 0;
@@ -41,7 +42,7 @@ export class WriteAhead {
     this.#told = told;
   }
 
-  /** The keeper failed: the file alone goes on. */
+  /** Whether the keeper has failed, so that only the file makes units durable. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -50,12 +51,12 @@ export class WriteAhead {
     return this.#run;
   }
 
-  /** Everything up to here is durable. */
+  /** Units up to this position are durable. */
   get durablePosition(): number {
     return this.#durable;
   }
 
-  /** Everything up to here is durable before the keeper does anything else that it is asked from now on. */
+  /** Units up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
     return this.#entrusted;
   }
@@ -64,7 +65,7 @@ export class WriteAhead {
     if (!this.#isOver) this.#unsent.push({ position, unit });
   }
 
-  /** Gives everything to the keeper. False if the file has to come first. */
+  /** Sends all unsent units to the keeper. Returns false if they must be written to the file instead. */
   send(): boolean {
     if (this.#isOver) return false;
     if (this.#unsent.length === 0) return true;
@@ -79,7 +80,7 @@ export class WriteAhead {
     return true;
   }
 
-  /** The file has everything up to here. */
+  /** Called when the file contains all units up to `position`. */
   stored(position: number): void {
     this.#stored = position;
     this.#unsent = this.#unsent.filter((each) => each.position > position);
