@@ -7,31 +7,38 @@ import { DeadlineError, OverloadedError, SupersededError } from "./errors.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";
 import type { Executed } from "./verified-reply.ts";
 
-/** What a request has beside its operations, and each operation and result beside its bytes: more than enough. */
+/** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
 const REQUEST_OVERHEAD_BYTES = 256;
 const OPERATION_OVERHEAD_BYTES = 8;
 const RESULT_OVERHEAD_BYTES = 64;
-/** The client's own error says more, and comes by the deadline of the last in a bundle: ours only spares the others the wait. */
+/**
+ * Delay of the bundler's timeout after an operation's deadline, so that the client's more detailed error can
+ * arrive first. The client reports only at the latest deadline of a bundle, so operations with earlier
+ * deadlines need the bundler's timeout.
+ */
 const GRACE_MILLIS = 50;
-/** Bundles under way at once: as many as a client has requests under way. */
+/** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
 const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
-/** Of one operation. */
+/** Options of one operation. */
 export interface ExecuteOptions {
-  /** The promise settles by then. In milliseconds from now. */
+  /** Time in milliseconds from now by which the promise resolves or rejects. */
   readonly deadlineMillis: number;
-  /** Largest result that the operation can have; if absent, that of any operation. */
+  /** Maximum size of the operation's result. Defaults to the limit for all operations. */
   readonly resultBytesMax?: number;
-  /** Gives the operation up: the promise rejects with the signal's reason. What was sent may execute all the same. */
+  /**
+   * Cancels the operation: the promise rejects with the signal's reason. An operation that was already sent
+   * may still execute.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** Of a bundler. */
+/** Options of a {@link Bundler}. */
 export interface BundlerOptions {
   /**
-   * An operation that has waited so long for its turn while others are answered is refused with {@link OverloadedError}. If absent,
-   * it waits until its deadline.
+   * Maximum time in the queue. When a reply arrives, operations that have been queued for longer are rejected
+   * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
 }
@@ -45,9 +52,9 @@ interface Waiting extends Sized {
 }
 
 /**
- * Puts many operations into few signed requests. What is asked for in one turn of the event loop, or while requests are under
- * way, goes out together; an idle bundler adds no delay. Operations stay in the order in which they came. Where results are
- * large, fewer requests are under way: see {@link ResultWindow}.
+ * Packs many operations into few signed requests. Operations that are submitted in one turn of the event
+ * loop, or while the pipeline is full, are sent together; an idle bundler adds no delay. Operations keep
+ * their order of submission. When results are large, fewer requests are in flight: see {@link ResultWindow}.
  */
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
@@ -55,7 +62,7 @@ export class Bundler {
   #waiting = new Set<Waiting>();
   readonly #underWay = new Set<readonly Waiting[]>();
   readonly #window = new ResultWindow();
-  /** Totals of all that was sent: commands, and the largest size that the results could have. */
+  /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
   #sent = { commands: 0, resultBytes: 0 };
   #scheduled = false;
 
@@ -67,12 +74,12 @@ export class Bundler {
     this.#waitMillisMax = waitMillisMax;
   }
 
-  /** How many operations wait; the caller bounds it. */
+  /** Number of queued operations. The caller must bound this number. */
   get waiting(): number {
     return this.#waiting.size;
   }
 
-  /** Has one operation (`encodeOperation`) executed. Rejects as `Client.submit`. */
+  /** Executes one operation, encoded by `encodeOperation`. Rejects like `Client.submit`. */
   execute(operation: Uint8Array, options: ExecuteOptions): Promise<Executed> {
     const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal } = options;
     return new Promise((resolve, reject) => {
@@ -102,7 +109,7 @@ export class Bundler {
     });
   }
 
-  /** Nothing was sent of what still waits for its turn. */
+  /** Creates the deadline error. An operation that is still queued is reported as not sent. */
   #expired(waiting: Waiting): DeadlineError {
     return this.#waiting.has(waiting)
       ? new DeadlineError("the deadline passed before its turn came", false)
@@ -128,7 +135,10 @@ export class Bundler {
     }
   }
 
-  /** As many as one request holds, and whose results one reply holds even if each is of the largest size. */
+  /**
+   * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
+   * size, fit in one reply.
+   */
   #nextBundle(): readonly Waiting[] {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
@@ -146,7 +156,7 @@ export class Bundler {
     return bundle;
   }
 
-  /** A bundle has the time of its most patient operation. */
+  /** Submits a bundle with the latest deadline of its operations, and settles the operations. */
   async #submit(bundle: readonly Waiting[]): Promise<void> {
     const before = this.#sent;
     const after = {
@@ -178,7 +188,10 @@ export class Bundler {
     }
   }
 
-  /** Called after a reply: the cluster works, so the long wait comes from too much load. */
+  /**
+   * Rejects operations that have been queued for too long. Called only after a reply, which shows that the
+   * cluster works and that the wait is caused by overload.
+   */
   #refuseOverdue(): void {
     const limit = this.#waitMillisMax;
     const now = runningMillis();

@@ -28,9 +28,12 @@ import type { VerifiedReply } from "./verified-reply.ts";
 
 const SEED_BYTES = 32;
 const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
-/** A client that lives so long looks for a replica that is nearer than its coordinator. */
+/** Delay after connecting before a client with a given seed first looks for the nearest replica. */
 const SEEK_MILLIS = 3_000;
-/** And again so often: what was nearest may have been down, or the client has left it for another reason. */
+/**
+ * Interval between later searches. The nearest replica may have been down, or the client may have left that
+ * replica for another reason.
+ */
 const SEEK_AGAIN_MILLIS = 600_000;
 
 /** A submission's promise. */
@@ -40,7 +43,7 @@ interface Pending {
   readonly release: () => void;
 }
 
-/** What {@link connect} made for a client. */
+/** The dependencies that {@link connect} creates for a client. */
 interface ClientParts {
   readonly cluster: ClusterDescription;
   readonly options: FullOptions;
@@ -49,13 +52,13 @@ interface ClientParts {
   readonly pool: Pick<LinkPool, "open">;
   /** Whether other clients may use the same connections. Closing a link to a shared connection frees nothing at the replica. */
   readonly sharesLinks: boolean;
-  /** Ends what was opened for this client alone. */
+  /** Releases the resources that were opened for this client alone. */
   readonly release: () => Promise<void>;
 }
 
 /**
- * Connects to a cluster. Rejects with {@link ConnectError} if no replica of it answers in time, with `RangeError` for
- * options out of range, with `ConfigurationError` if the cluster's keys are none.
+ * Connects to a cluster. Rejects with {@link ConnectError} if too few replicas answer in time, with
+ * `RangeError` for options out of range, and with `ConfigurationError` if the cluster's keys are invalid.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   const { cluster } = options;
@@ -90,7 +93,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   }
 }
 
-/** A new key has the coordinator that we like from the start. */
+/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
 async function drawSeed(
   cluster: ClusterDescription,
   { coordinator, connectMillis }: FullOptions,
@@ -103,8 +106,9 @@ async function drawSeed(
 }
 
 /**
- * A client of a cluster, made by {@link connect}. What it submits executes once at most, in the order of submission
- * unless replicas are faulty, and every promise it gives settles by its deadline.
+ * A client of a cluster, created by {@link connect}. Each submission executes at most once, and in the order
+ * of submission unless replicas are faulty. Every promise settles by its deadline. The protocol is in {@link
+ * Session}; this class supplies the links, timers and proof verification.
  */
 export class Client {
   /** The client's public key: its name in requests, replies and genesis. */
@@ -144,20 +148,20 @@ export class Client {
     this.#session = new Session(session, signer, this.#port());
   }
 
-  /** Whom this client takes for its coordinator. */
+  /** The replica that this client believes to be its coordinator. */
   get coordinator(): ReplicaId | null {
     return this.#session.coordinator;
   }
 
-  /** How often each replica sent what no correct one sends. */
+  /** Number of protocol violations seen from each replica. */
   get misbehaviour(): ReadonlyMap<ReplicaId, number> {
     return this.#misbehaviour;
   }
 
   /**
-   * Has operations executed: one, or several that one signature covers, that execute one after the other and share the
-   * fate of their request. They are what the executor takes (`encodeOperation`); do not change the bytes before the
-   * promise settles. Rejects with an error of `errors.ts` or the signal's reason.
+   * Submits one operation, or several as one signed request whose operations execute consecutively and are
+   * answered or refused together. Operations are encoded by `encodeOperation`; do not change the bytes before
+   * the promise settles. Rejects with an error from `errors.ts` or with the signal's reason.
    */
   submit(
     operations: Uint8Array | readonly Uint8Array[],
@@ -179,7 +183,7 @@ export class Client {
     });
   }
 
-  /** Rejects all that has not settled with {@link ClosedError}, and ends all connections. */
+  /** Rejects all pending submissions with {@link ClosedError}, and closes all connections. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -269,7 +273,7 @@ export class Client {
     };
   }
 
-  /** One link is enough where one reply is. */
+  /** Resolves {@link Client.reached} when enough links are up: a quorum for plain replies, otherwise one. */
   #checkReached(): void {
     const { replyScheme, faults } = this.#parts.cluster;
     const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
@@ -289,7 +293,8 @@ export class Client {
       const aggregate = (await this.#parts.proofs?.prove(reply, root, reply.aggregate)) ?? null;
       this.#session.verified(job, aggregate, now());
     } catch {
-      // The verifier is gone, as when it was closed before us. Not the replica's fault; deadlines still hold.
+      // The verifier failed, for example because it was closed before this client. The replica is not blamed,
+      // and the submission still ends at its deadline.
     }
   }
 
@@ -302,7 +307,7 @@ export class Client {
     else pending.reject(settlement.error);
   }
 
-  /** A timer that fires early does no harm, so one that is due by then will do. */
+  /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */
   #wake(at: Micros): void {
     if (this.#timerAt <= at) return;
     clearTimeout(this.#timer);
@@ -319,7 +324,7 @@ export class Client {
   }
 }
 
-/** Deadlines and patience count the time in which this process runs. */
+/** The clock for deadlines and retries. It counts only the time in which this process runs. */
 function now(): Micros {
   return runningMillis() * 1000;
 }

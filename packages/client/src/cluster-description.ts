@@ -9,7 +9,7 @@ import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { fromHex, toHex } from "./hex.ts";
 
-/** How a client reaches one replica, and how it knows that it has. */
+/** The address of a replica, and the fingerprint by which a client authenticates the replica. */
 export interface ReplicaAddress {
   readonly id: ReplicaId;
   /** DNS name or IP address. */
@@ -20,24 +20,24 @@ export interface ReplicaAddress {
 }
 
 /**
- * All that a client knows of a cluster beforehand, and all that it trusts. Derived from the genesis; as JSON, the cluster
- * is in hexadecimal and `faults` is `{ "kind", "n", "f", "c" }`.
+ * A client's trusted configuration of a cluster, derived from the genesis. In JSON, `cluster` is hexadecimal
+ * and `faults` is `{ "kind", "n", "f", "c" }`.
  */
 export interface ClusterDescription {
   /** SHA-256 of the genesis. */
   readonly cluster: Digest;
-  /** Number of the configuration: everything that is signed names it. */
+  /** Number of the configuration, which is part of every signed statement. */
   readonly configuration: number;
-  /** Replica i at place i. */
+  /** The replicas, indexed by id. */
   readonly replicas: readonly ReplicaAddress[];
   readonly faults: FaultModel;
-  /** What replies are proven with. */
+  /** The scheme and keys with which replies are verified. */
   readonly replyScheme: ReplyScheme;
-  /** For how many of a client's latest requests every replica keeps the reply. */
+  /** Number of a client's latest requests for which every replica keeps the reply. */
   readonly pipeline: number;
 }
 
-/** The description of a cluster is not one. The message names the field and what it must be. */
+/** A cluster description is invalid. The message names the field and the expected value. */
 export class ClusterDescriptionError extends Error {
   override readonly name = "ClusterDescriptionError";
 }
@@ -101,14 +101,14 @@ function readFaults(shape: Shape, replicaCount: number): FaultModel {
   return faults;
 }
 
-/** What proves a reply: one certificate of the group with these keys, or only as many equal replies as hold a correct one. */
+/** How a reply is verified: by one certificate under these keys, or (`plain`) by f + 1 matching replies. */
 export type ReplyScheme = SchemeKeys | { readonly kind: "plain" };
 
-/** Reads the scheme of a cluster with these faults. Whether the keys are keys is for the scheme to find out. */
+/** Reads the reply scheme for a fault model. The keys are validated later, when the scheme is opened. */
 function readReplyScheme(shape: Shape, faults: FaultModel): ReplyScheme {
   const kind = shape.choice("kind", ["threshold", "multisig", "list", "plain"]);
   if (kind === "plain") return { kind };
-  // Fewer signers could all be faulty, and more might never be there.
+  // The threshold must be f + 1: fewer signers could all be faulty, and more might be unavailable.
   const threshold = shape.integer("threshold", faults.oneCorrect, faults.oneCorrect);
   if (kind === "list") {
     return { kind, threshold, keys: shape.hexes("keys", PUBLIC_KEY_BYTES, LIST_SIGNERS_MAX) };

@@ -3,7 +3,7 @@ import type { ClusterDescription } from "./cluster-description.ts";
 import type { LinkPool } from "./link-pool.ts";
 import type { ProofVerifier } from "./proof-verifier.ts";
 
-/** What {@link connect} takes. Times in milliseconds. */
+/** Options of {@link connect}. Times are in milliseconds. */
 export interface ConnectOptions {
   readonly cluster: ClusterDescription;
   /**
@@ -12,9 +12,11 @@ export interface ConnectOptions {
    */
   readonly seed?: Uint8Array;
   /**
-   * Which replica proposes this client's commands: `"nearest"` by round trip, one by its number, or `"assigned"`: the one that
-   * the cluster has for this key. The nearest, unless clients share `links`. A client leaves one that fails, and, unless this is
-   * `"assigned"`, one that is slower than another. Without effect where one replica proposes everybody's commands.
+   * The replica that proposes this client's commands: `"nearest"` by round-trip time, a replica id, or
+   * `"assigned"`, the replica that the cluster has assigned to this key. The default is `"nearest"`, or
+   * `"assigned"` if `links` is given. A client always leaves a coordinator that fails. Unless this option is
+   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. The option has no effect
+   * in protocols in which one replica proposes all commands.
    */
   readonly coordinator?: ReplicaId | "nearest" | "assigned";
   /** Default for {@link SubmitOptions.deadlineMillis}: 30,000. */
@@ -22,15 +24,15 @@ export interface ConnectOptions {
   /** How long to try to reach the cluster before `connect` rejects: 10,000. */
   readonly connectMillis?: number;
   /**
-   * Whether `connect` waits until enough replicas for an answer are reached: true. Without that it resolves at once, and what is
-   * submitted waits for them until its deadline.
+   * Whether `connect` waits until enough replicas are connected to get a reply; true by default. If false,
+   * `connect` does not wait, and submissions wait for the replicas until their deadline.
    */
   readonly awaitReplicas?: boolean;
-  /** Requests under way at once, 8 or fewer if the cluster allows fewer. */
+  /** Maximum number of requests in flight: 8 by default, and never more than the cluster allows. */
   readonly pipeline?: number;
   /** Submissions that may wait for their turn: 1024. */
   readonly queueMax?: number;
-  /** How long to wait for a reply before trying harder for the first time: 1000. */
+  /** Time to wait for a reply before the first retry: 1000. */
   readonly retryMillis?: number;
   /** Longest time between two attempts: 8000. */
   readonly retryMaxMillis?: number;
@@ -38,15 +40,15 @@ export interface ConnectOptions {
   readonly proofs?: ProofVerifier;
   /** Connections, shared with other clients of this process. Without it, the client has its own. */
   readonly links?: Pick<LinkPool, "open">;
-  /** Told once if verifying proofs will be slow here. */
+  /** Called once with a warning if proof verification will be slow on this machine. */
   readonly log?: (line: string) => void;
 }
 
-/** Of one submission. */
+/** Options of one submission. */
 export interface SubmitOptions {
-  /** The promise settles by then, one way or another. In milliseconds from now. */
+  /** Time in milliseconds from now by which the promise resolves or rejects. */
   readonly deadlineMillis?: number;
-  /** Gives the submission up: the promise rejects with the signal's reason. */
+  /** Cancels the submission: the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -64,10 +66,10 @@ const DEFAULTS = {
   retryMaxMillis: 8000,
 } as const;
 
-/** Longest time that a timer holds. */
+/** Maximum delay that `setTimeout` supports. */
 const MILLIS_MAX = 2 ** 31 - 1;
 
-/** Fills in the defaults. Throws `RangeError` for what is not a positive number in range. */
+/** Fills in the defaults. Throws `RangeError` for an option that is out of range. */
 export function withDefaults(options: ConnectOptions): FullOptions {
   const pipeline = Math.min(whole(options, "pipeline"), options.cluster.pipeline);
   const { coordinator = options.links === undefined ? "nearest" : "assigned" } = options;
@@ -83,7 +85,7 @@ export function withDefaults(options: ConnectOptions): FullOptions {
   };
 }
 
-/** A time span that a caller gave. Throws `RangeError` unless it is positive and a timer can hold it. */
+/** Returns `millis`. Throws `RangeError` unless the value is positive and within the range of a timer. */
 export function checkMillis(name: string, millis: number): number {
   if (!(millis > 0 && millis <= MILLIS_MAX)) {
     throw new RangeError(`${name} must be above 0 and at most ${MILLIS_MAX}, not ${millis}`);

@@ -2,20 +2,25 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 
-/** Hints followed between two replies: then replicas that send a client in circles are no longer believed, and the retry steps go on. */
+/**
+ * Maximum number of redirects followed between two replies. Further hints are ignored, so that a redirect
+ * loop cannot hold up the retry steps.
+ */
 const HOPS_MAX = 3;
 
-/** Whom a client believes to coordinate it. Only a belief: a wrong one costs time, never safety. */
+/**
+ * Tracks which replica a client believes to be its coordinator. A wrong belief affects latency, never safety.
+ */
 export class Coordination {
   readonly #faults: FaultModel;
   readonly #hints = new Map<ReplicaId, ReplicaId>();
-  /** Whom each replica last said to serve nobody. */
+  /** For each replica, the coordinators that it last reported as away. */
   readonly #away = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
   #coordinator: ReplicaId | null = null;
   #wish: AssignRequest | null = null;
   #hops = 0;
   #wishes = 0;
-  /** Whether the wish leaves a coordinator that serves us. */
+  /** Whether the pending assignment request leaves a coordinator that still works. */
   #leavesServing = false;
   /** Replicas that say that clients may choose their coordinator. */
   readonly #choosable = new Set<ReplicaId>();
@@ -29,15 +34,16 @@ export class Coordination {
     return this.#coordinator;
   }
 
-  /** The wish for another coordinator that has had no answer yet, for replicas that have not got it. */
+  /** The pending assignment request, kept for resending until a reply arrives. */
   get wish(): AssignRequest | null {
     return this.#wish;
   }
 
   /**
-   * A replica names our coordinator. Believed at once from the one that we took for it, for who does not want us will
-   * not serve us, and otherwise when as many agree as hold a correct one. Not believed while a wish is under way:
-   * those who have not executed it name the one that we leave. True if the coordinator is another now.
+   * Handles a replica's hint that `named` is our coordinator, and returns true if the coordinator changed.
+   * The first hint is followed at once, and so is a hint from the current coordinator, which could refuse to
+   * serve us anyway. Other hints need f + 1 replicas that agree. Hints are not followed while an assignment
+   * request is pending, because replicas that have not executed that request still name the old coordinator.
    */
   hint(from: ReplicaId, named: ReplicaId): boolean {
     this.#hints.set(from, named);
@@ -55,27 +61,30 @@ export class Coordination {
     this.#away.set(from, new Set(away));
   }
 
-  /** Whether as many replicas say so as hold a correct one. */
+  /** Whether f + 1 replicas report that this coordinator is away. */
   isAway(replica: ReplicaId): boolean {
     let count = 0;
     for (const away of this.#away.values()) if (away.has(replica)) count += 1;
     return count >= this.#faults.oneCorrect;
   }
 
-  /** A replica says whether clients may choose. Where one replica proposes everything, they may not. */
+  /** Records whether a replica lets clients choose their coordinator. Protocols with one proposer do not. */
   hintChoice(from: ReplicaId, assigns: boolean): void {
     if (assigns) this.#choosable.add(from);
     else this.#choosable.delete(from);
   }
 
-  /** Whether it is worth wishing for this replica, though our coordinator serves us: its own word counts. */
+  /**
+   * Whether the client may move to this replica voluntarily: the replica itself reports that clients may
+   * choose, and is not away.
+   */
   mayChoose(replica: ReplicaId): boolean {
     return this.#choosable.has(replica) && !this.isAway(replica);
   }
 
   /**
-   * Whom to wish for: the next in ring order of those that may be asked, and of these one that may serve us if any does. The
-   * ring begins after our coordinator unless another place is given.
+   * Returns the next candidate for coordinator: the first replica in ring order after `after` that satisfies
+   * `may` and is not the current coordinator. Replicas that are not away are preferred.
    */
   successor(
     may: (replica: ReplicaId) => boolean,
@@ -87,19 +96,22 @@ export class Coordination {
     return asked.find((replica) => !this.isAway(replica)) ?? asked[0];
   }
 
-  /** Whether our coordinator is away, and there is one to wish for that is not. */
+  /** Whether our coordinator is away and a candidate exists that is not away. */
   mustLeave(may: (replica: ReplicaId) => boolean): boolean {
     if (this.#coordinator === null || !this.isAway(this.#coordinator)) return false;
     const next = this.successor(may);
     return next !== undefined && !this.isAway(next);
   }
 
-  /** Whether all have been wished for since the last reply: perhaps the cluster knows later nonces of ours than these. */
+  /**
+   * Whether n assignment requests were made since the last reply. If so, the cluster may have seen higher
+   * nonces from this client.
+   */
   get wishedInVain(): boolean {
     return this.#wishes >= this.#faults.n;
   }
 
-  /** Moves to the coordinator that the wish names. */
+  /** Records an assignment request and adopts the coordinator that the request names. */
   wishFor(wish: AssignRequest): void {
     this.#wish = wish;
     this.#coordinator = wish.coordinator;
@@ -108,13 +120,16 @@ export class Coordination {
     this.#hints.clear();
   }
 
-  /** The same for a coordinator that serves us: what it still answers says nothing of the wish. */
+  /**
+   * Like {@link wishFor}, when leaving a coordinator that still works. Replies to earlier requests then do
+   * not confirm the assignment.
+   */
   moveBy(wish: AssignRequest): void {
     this.wishFor(wish);
     this.#leavesServing = true;
   }
 
-  /** A reply came to the request of this timestamp: whatever was done helped. */
+  /** Resets the failover state, because the request with this timestamp was answered. */
   served(timestamp: number): void {
     const isLate = this.#leavesServing && this.#wish !== null && timestamp < this.#wish.nonce;
     if (!isLate) this.#wish = null;

@@ -6,7 +6,9 @@ import type { Links } from "./links.ts";
 /** How long links stay open for a trial of another coordinator, which begins with the next timed reply. */
 const SEEK_MICROS: Micros = 10_000_000;
 
-/** Whom a client would rather have than the coordinator that serves it: one that it was told to prefer, or a faster one. */
+/**
+ * Decides when a client leaves a working coordinator: for a replica given to `prefer`, or for a faster one.
+ */
 export class CoordinatorChoice {
   readonly #coordination: Coordination;
   readonly #links: Links;
@@ -35,7 +37,7 @@ export class CoordinatorChoice {
     this.#comparison?.crowded();
   }
 
-  /** A request that was sent then has its reply now. */
+  /** Records a reply to a request that was sent at `sentAt`, and acts on the comparison's advice. */
   answered(sentAt: Micros, now: Micros): void {
     const { coordinator } = this.#coordination;
     if (coordinator === null || this.#comparison === null) return;
@@ -45,7 +47,7 @@ export class CoordinatorChoice {
     else if (advice !== null) this.prefer(advice);
   }
 
-  /** Whom to move to now; null to stay. Said once. */
+  /** Returns the replica to move to now, or null to stay. Each preference is returned at most once. */
   take(): ReplicaId | null {
     const { coordinator } = this.#coordination;
     const next = this.#preferred;
@@ -66,28 +68,45 @@ export class CoordinatorChoice {
   }
 }
 
-/** Who answers faster and is not crowded is not compared with others: it would gain little, and a busy machine delays any answer. */
+/**
+ * Median latency above which other coordinators are tried. Below it a move gains little, and a busy machine
+ * causes similar delays, so only a crowded coordinator is compared.
+ */
 const SLOW: Micros = 500_000;
-/** Replies that are timed before a coordinator is judged, one after the other: what is slow for a moment is not slow. */
+/**
+ * Number of consecutive latency samples by which a coordinator is judged, so that a short spike is ignored.
+ */
 const SAMPLES = 3;
-/** So long passes after a comparison before the next one, and twice as long each time that the other was no better. */
+/**
+ * Minimum base interval between trials. The interval doubles after each trial that finds no faster
+ * coordinator.
+ */
 const REST_MIN: Micros = 30_000_000;
 const REST_MAX: Micros = 3_600_000_000;
-/** Who takes more than this part of the former coordinator's time is no better. */
+/**
+ * A new coordinator is kept only if its latency is below this fraction of the former coordinator's latency.
+ */
 const BETTER = 0.75;
 
-/** Whom to go to: one that was left before, or another that has not been compared lately. Null: stay. */
+/**
+ * The result of a comparison: the id of the former coordinator to return to, `"another"` to try a new
+ * coordinator, or null to stay.
+ */
 export type Advice = ReplicaId | "another" | null;
 
 /**
- * Compares coordinators by the time that their replies take (DQBFT 3.2.5, 3.2.6). One that is slow, though it answers, is left
- * for another by way of trial, and the faster of the two is kept. Where all are slow, as under load, trials become rare.
+ * Compares coordinators by reply latency (DQBFT 3.2.5, 3.2.6). If the coordinator answers slowly, the client
+ * tries another and keeps the faster of the two. If all coordinators are slow, as under load, trials become
+ * rare.
  */
 export class Comparison {
   readonly #random: Random;
   #coordinator: ReplicaId | null = null;
   #samples: Micros[] = [];
-  /** A request that was sent before is not timed: one at a time is, and none that went to another coordinator. */
+  /**
+   * Requests sent before this time are not sampled, so samples do not overlap and exclude requests that went
+   * to another coordinator.
+   */
   #since: Micros = 0;
   #tried: ReplicaId | null = null;
   #former: { readonly replica: ReplicaId; readonly took: Micros } | null = null;
@@ -105,19 +124,21 @@ export class Comparison {
     return this.#tried;
   }
 
-  /** The coordinator is left for another by way of trial. */
+  /** Starts a trial of `next`, and remembers the current coordinator's latency for the comparison. */
   try(next: ReplicaId): void {
     if (this.#coordinator !== null) this.#former = { replica: this.#coordinator, took: this.#took() };
     this.#coordinator = null;
     this.#tried = next;
   }
 
-  /** The coordinator has hardly any time left: another may be faster, though this one is not slow. */
+  /** Records that the coordinator reports high load, which allows a trial even if its latency is low. */
   crowded(): void {
     this.#crowded = true;
   }
 
-  /** A request that was sent then has its reply now. */
+  /**
+   * Records a reply to a request that was sent at `sentAt`, and advises whether to change the coordinator.
+   */
   answered(coordinator: ReplicaId, sentAt: Micros, now: Micros): Advice {
     if (coordinator !== this.#coordinator) return this.#meet(coordinator, now);
     if (sentAt < this.#since) return null;
@@ -125,12 +146,15 @@ export class Comparison {
     this.#samples.push(now - sentAt);
     if (this.#samples.length < SAMPLES) return null;
     const advice = this.#judge(now);
-    // Until there is another to go to, the latest replies count.
+    // Keep a sliding window of samples until another coordinator is available for a trial.
     this.#samples = advice === "another" ? this.#samples.slice(1) : [];
     return advice;
   }
 
-  /** The first reply of a coordinator is not timed: the assignment may have taken a part of it. */
+  /**
+   * Starts sampling a new coordinator. Its first reply is not sampled, because that latency may include the
+   * reassignment.
+   */
   #meet(coordinator: ReplicaId, now: Micros): null {
     if (coordinator !== this.#tried) this.#former = null;
     this.#coordinator = coordinator;
@@ -151,7 +175,7 @@ export class Comparison {
     return better ? null : former.replica;
   }
 
-  /** The median. */
+  /** The median of the latency samples. */
   #took(): Micros {
     const ascending = [...this.#samples].sort((a, b) => a - b);
     return ascending[Math.floor(ascending.length / 2)] ?? 0;

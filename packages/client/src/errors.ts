@@ -13,11 +13,11 @@ export class DeadlineError extends Error {
   }
 }
 
-/** The request is not taken, as this client itself or enough replicas for a correct one among them say. */
+/** The request was refused, either by this client's own checks or by f + 1 replicas. */
 export class RefusedError extends Error {
   override readonly name = "RefusedError";
   readonly code: RefusalCode;
-  /** Who said so; empty if this client did, before it sent anything. */
+  /** The replicas that refused; empty if this client refused the request before sending it. */
   readonly replicas: readonly ReplicaId[];
 
   constructor(code: RefusalCode, replicas: readonly ReplicaId[], detail: string = describeRefusal(code)) {
@@ -27,17 +27,20 @@ export class RefusedError extends Error {
   }
 }
 
-/** Later requests of this key have executed, and whether this one had is not known any more. Does another process use the key? */
+/**
+ * Later requests of this key have executed, and it is no longer known whether this request executed. Another
+ * process may be using the same key.
+ */
 export class SupersededError extends Error {
   override readonly name = "SupersededError";
 }
 
-/** As many requests as may wait are waiting already. Nothing was sent. */
+/** The queue of waiting requests is full, or the wait was too long. The operation had no effect. */
 export class OverloadedError extends Error {
   override readonly name = "OverloadedError";
 }
 
-/** The client was closed. What had been sent may have executed, or may yet. */
+/** The client was closed. Requests that were already sent may have executed, or may still execute. */
 export class ClosedError extends Error {
   override readonly name = "ClosedError";
 }

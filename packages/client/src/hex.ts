@@ -10,7 +10,7 @@ export function toHex(bytes: Uint8Array | Digest): string {
   return text;
 }
 
-/** The bytes of hexadecimal digits that were checked to be such. */
+/** Decodes hexadecimal digits. The caller must have validated the text. */
 export function fromHex(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length / 2);
   for (let i = 0; i < bytes.length; i += 1) bytes[i] = Number.parseInt(text.slice(i * 2, i * 2 + 2), 16);

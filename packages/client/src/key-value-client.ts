@@ -11,7 +11,10 @@ import { type Answered, call, type Submitter } from "./service-client.ts";
 
 const { Command, Query } = OperationKind;
 
-/** The built-in key-value service as calls. They reject as {@link Client.submit}, or with `OperationFailedError`. */
+/**
+ * Client of the built-in key-value service. Its methods reject like {@link Client.submit}, or with
+ * `OperationFailedError`.
+ */
 export class KeyValueClient {
   readonly #client: Submitter;
 

@@ -11,12 +11,15 @@ export interface Link {
   close(): void;
 }
 
-/** One TLS context for all pools of the process: a context takes milliseconds to make, and holds nothing of a cluster. */
+/**
+ * The TLS context shared by all pools of the process. Creating a context takes milliseconds, and a context
+ * holds no cluster-specific data.
+ */
 let context: SecureContext | undefined;
 
 /**
- * The connections of one process to a cluster, one per replica for every 256 clients: for a program that acts for
- * many, a connection for each would cost both ends a handshake, and every command a write and a read of its own.
+ * The connections of one process to a cluster, one per replica for every 256 clients. Without sharing, every
+ * client would cost both ends a handshake, and every command a separate write and read.
  */
 export class LinkPool {
   readonly #cluster: ClusterDescription;
@@ -26,7 +29,7 @@ export class LinkPool {
     this.#cluster = cluster;
   }
 
-  /** Null if there is no such replica. */
+  /** Attaches a client to a connection to the replica. Returns null if there is no such replica. */
   open(replica: ReplicaId, user: LinkUser): Link | null {
     const address = this.#cluster.replicas[replica];
     if (address === undefined) return null;

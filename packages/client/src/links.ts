@@ -49,9 +49,9 @@ export class Links {
   }
 
   /**
-   * Closes all links except the one to `only`, once that link has been up and sufficient for a second. Replicas have a limit on
-   * connections, and a spare link takes the place of another client's only link. `only` is null while more links are needed.
-   * Returns when to call again.
+   * Closes all links except the link to `only`, once that link has been up and sufficient for a second.
+   * Replicas limit their connections, so a spare link can displace another client's only link. `only` is null
+   * while more links are needed. Returns the time of the next call.
    */
   trim(only: ReplicaId | null, now: Micros): Micros {
     if (only === null || this.#states.size < 2 || !this.isUp(only) || this.#port.hangUp === undefined) {

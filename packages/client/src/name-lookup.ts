@@ -4,9 +4,9 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { Countdown } from "@destiny/crypto/time/running-time";
 
-/** How long the system may take to look a name up before we ask in other ways as well. */
+/** Time to wait for the system resolver before falling back to cached addresses or a direct lookup. */
 const PATIENCE_MILLIS = 500;
-/** For one question to one name server, which is asked twice. */
+/** Timeout of one DNS query. Each name server is tried twice. */
 const QUESTION_MILLIS = 1_000;
 const ADDRESSES_MAX = 16;
 
@@ -15,16 +15,20 @@ export type Lookup = (host: string) => Promise<readonly string[]>;
 
 /** Two ways to look a name up. */
 export interface LookupWays {
-  /** As every program of this machine does. */
+  /** The operating system's resolver. */
   readonly system: Lookup;
-  /** Not by the thread pool, where a few names whose server is silent keep all others waiting. */
+  /**
+   * A lookup that avoids `getaddrinfo`, where a few names with unresponsive servers can block the thread pool
+   * for all other names.
+   */
   readonly direct: Lookup;
   readonly patienceMillis: number;
 }
 
 /**
- * Looks names up such that no name waits for another one's server: the system is asked once at a time for each, and if it
- * takes long, the last known addresses do, or what the hosts file and the name servers say.
+ * Resolves host names so that one unresponsive name server does not delay other names. At most one system
+ * lookup per name is in flight. If that lookup is slow, the last known addresses are used, or else the hosts
+ * file and the name servers are queried directly.
  */
 export class NameLookup {
   readonly #ways: LookupWays;
@@ -42,7 +46,7 @@ export class NameLookup {
       const settled = (): void => late.stop();
       system.then(settled, settled);
     });
-    // Who cannot say it now could before: a name server that is down must not keep a link down.
+    // If the lookup fails, use the last known addresses: a name server outage must not keep a link down.
     const answer = await Promise.race([system, patience]).catch((error: unknown) => {
       if (this.#known.has(host)) return null;
       throw error;
@@ -65,7 +69,7 @@ export class NameLookup {
     try {
       return await Promise.any([system, direct]);
     } catch {
-      return system; // Its error says most.
+      return system; // The error of the system resolver is the most informative.
     }
   }
 
@@ -86,12 +90,12 @@ const names = new NameLookup({
   patienceMillis: PATIENCE_MILLIS,
 });
 
-/** The addresses of a host: a DNS name, or an IP address, which is its own. One list for the whole process. */
+/** Resolves a DNS name, with one cache for the whole process. An IP address is returned unchanged. */
 export async function findAddresses(host: string): Promise<readonly string[]> {
   return isIP(host) === 0 ? names.find(host) : [host];
 }
 
-/** What a hosts file says of a name. */
+/** Returns the addresses that the text of a hosts file lists for a name. */
 export function addressesInHosts(text: string, host: string): string[] {
   const wanted = host.toLowerCase();
   const lines = text.split(/\r?\n/).map((line) => line.replace(/#.*/, "").trim().toLowerCase().split(/\s+/));

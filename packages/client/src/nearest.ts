@@ -9,13 +9,18 @@ import type { ClusterDescription } from "./cluster-description.ts";
 import { type Link, LinkPool } from "./link-pool.ts";
 
 const SEED_BYTES = 32;
-/** Replicas that are asked at once. In a larger cluster they are spread over it, and one of them is near. */
+/** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
 const ASKED_MAX = 32;
-/** Whose round trip is longer by less is as near: nobody notices, and a busy machine delays any answer by as much. */
+/**
+ * Round-trip times that differ by at most this much count as equal. Users do not notice such a difference,
+ * and a busy machine causes similar delays.
+ */
 const AS_NEAR: Micros = 20_000;
-/** So long after the first answer the others are waited for: the handshakes of one client take their turns. */
+/**
+ * Time to wait for other replicas after the first answer, because one client's handshakes share a processor.
+ */
 const GRACE_MILLIS = 50;
-/** A replica counts as nearer than the coordinator if it is after so many measurements. */
+/** Number of measurements in which a replica must be nearer than the coordinator. */
 const MEASUREMENTS = 3;
 const MEASUREMENT_MILLIS = 5_000;
 
@@ -28,7 +33,7 @@ export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
   }
 }
 
-/** Asks the replicas, and chooses one of them for a client in this place. Undefined if none answers. */
+/** Probes the replicas and chooses a coordinator with {@link chooseFrom}. Undefined if no replica answers. */
 export async function drawNearest(
   cluster: ClusterDescription,
   signal: AbortSignal,
@@ -39,8 +44,9 @@ export async function drawNearest(
 }
 
 /**
- * Of the nearest replicas that are not crowded the first, so that clients in one place share batches: the fuller they are, the less a
- * command costs. If all are crowded, any of the nearest.
+ * Chooses the lowest id among the nearest replicas that are not crowded, so that clients in one location
+ * share batches; fuller batches cost less per command. If all the nearest replicas are crowded, chooses one
+ * of them at random.
  */
 export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
   const least = Math.min(...trips.values());
@@ -67,7 +73,7 @@ export async function findNearer(
       least.set(replica, Math.min(trip, least.get(replica) ?? trip));
     }
     const [first] = [...least].sort(([, a], [, b]) => a - b);
-    // Whoever does not answer is left for other reasons, by the session.
+    // If the coordinator does not answer, no replica is returned: the session handles failed coordinators.
     if (first === undefined || first[1] + AS_NEAR >= (least.get(coordinator) ?? 0)) return undefined;
     nearest = first[0];
   }
@@ -86,20 +92,20 @@ interface Survey {
   readonly cluster: ClusterDescription;
   readonly client: Digest;
   readonly replicas: readonly ReplicaId[];
-  /** Ends it. */
+  /** Ends the survey. */
   readonly signal: AbortSignal;
-  /** Ends it so long after the first answer. */
+  /** Ends the survey this long after the first answer. */
   readonly graceMillis?: number;
 }
 
-/** What replicas said to a hello. */
+/** The replicas' answers to a hello. */
 export interface Answers {
   /** How long each replica took to answer a hello; without those that did not answer. */
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
   readonly crowded: ReadonlySet<ReplicaId>;
 }
 
-/** Says hello to each replica, over connections of their own. */
+/** Sends a hello to each replica over a new connection, and measures the round-trip times. */
 async function ask(survey: Survey): Promise<Answers> {
   const { cluster, client, replicas, signal, graceMillis } = survey;
   const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });

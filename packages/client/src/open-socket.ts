@@ -1,17 +1,17 @@
 import { connect, isIPv6, type Socket } from "node:net";
 import { findAddresses, type Lookup } from "./name-lookup.ts";
 
-/** From one attempt to the next, while those before it go on (RFC 8305, 5). */
+/** Delay between the starts of concurrent connection attempts (RFC 8305, 5). */
 const STAGGER_MILLIS = 250;
 
-/** Whom to connect to. */
+/** The host and port to connect to. */
 export interface Target {
   /** DNS name or IP address. */
   readonly host: string;
   readonly port: number;
 }
 
-/** What a socket is opened with, replaced by tests alone. */
+/** The functions that resolve names and open sockets. Only tests replace them. */
 export interface SocketWays {
   readonly find: Lookup;
   readonly connect: (target: Target) => Socket;
@@ -20,9 +20,9 @@ export interface SocketWays {
 const WAYS: SocketWays = { find: findAddresses, connect: ({ host, port }) => connect({ host, port }) };
 
 /**
- * Opens a TCP connection by whichever address of the host answers first. Every address has until the signal aborts: none
- * is given up because the next one's turn has come, as Node does after 250 ms. Rejects with the first address's error, or
- * the signal's reason.
+ * Opens a TCP connection to the first address of the host that answers. Each attempt continues until the
+ * signal aborts, whereas Node abandons an attempt after 250 ms to start the next. Rejects with the first
+ * error that occurred, or with the signal's reason.
  */
 export async function openSocket(
   target: Target,
@@ -51,7 +51,10 @@ function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> 
   });
 }
 
-/** Attempts at one host's addresses, each begun a moment after the one before, or as soon as that has failed. */
+/**
+ * Connection attempts to the addresses of one host. Each attempt starts after a short delay, or as soon as an
+ * earlier attempt fails.
+ */
 class Attempts {
   readonly #waiting: string[];
   readonly #port: number;
@@ -68,13 +71,16 @@ class Attempts {
     this.#connect = connectTo;
   }
 
-  /** Begins. Gives the first socket that is connected, or the first error once all have failed. */
+  /**
+   * Starts the attempts. Calls `settle` with the first connected socket, or with the first error once all
+   * attempts have failed.
+   */
   run(settle: (outcome: Socket | Error) => void): void {
     this.#settle = settle;
     this.#next();
   }
 
-  /** Ends all attempts, and then tells. Nothing if they have ended. */
+  /** Aborts all attempts and then calls `tell`. Later calls do nothing. */
   end(tell: () => void): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -89,7 +95,7 @@ class Attempts {
     if (host === undefined) return;
     const socket = this.#connect({ host, port: this.#port });
     this.#underWay.add(socket);
-    // This listener stays: whoever gets the socket adds another a moment later.
+    // This listener is never removed, because the caller adds its own error listener only later.
     socket.on("error", (error) => this.#onError(socket, error));
     socket.once("connect", () => {
       this.#underWay.delete(socket);
@@ -107,7 +113,7 @@ class Attempts {
   }
 }
 
-/** The addresses by turns of IPv6 and IPv4, the system's first choice first (RFC 8305, 4). */
+/** Interleaves IPv6 and IPv4 addresses, starting with the system's first choice (RFC 8305, 4). */
 function byTurns(addresses: readonly string[]): string[] {
   const [first = ""] = addresses;
   const like = addresses.filter((address) => isIPv6(address) === isIPv6(first));

@@ -2,11 +2,11 @@ import type { Socket } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { openSocket, type Target } from "./open-socket.ts";
 
-/** How an attempt ends: by exactly one of these. */
+/** Callbacks for the outcome of a connection attempt. Exactly one of them is called. */
 export interface TlsOutcome {
-  /** The handshake is done. Called in the very event, since the socket's next one may be its end. */
+  /** Called synchronously when the handshake completes, because the socket's next event may be its close. */
   readonly secured: (socket: TLSSocket) => void;
-  /** `reached` says whether anybody had answered at all. */
+  /** `reached` is true if the TCP connection had been established. */
   readonly failed: (error: Error, reached: boolean) => void;
 }
 

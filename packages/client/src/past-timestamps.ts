@@ -2,8 +2,9 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 
 /**
- * The latest timestamp of this client that has executed, as replicas say: a client whose clock is behind goes on from there.
- * One replica alone could use up all timestamps with a word, so one counts that as many vouch for as hold a correct one.
+ * Collects the replicas' reports of this client's latest executed timestamp, so that a client whose clock is
+ * behind can continue from there. A timestamp is trusted only if f + 1 replicas report at least that value,
+ * because one faulty replica could otherwise exhaust the client's timestamps.
  */
 export class PastTimestamps {
   readonly #faults: FaultModel;
@@ -18,20 +19,20 @@ export class PastTimestamps {
     this.#said.set(from, Math.max(latest, this.#said.get(from) ?? 0));
   }
 
-  /** One that certainly has passed, the latest that is known; 0 while too few have spoken. */
+  /** The highest timestamp that f + 1 replicas report as passed; 0 until f + 1 replicas have reported. */
   get sure(): number {
     const descending = [...this.#said.values()].sort((a, b) => b - a);
     return descending[this.#faults.oneCorrect - 1] ?? 0;
   }
 
-  /** Whether somebody says that this timestamp has passed, and too few have spoken to know. */
+  /** Whether a replica reports this timestamp as passed while fewer than f + 1 replicas have reported. */
   doubts(timestamp: number): boolean {
     if (this.#said.size >= this.#faults.oneCorrect) return false;
     for (const latest of this.#said.values()) if (latest >= timestamp) return true;
     return false;
   }
 
-  /** Until when it is worth waiting for others to speak: a while from the first time that it was asked for. */
+  /** Returns the deadline for further reports, which is `span` after the first call. */
   patience(now: Micros, span: Micros): Micros {
     if (this.#askedUntil === Number.POSITIVE_INFINITY) this.#askedUntil = now + span;
     return this.#askedUntil;

@@ -7,12 +7,12 @@ import { openScheme } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import type { ClusterDescription } from "./cluster-description.ts";
 
-/** Proven statements that are remembered, the oldest dropped first: 200 bytes each. */
+/** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
 const PROVEN_MAX = 4096;
 
 /**
- * Looks at certificates of execution, at each statement once: all requests of an entry share one, and so may all clients
- * of a process share one verifier.
+ * Verifies execution certificates and caches the proven statements. All requests of an entry share one
+ * statement, so the clients of a process save work by sharing one verifier.
  */
 export class ProofVerifier {
   readonly #scheme: CertificateScheme;
@@ -26,8 +26,8 @@ export class ProofVerifier {
   }
 
   /**
-   * A certificate that proves the results of an entry: the given one if it holds, or one that was seen before, since a
-   * statement once proven stays so. Null if there is none.
+   * Returns a certificate that proves the results of an entry: a cached certificate for the same statement,
+   * or else `aggregate` if it is valid. Returns null if there is neither.
    */
   async prove(
     at: { readonly seq: SequenceNumber; readonly entry: number },
@@ -45,13 +45,13 @@ export class ProofVerifier {
     return this.#proven.get(name) ?? null;
   }
 
-  /** Whether the cluster certifies this state after this slot. */
+  /** Whether `aggregate` is a valid certificate for the state root `root` after slot `seq`. */
   isCheckpoint(seq: SequenceNumber, root: Digest, aggregate: Uint8Array): Promise<boolean> {
     const statement = checkpointStatement(this.#preamble, seq, root);
     return this.#verify(`${nameOf(statement)}${nameOf(aggregate)}`, statement, aggregate);
   }
 
-  /** One look for all who ask about the same at the same time. */
+  /** Concurrent calls for the same statement and certificate share one verification. */
   #verify(name: string, statement: Uint8Array, certificate: Uint8Array): Promise<boolean> {
     const asked = this.#underWay.get(name);
     if (asked !== undefined) return asked;
@@ -74,7 +74,7 @@ function nameOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
-/** A verifier, and the end of its threads. */
+/** A verifier and the function that stops its threads. */
 export interface OpenProofVerifier {
   /** Null for a cluster whose replies come without certificates. */
   readonly proofs: ProofVerifier | null;
@@ -82,8 +82,8 @@ export interface OpenProofVerifier {
 }
 
 /**
- * Opens what a cluster's proofs are verified with: for {@link ConnectOptions.proofs}, to share among clients. `log` is
- * told if that will be slow. Throws `ConfigurationError` for keys that are none.
+ * Opens a verifier for a cluster's proofs, which clients can share through {@link ConnectOptions.proofs}.
+ * `log` receives a warning if verification will be slow. Throws `ConfigurationError` for invalid keys.
  */
 export async function openProofVerifier(
   cluster: ClusterDescription,
@@ -101,7 +101,10 @@ export async function openProofVerifier(
   }
 }
 
-/** Has something verified: by the verifier that is given, or by one opened for this. Null where replies come without certificates. */
+/**
+ * Calls `verify` with the given verifier, or with a temporary one. Returns null if no verifier is given and
+ * the cluster's replies have no certificates.
+ */
 export async function withProofs<T>(
   cluster: ClusterDescription,
   given: ProofVerifier | undefined,

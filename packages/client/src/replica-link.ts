@@ -17,25 +17,31 @@ import { handshakeQueueOf } from "./handshake-queue.ts";
 import { openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
 
-/** Names the clients' protocol within TLS, so that a client never talks to another server, nor to the replicas' mesh. */
+/**
+ * ALPN name of the client protocol. It keeps a client from talking to another server or to the replicas'
+ * mesh.
+ */
 export const CLIENT_PROTOCOL = "destiny-client/1";
-/** The same with heartbeats and notices (`core/wire/client-link`). Spoken if both ends offer it. */
+/** The client protocol with heartbeats and notices (`core/wire/client-link`). Used if both ends offer it. */
 export const NOTICE_PROTOCOL = "destiny-client/2";
-/** What clients and replicas offer, the preferred one first. */
+/** The ALPN protocols that clients and replicas offer, in order of preference. */
 export const CLIENT_PROTOCOLS: readonly string[] = [NOTICE_PROTOCOL, CLIENT_PROTOCOL];
 
-/** From the first packet to the replica's welcome. */
+/** Timeout from the start of a connection attempt to the replica's welcome. */
 const GREETING_MILLIS = 5000;
 /** How often a client with nothing else to say sends a heartbeat, which the replica returns. */
 const HEARTBEAT_MILLIS = 2000;
-/** Heartbeats in a row after which a replica that sent nothing is given up. */
+/** Number of heartbeat intervals without data from the replica after which the connection is closed. */
 const SILENT_HEARTBEATS_MAX = 5;
 const REDIAL_MIN_MILLIS = 50;
 const REDIAL_MAX_MILLIS = 5000;
 
-/** What a link tells one of its users. */
+/** The events that a link reports to each of its clients. */
 export interface LinkEvents {
-  /** The replica proved its identity and welcomed this client, naming its coordinator. How long that took: one round trip. */
+  /**
+   * The replica proved its identity, welcomed this client and named the client's coordinator. `roundTrip` is
+   * the time from the hello to the welcome.
+   */
   up(replica: ReplicaId, coordinator: ReplicaId, roundTrip: Micros): void;
   /** The link broke, or could not be opened. It is tried again. */
   down(replica: ReplicaId, reason: Error): void;
@@ -65,8 +71,8 @@ interface Attachment {
 }
 
 /**
- * A connection to one replica for one client or many, made again whenever it breaks while anybody uses it. The replica is
- * known by its fingerprint.
+ * A connection to one replica, shared by one or more clients. The link reconnects while any client is
+ * attached. The replica is authenticated by its certificate's fingerprint.
  */
 export class ReplicaLink {
   readonly #options: LinkOptions;
@@ -106,7 +112,7 @@ export class ReplicaLink {
     else if (this.#users.size === 1 && this.#end === undefined) this.dial();
   }
 
-  /** Stops using it. The last user ends it. */
+  /** Detaches a client. The connection is closed when the last client detaches. */
   detach(client: Digest): void {
     this.#users.delete(client);
     if (this.#writer === undefined) this.#known.delete(client);
@@ -116,7 +122,7 @@ export class ReplicaLink {
     this.#end?.(new Error("nobody uses the link any more"));
   }
 
-  /** Whether nobody uses it. */
+  /** Whether no client is attached. */
   get idle(): boolean {
     return this.#users.size === 0;
   }
@@ -136,7 +142,7 @@ export class ReplicaLink {
     return this.#users.get(client)?.welcomed === true;
   }
 
-  /** The first attempt. Further ones follow by themselves. */
+  /** Starts a connection attempt. After a failure the link redials automatically. */
   dial(): void {
     const { clientHost, clientPort } = this.#options.address;
     this.#end = (reason) => this.#onClose(reason);
@@ -148,7 +154,7 @@ export class ReplicaLink {
     const options: ConnectionOptions = {
       secureContext: context,
       ALPNProtocols: [...CLIENT_PROTOCOLS],
-      // The certificate is its own authority. What counts is its fingerprint, below.
+      // The certificate is self-signed. `#greet` authenticates the replica by the certificate's fingerprint.
       rejectUnauthorized: false,
     };
     if (isIP(address.clientHost) === 0) options.servername = address.clientHost;
@@ -177,7 +183,10 @@ export class ReplicaLink {
     this.#greet(socket, fail);
   }
 
-  /** Sends a message of this client if the replica has welcomed it, and reads. */
+  /**
+   * Sends a client's message. The message is dropped if the replica has not welcomed the client or is not
+   * reading.
+   */
   send(client: Digest, message: Uint8Array): void {
     if (!this.isUp(client)) return;
     this.#hasSpoken = true;
@@ -209,7 +218,7 @@ export class ReplicaLink {
     });
     socket.on("data", (chunk: Buffer) => {
       this.#silentHeartbeats = 0;
-      // Plain bytes: a Buffer's slice would be a view where a copy is meant.
+      // Convert to a plain Uint8Array, because `Buffer.slice` returns a view where a copy is needed.
       const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
@@ -221,7 +230,10 @@ export class ReplicaLink {
     for (const attachment of this.#users.values()) this.#hello(attachment);
   }
 
-  /** Silence is counted in heartbeats, not by the clock: while this process does not run, nobody can be heard. */
+  /**
+   * Sends a heartbeat if needed, and closes a silent connection. Silence is counted in heartbeats rather than
+   * by the clock, so that a pause of this process does not count against the replica.
+   */
   #beat(fail: (error: Error) => void): void {
     this.#silentHeartbeats += 1;
     if (this.#silentHeartbeats > SILENT_HEARTBEATS_MAX) return fail(new Error("the replica is silent"));
@@ -240,7 +252,7 @@ export class ReplicaLink {
     const attachment = this.#users.get(message.client);
     if (attachment?.welcomed === true) return attachment.user.events.message(address.id, message);
     if (message.type === "refusal") return this.#onRefusal(message, fail);
-    // A reply to a client that is gone is nobody's fault.
+    // A reply to a detached client is ignored. Only a reply before the first welcome is a protocol error.
     if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
   }
 
@@ -280,7 +292,8 @@ export class ReplicaLink {
       const roundTrip = (performance.now() - greeted.greetedAt) * 1000;
       return greeted.user.events.up(address.id, coordinator, roundTrip);
     }
-    // One that nobody asked for is a new hint, where it is clear for whom.
+    // An unsolicited welcome is a new coordinator hint. It names no client, so it is used only if exactly one
+    // client is attached.
     const [only] = this.#users.values();
     if (this.#users.size === 1) only?.user.events.up(address.id, coordinator, 0);
   }
@@ -300,7 +313,7 @@ export class ReplicaLink {
     if (this.#users.size === 0) return;
     const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
     this.#failures += 1;
-    // Half to all of the span, so that clients do not come back in step.
+    // The delay is random, from half to all of the span, so that clients do not reconnect simultaneously.
     const redial = (): void => {
       this.#timer = undefined;
       this.dial();

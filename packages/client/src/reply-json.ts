@@ -28,7 +28,7 @@ export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
   };
 }
 
-/** A reply as somebody claims it to be, from what `JSON.parse` gave: `verifyReply` tells. Throws `ShapeError`. */
+/** Reads an unverified reply from parsed JSON; `verifyReply` verifies it. Throws `ShapeError`. */
 export function replyFromJson(json: unknown): VerifiedReply {
   const shape = new Shape("the reply", json);
   const proof = shape.field("proof");
@@ -53,7 +53,10 @@ function readOutcomes(shape: Shape): Outcome[] {
   return results.map((result) => decodeOutcome(fromHex(result)));
 }
 
-/** The message that a replica would send to claim what the reply says. Nothing of a claimed proof stands in for the reply's own fields. */
+/**
+ * Rebuilds the replica's message from a reply and its proof. Fields are copied by name, so extra properties
+ * of an untrusted proof cannot override the reply's own fields.
+ */
 export function claimOf(reply: VerifiedReply, proof: ReplyProof): ProvenReply {
   const { client, timestamp, seq, entry, outcomes } = reply;
   const { aggregate, index, count, path } = proof;

@@ -7,7 +7,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { Timestamps } from "./timestamps.ts";
 
-/** Makes what a client signs, each with a timestamp or nonce above all before it. */
+/** Signs a client's requests and assignment requests, with strictly increasing timestamps and nonces. */
 export class RequestSigner {
   /** The client's public key, which is its name. */
   readonly client: Digest;
@@ -29,7 +29,7 @@ export class RequestSigner {
     );
   }
 
-  /** The wish to be served by this coordinator (DQBFT 3.2.6). */
+  /** Signs a request to assign this client to `coordinator` (DQBFT 3.2.6). */
   assign(coordinator: ReplicaId): AssignRequest {
     const nonce = this.timestamps.next();
     const signature = this.#key.sign(assignStatement(this.#preamble, coordinator, nonce));

@@ -2,14 +2,14 @@ import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
 import { runningMillis } from "@destiny/crypto/time/running-time";
 
-/** What may wait for a replica that does not read. Above, messages are dropped: the session sends again. */
+/** Maximum bytes buffered for a replica. Further messages are dropped, and the session resends them. */
 const BACKLOG_BYTES_MAX = 16_777_216;
 /** A message above this length costs a replica much time to read, so it is repeated rarely: a slow replica would get slower. */
 const LARGE_BYTES = 65_536;
 /** Least time between two copies of a large message on one connection, unless the replica has refused a request as busy. */
 const REPEAT_MILLIS = 5_000;
 
-/** Writes the messages of one connection. All messages of one turn go out in one write. */
+/** Writes the messages of one connection. All messages of one event-loop turn go out in one write. */
 export class RequestWriter {
   readonly #socket: Writable;
   /** Messages that the operating system has not taken yet. */
@@ -40,7 +40,7 @@ export class RequestWriter {
     this.#largeSentAt = new WeakMap();
   }
 
-  /** Writes a message in any case. */
+  /** Writes a message without the checks of {@link offer}. */
   write(message: Uint8Array): void {
     this.#leavingBytes += message.length;
     if (this.#leaving.push(message) === 1) setImmediate(() => this.#flush());

@@ -1,24 +1,27 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 
-/** What a session does, one step after the other, while its oldest request has no reply. */
+/** The escalating steps that a session takes while its oldest request has no reply. */
 export const RetryStep = {
   /** Sent to the coordinator; waiting. */
   Wait: 0,
   /** Sent to the coordinator again. */
   Resend: 1,
-  /** Sent to every replica: those that know the reply give it, the others watch that it gets ordered. */
+  /**
+   * Sent to every replica. A replica that has the reply sends it; the others monitor that the request gets
+   * ordered.
+   */
   Broadcast: 2,
-  /** From here on: asked for another coordinator, the next one at each step. */
+  /** This step and each later step request assignment to the next coordinator. */
   Reassign: 3,
 } as const;
 
 const DOUBLINGS_MAX = 32;
 
 /**
- * When to take the next step: after `retryMicros` twice, then twice as long each time, up to `retryMaxMicros`. Only time with
- * something under way counts, and only a reply begins the steps anew: submissions that give up sooner than the first step still
- * add up.
+ * Times the retry steps. The first two steps last `retryMicros` each; then the delay doubles, up to
+ * `retryMaxMicros`. The timer runs only while a request is in flight, and only a reply resets the steps, so
+ * the waiting times of submissions with short deadlines add up.
  */
 export class RetrySchedule {
   readonly #retryMicros: Micros;
@@ -42,7 +45,7 @@ export class RetrySchedule {
     return this.#at;
   }
 
-  /** Counts time while something is under way. */
+  /** Runs the timer while a request is in flight, and pauses the timer otherwise. */
   run(underWay: boolean, now: Micros): void {
     if (underWay && this.#at === Number.POSITIVE_INFINITY) this.#at = now + this.#left;
     if (underWay || this.#at === Number.POSITIVE_INFINITY) return;
@@ -50,14 +53,14 @@ export class RetrySchedule {
     this.#at = Number.POSITIVE_INFINITY;
   }
 
-  /** Takes the next step, or the given one if that is later. */
+  /** Moves to the next step, or to step `least` if that is later. Returns the new step. */
   advance(now: Micros, least = 0): number {
     this.#step = Math.max(this.#step + 1, least);
     this.#wait(now);
     return this.#step;
   }
 
-  /** Gives the present step its full time again. */
+  /** Restarts the timer of the current step. */
   again(now: Micros): void {
     this.#wait(now);
   }
@@ -77,10 +80,13 @@ export class RetrySchedule {
 
 const FIRST_MICROS = 20_000;
 const MAX_MICROS = 2_000_000;
-/** Pauses that buy the coordinator time before the session takes its next retry step: one that is busy for ever is as good as dead. */
+/**
+ * Number of pauses that postpone the next retry step. After that many, a busy coordinator is treated like a
+ * failed one.
+ */
 const PATIENCE = 4;
 
-/** How long to hold back while the coordinator is busy: twice as long each time, with jitter so that clients spread. */
+/** Exponential backoff with jitter, used while the coordinator refuses requests as busy. */
 export class BusyPause {
   readonly #random: Random;
   #span: Micros = FIRST_MICROS;
@@ -91,7 +97,7 @@ export class BusyPause {
     this.#random = new Random(seed);
   }
 
-  /** When to go on; infinity if there is no pause. */
+  /** End of the current pause; infinity if there is no pause. */
   get until(): Micros {
     return this.#until;
   }
@@ -100,7 +106,7 @@ export class BusyPause {
     return this.#until !== Number.POSITIVE_INFINITY;
   }
 
-  /** Starts a pause unless one is under way. True if the coordinator deserves more time. */
+  /** Starts a pause unless one is active. Returns true if the next retry step should be postponed. */
   begin(now: Micros): boolean {
     if (this.active) return false;
     this.#until = now + Math.ceil(this.#span * (0.5 + this.#random.below(512) / 1024));
@@ -109,7 +115,7 @@ export class BusyPause {
     return this.#pauses <= PATIENCE;
   }
 
-  /** The time is up. */
+  /** Ends the current pause. */
   end(): void {
     this.#until = Number.POSITIVE_INFINITY;
   }

@@ -5,12 +5,12 @@ import type { Client } from "./client.ts";
 import type { SubmitOptions } from "./connect-options.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
-/** A command or query executed, and failed the same at every replica. The state is as if it had not been. */
+/** A command or query was executed and failed in the same way at every replica. The state is unchanged. */
 export class OperationFailedError extends Error {
   override readonly name = "OperationFailedError";
   readonly code: OutcomeCode;
 
-  /** `text` is what the service said when it threw. */
+  /** `text` is the message of the error that the service threw. */
   constructor(code: OutcomeCode, text?: string) {
     super(
       text ??
@@ -21,18 +21,18 @@ export class OperationFailedError extends Error {
   }
 }
 
-/** What a call gave, with the reply that says so. */
+/** The decoded result of a call, and the verified reply that contains the result. */
 export interface Answered<T> {
   readonly value: T;
   readonly reply: VerifiedReply;
 }
 
-/** What submits: a {@link Client}, or what stands for one. */
+/** A {@link Client}, or any object with the same `submit` method. */
 export type Submitter = Pick<Client, "submit">;
 
 type Name<Functions> = keyof Functions & string;
 type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown ? Args : never;
-/** As `DefinedService.decode` has it: what the function returns, and null for nothing. */
+/** The type that `DefinedService.decode` returns: the function's result, with null in place of undefined. */
 type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
 type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
 
@@ -43,14 +43,17 @@ export interface ServiceClient<Commands, Queries> {
     name: N,
     ...args: Arguments<Commands[N]>
   ): Promise<Answered<Answer<Commands[N]>>>;
-  /** Asks a query. It is ordered like a command: it sees all that was answered before it was asked. */
+  /**
+   * Runs a query. A query is ordered like a command, so it sees the effects of all commands that were
+   * answered before the call.
+   */
   query<N extends Name<Queries>>(
     name: N,
     ...args: Arguments<Queries[N]>
   ): Promise<Answered<Answer<Queries[N]>>>;
 }
 
-/** Speaks to a service in its own words. The options hold for every call. */
+/** Creates a typed client for the commands and queries of a service. The options apply to every call. */
 export function serviceClient<Commands, Queries>(
   client: Submitter,
   service: DefinedService<Commands, Queries>,

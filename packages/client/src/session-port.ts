@@ -10,7 +10,7 @@ export type Settlement =
   | { readonly ok: true; readonly reply: VerifiedReply }
   | { readonly ok: false; readonly error: unknown };
 
-/** A proof to look at. The session gets it back with the answer, {@link Session.verified}. */
+/** A reply proof to verify. The driver passes the job back to {@link Session.verified} with the result. */
 export interface ProofJob {
   readonly submission: Submission;
   readonly from: ReplicaId;
@@ -19,34 +19,39 @@ export interface ProofJob {
   readonly root: Digest;
 }
 
-/** What a session asks of its driver. Nothing here may call back into the session before it returns. */
+/** The operations that a session needs from its driver. No method may call the session synchronously. */
 export interface SessionPort {
-  /** Opens a link and keeps it open, redialling for ever. Once asked, asking again changes nothing. */
+  /** Opens a link and redials whenever the link breaks. Repeated calls have no effect. */
   dial(replica: ReplicaId): void;
   /** Closes a link that is not needed; it may be dialled again. Absent where links are shared and stay open. */
   readonly hangUp?: ((replica: ReplicaId) => void) | undefined;
   /** Hands a message to a link that is up. It may be lost. */
   send(replica: ReplicaId, message: Uint8Array): void;
-  /** Has the certificate verified, off the event loop. */
+  /** Starts verification of the job's certificate, off the event loop. */
   verify(job: ProofJob): void;
-  /** Exactly once for every ticket. */
+  /** Reports the outcome of a submission. Called exactly once for every ticket. */
   settle(ticket: number, settlement: Settlement): void;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
-  /** A replica sent what no correct one sends. */
+  /** Reports that a replica sent a message that no correct replica would send. */
   report(replica: ReplicaId, misbehaviour: Misbehaviour): void;
 }
 
-/** What a session must know. Times in microseconds. */
+/** Options of a session. Times are in microseconds. */
 export interface SessionOptions {
   readonly faults: FaultModel;
-  /** Whether replies come without certificates, from every replica: then it takes links to all from the start. */
+  /**
+   * Whether every replica replies without a certificate. If so, the session dials all replicas at the start.
+   */
   readonly plainReplies: boolean;
-  /** Whom to ask first who our coordinator is. */
+  /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;
   /** Whether to leave a coordinator that serves us, if another one is faster. */
   readonly leavesSlow: boolean;
-  /** Requests under way at once, counted from the oldest unanswered one. Not above what replicas keep replies for. */
+  /**
+   * Maximum number of requests in flight, counted from the oldest unanswered request. Must not exceed the
+   * number of replies that replicas keep for a client.
+   */
   readonly pipeline: number;
   /** Submissions that may wait for their turn, at least one. */
   readonly queueMax: number;

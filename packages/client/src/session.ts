@@ -25,9 +25,12 @@ import { Submissions } from "./submissions.ts";
 import { type ReplyProof, toVerifiedReply } from "./verified-reply.ts";
 
 /**
- * A client's side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) without IO: it is told what happens and when, and
- * asks its {@link SessionPort} for what it wants. It believes nobody: a reply counts if a certificate proves it, or if
- * as many replicas sent it as hold a correct one; anything else only makes it try elsewhere.
+ * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
+ * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
+ * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries
+ * according to the {@link RetrySchedule}. `receive` passes a reply with a certificate to the port for
+ * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate
+ * or from f + 1 replicas that agree.
  */
 export class Session {
   readonly #options: SessionOptions;
@@ -40,7 +43,7 @@ export class Session {
   readonly #pause: BusyPause;
   readonly #past: PastTimestamps;
   readonly #choice: CoordinatorChoice;
-  /** When to ask every replica if the first one has not answered; infinity once anybody has. */
+  /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
   #greetedBy: Micros = Number.POSITIVE_INFINITY;
   #closed = false;
 
@@ -58,7 +61,7 @@ export class Session {
     this.#choice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
   }
 
-  /** Whom this client takes for its coordinator; null until a replica was asked. */
+  /** The replica that this client believes to be its coordinator; null until a replica has named one. */
   get coordinator(): ReplicaId | null {
     return this.#coordination.coordinator;
   }
@@ -71,21 +74,27 @@ export class Session {
     this.#advance(now);
   }
 
-  /** Has this replica coordinate us, where clients may choose. What is under way is answered all the same. */
+  /**
+   * Asks to move to this coordinator, if the protocol lets clients choose. Requests in flight are still
+   * answered.
+   */
   prefer(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#choice.prefer(replica);
     this.#advance(now);
   }
 
-  /** Takes a submission over. Whatever becomes of it comes through {@link SessionPort.settle}, perhaps at once. */
+  /**
+   * Queues a submission. The outcome is reported through {@link SessionPort.settle}, possibly during this
+   * call.
+   */
   submit(submission: Submission, now: Micros): void {
     if (this.#closed) return this.#submissions.refuse(submission, new ClosedError("the client is closed"));
     this.#submissions.enqueue(submission);
     this.#advance(now);
   }
 
-  /** Gives a submission up, for the caller's reason. Nothing if it has settled. */
+  /** Rejects a submission with `reason`. Does nothing if the submission has already settled. */
   cancel(ticket: number, reason: unknown, now: Micros): void {
     const submission = this.#submissions.byTicket(ticket);
     if (submission === undefined) return;
@@ -112,7 +121,10 @@ export class Session {
     this.#advance(now);
   }
 
-  /** The replica says which of our timestamps have passed. Where its word alone makes ours late, the others are asked. */
+  /**
+   * Handles a replica's notice, which includes this client's latest used timestamp. If fewer than f + 1
+   * replicas have reported and one says that our next timestamp is used, the other replicas are asked too.
+   */
   notice(replica: ReplicaId, { latest, assigns, crowded }: Notice, now: Micros): void {
     if (this.#closed) return;
     this.#coordination.hintChoice(replica, assigns);
@@ -137,12 +149,12 @@ export class Session {
     if (this.#closed) return;
     const submission = this.#submissions.byTimestamp(reply.timestamp);
     if (reply.client !== this.#signer.client) this.#port.report(replica, Misbehaviour.NotForUs);
-    // Replies to what has settled are no fault: more than one replica answers.
+    // A reply to a settled submission is not misbehaviour, because several replicas may answer.
     else if (submission !== undefined) this.#onReply(replica, reply, submission, now);
     this.#advance(now);
   }
 
-  /** The answer to {@link SessionPort.verify}: a certificate that proves the root, or null. */
+  /** Handles the result of {@link SessionPort.verify}: a certificate that proves the root, or null. */
   verified(job: ProofJob, aggregate: Uint8Array | null, now: Micros): void {
     if (this.#closed) return;
     job.submission.proofsUnderWay -= 1;
@@ -154,7 +166,7 @@ export class Session {
     this.#advance(now);
   }
 
-  /** Time has come to the moment that {@link SessionPort.wake} asked for. Early or spare calls do no harm. */
+  /** Handles the timer requested by {@link SessionPort.wake}. Early or extra calls are harmless. */
   tick(now: Micros): void {
     if (this.#closed) return;
     this.#submissions.expire(now, this.#links.up(), this.coordinator);
@@ -198,7 +210,7 @@ export class Session {
     if (code === RefusalCode.NoHome) return this.#onNoHome(from, refusal.away ?? [], now);
     const agreeing = submission.refuse(from, code);
     if (code === RefusalCode.Busy) return this.#onBusy(from, now);
-    // One replica's word is nothing. If others say the same, they will when asked.
+    // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
     if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
     // Anybody can send a forgery with our key and timestamp. Its refusal says nothing about the request that we signed.
     if (code === RefusalCode.BadSignature) return this.#goAround(now);
@@ -207,7 +219,10 @@ export class Session {
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }
 
-  /** A large reply can still be on its way from the coordinator, or being verified, when other replicas have forgotten it. */
+  /**
+   * Whether a reply may still be accepted. A large reply can be in transit from the coordinator, or being
+   * verified, after other replicas have discarded their copies.
+   */
   #mayStillBeAnswered({ proofsUnderWay, refusals }: Submission): boolean {
     const { coordinator } = this;
     if (proofsUnderWay > 0) return true;
@@ -215,9 +230,10 @@ export class Session {
   }
 
   /**
-   * Whether a correct replica's refusal says that a request has not executed and never will, so that the same operations
-   * under a new timestamp execute once at most. `TimestampUsed` does so only for the last request that we signed:
-   * had it executed, it would be the client's latest, for which replicas send the reply or `Expired`.
+   * Whether a correct replica's refusal proves that a request has not executed and never will, so that
+   * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
+   * only for the last request that we signed: if that request had executed, it would be the client's latest,
+   * for which replicas send the reply or `Expired`.
    */
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;
@@ -225,7 +241,7 @@ export class Session {
   }
 
   #signAgain(submission: Submission): void {
-    // Replicas that do not say which timestamps have passed leave us to guess.
+    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
     if (this.#past.sure < submission.timestamp) this.#signer.timestamps.leap();
     this.#submissions.sign(submission, this.#signer);
     this.#dispatch(submission);
@@ -235,7 +251,10 @@ export class Session {
     if (from === this.coordinator && this.#pause.begin(now)) this.#schedule.again(now);
   }
 
-  /** A coordinator that enough replicas say is away is left at once, if there is one that is not (dqbft.md H25). */
+  /**
+   * Reassigns the client at once if f + 1 replicas report that its coordinator is away and another
+   * coordinator is available (dqbft.md H25). Otherwise broadcasts the requests.
+   */
   #onNoHome(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
     this.#coordination.hintAway(from, away);
     if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#goAround(now);
@@ -243,7 +262,10 @@ export class Session {
     this.#reassign();
   }
 
-  /** True if the coordinator is another now, and has got everything if there is a link to it. */
+  /**
+   * Handles a replica's hint that `named` is our coordinator. Returns true if the coordinator changed; the
+   * requests in flight are then sent to the new coordinator if its link is up.
+   */
   #onHint(from: ReplicaId, named: ReplicaId, now: Micros): boolean {
     if (named >= this.#options.faults.n) {
       this.#port.report(from, Misbehaviour.BadFrame);
@@ -272,7 +294,7 @@ export class Session {
     this.#submissions.settle(submission, { ok: true, reply: toVerifiedReply(reply, proof) });
   }
 
-  /** Leaves a coordinator that serves us for one that we prefer. What is under way is answered all the same. */
+  /** Moves from a working coordinator to a preferred one. Requests in flight are still answered. */
   #moveTo(next: ReplicaId): void {
     const assign = this.#signer.assign(next);
     this.#coordination.moveBy(assign);
@@ -288,7 +310,7 @@ export class Session {
     else this.#reassign();
   }
 
-  /** The coordinator cannot be reached or refuses: no use in waiting before all are asked. */
+  /** Skips ahead to the broadcast step, because the coordinator is unreachable or a request was refused. */
   #goAround(now: Micros): void {
     if (this.#schedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
     this.#schedule.advance(now, RetryStep.Broadcast);
@@ -300,18 +322,22 @@ export class Session {
     for (const replica of this.#links.up()) this.#sendAllTo(replica);
   }
 
-  /** Wishes for the next coordinator that we could talk to. */
+  /** Requests assignment to the next reachable coordinator, and broadcasts the requests in flight. */
   #reassign(): void {
     const next = this.#coordination.successor((replica) => this.#links.isUp(replica));
     if (next !== undefined) {
-      // Nonces come from the clock, which may have been set back since the last wish that the cluster knows.
+      // Nonces come from the clock, which may have been set back since the last assignment request that the
+      // cluster executed.
       if (this.#coordination.wishedInVain) this.#signer.timestamps.leap();
       this.#coordination.wishFor(this.#signer.assign(next));
     }
     this.#broadcast();
   }
 
-  /** Everything under way, oldest first, for a coordinator must not see a later request before an earlier one. */
+  /**
+   * Sends the pending assignment request and all requests in flight to a replica. Requests go oldest first,
+   * because a coordinator must receive them in timestamp order.
+   */
   #sendAllTo(replica: ReplicaId): void {
     if (!this.#links.isUp(replica)) return;
     const { wish } = this.#coordination;
@@ -329,7 +355,9 @@ export class Session {
     }
   }
 
-  /** Sends what may be sent, and asks to be woken for what comes next. Ends every event. */
+  /**
+   * Signs and sends the submissions that may be sent now, and sets the timer. Runs at the end of an event.
+   */
   #advance(now: Micros): void {
     if (this.#signer.timestamps.exhausted) this.#giveUpKey();
     const signs = this.#mayNotSignUntil(now);
@@ -358,8 +386,9 @@ export class Session {
   }
 
   /**
-   * While it is open whether our clock is behind, nothing is signed, for a moment: an old timestamp would be refused, or be
-   * that of an equal request long ago, whose reply would be taken for this one's.
+   * Returns the time until which signing is suspended. The session waits briefly while it is unknown whether
+   * our clock is behind: a reused timestamp would be refused, or would match an identical old request, whose
+   * reply would be mistaken for the new reply.
    */
   #mayNotSignUntil(now: Micros): Micros {
     const open = this.#past.doubts(this.#signer.timestamps.upcoming);

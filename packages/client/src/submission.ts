@@ -3,19 +3,22 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import type { RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 
-/** One submission on its way: what was asked, the request that carries it now, and what replicas said of that. */
+/**
+ * The state of one pending submission: its operations, the signed request that currently carries them, and
+ * the replicas' responses to that request.
+ */
 export class Submission {
   readonly ticket: number;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
-  /** Place among all requests that this client signed; meaningless before it is signed. */
+  /** Index of the request among all requests that this client has signed. Not valid before signing. */
   place = 0;
   /** The signed request, framed as a message; null while the submission waits for its turn. */
   message: Uint8Array | null = null;
   timestamp = 0;
-  /** When it was first sent. */
+  /** Time at which the submission was first sent. */
   sentAt: Micros = 0;
-  /** Proofs of replies that are being verified. */
+  /** Number of reply proofs that are being verified. */
   proofsUnderWay = 0;
   readonly #refusals = new Map<ReplicaId, RefusalCode>();
   readonly #plain = new Map<ReplicaId, Digest>();
@@ -27,7 +30,7 @@ export class Submission {
     this.deadline = deadline;
   }
 
-  /** Goes out as this request from now on. What was said of an earlier one is void. */
+  /** Sets the signed request that carries this submission, and discards responses to any earlier request. */
   sign(request: Request, place: number): void {
     this.message = encodeClientMessage({ type: "submit", request });
     this.timestamp = request.timestamp;
@@ -37,7 +40,7 @@ export class Submission {
     this.#proofsFrom.clear();
   }
 
-  /** Counts a replica's latest refusal, and gives all whose latest is the same. */
+  /** Records a replica's latest refusal. Returns all replicas whose latest refusal has the same code. */
   refuse(from: ReplicaId, code: RefusalCode): ReplicaId[] {
     this.#refusals.set(from, code);
     return [...this.#refusals].filter(([, said]) => said === code).map(([replica]) => replica);
@@ -48,7 +51,10 @@ export class Submission {
     return this.#refusals;
   }
 
-  /** Counts a replica's only plain reply, by its digest, and gives how many sent the same. */
+  /**
+   * Records the digest of a replica's first plain reply. Returns how many replicas sent that digest, or 0 if
+   * this replica sent a different reply before.
+   */
   reply(from: ReplicaId, digest: Digest): number {
     if (!this.#plain.has(from)) this.#plain.set(from, digest);
     let count = 0;
@@ -56,7 +62,9 @@ export class Submission {
     return this.#plain.get(from) === digest ? count : 0;
   }
 
-  /** Whether this replica may have a proof looked at: one each, so that forgers cost little. */
+  /**
+   * Returns true only for the first proof from each replica, which bounds the work that forged proofs cause.
+   */
   admitProof(from: ReplicaId): boolean {
     if (this.#proofsFrom.has(from)) return false;
     this.#proofsFrom.add(from);

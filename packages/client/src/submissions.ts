@@ -6,7 +6,7 @@ import type { RequestSigner } from "./request-signer.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 
-/** What a request has beside its operations: client, timestamp, count and signature. */
+/** Bytes of a request besides its operations: client, timestamp, count and signature. */
 const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
 
 /** All submissions that have not settled: those under way, which are signed, and those that wait for their turn. */
@@ -26,17 +26,17 @@ export class Submissions {
     this.#port = port;
   }
 
-  /** Whether anything is signed and has no reply. */
+  /** Whether any signed request has no reply yet. */
   get underWay(): boolean {
     return this.#signed.size > 0;
   }
 
-  /** No submission is due before this. */
+  /** A lower bound on the deadlines of all submissions. */
   get deadline(): Micros {
     return this.#deadline;
   }
 
-  /** Those under way, oldest first. */
+  /** The submissions in flight, oldest first. */
   signed(): Iterable<Submission> {
     return this.#signed.values();
   }
@@ -58,12 +58,12 @@ export class Submissions {
     return oldest === submission;
   }
 
-  /** Whether nothing was signed after this. */
+  /** Whether this submission is the last one that was signed. */
   isYoungest(submission: Submission): boolean {
     return submission.place === this.#signedCount - 1;
   }
 
-  /** Queues a submission, or settles it at once if it can never be sent or nothing more may wait. */
+  /** Queues a submission. Rejects the submission at once if it is malformed or the queue is full. */
   enqueue(submission: Submission): void {
     const flaw = flawOf(submission.operations);
     if (flaw !== null) return this.refuse(submission, new RefusedError(RefusalCode.Malformed, [], flaw));
@@ -75,12 +75,12 @@ export class Submissions {
     this.#deadline = Math.min(this.#deadline, submission.deadline);
   }
 
-  /** Settles a submission that was not taken. */
+  /** Rejects a submission that was never queued. */
   refuse(submission: Submission, error: Error): void {
     this.#port.settle(submission.ticket, { ok: false, error });
   }
 
-  /** Signs what may go out now, first come, first served. */
+  /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
   admit(signer: RequestSigner): Submission[] {
     const admitted: Submission[] = [];
     for (const submission of this.#queued.values()) {
@@ -92,7 +92,7 @@ export class Submissions {
     return admitted;
   }
 
-  /** Signs a submission, for the first time or anew: then it is the youngest. */
+  /** Signs a submission with a new timestamp, which makes it the youngest. Also used to sign again. */
   sign(submission: Submission, signer: RequestSigner): void {
     this.#signed.delete(submission.timestamp);
     submission.sign(signer.request(submission.operations), this.#signedCount);
@@ -100,7 +100,7 @@ export class Submissions {
     this.#signed.set(submission.timestamp, submission);
   }
 
-  /** Ends a submission that was taken: it must be one of {@link all}. */
+  /** Removes a queued or signed submission and reports its outcome. */
   settle(submission: Submission, settlement: Settlement): void {
     this.#signed.delete(submission.timestamp);
     this.#queued.delete(submission.ticket);
@@ -108,7 +108,7 @@ export class Submissions {
     this.#port.settle(submission.ticket, settlement);
   }
 
-  /** Settles what is due. Links and coordinator are for the message. */
+  /** Rejects submissions whose deadline has passed. `links` and `coordinator` go into the error message. */
   expire(now: Micros, links: readonly ReplicaId[], coordinator: ReplicaId | null): void {
     if (now < this.#deadline) return;
     this.#deadline = Number.POSITIVE_INFINITY;
@@ -119,8 +119,10 @@ export class Submissions {
   }
 
   /**
-   * Counted from the oldest under way, answered ones included: replicas keep the replies to so many of a client's
-   * latest requests. The first goes alone, in case that the cluster knows later timestamps of this key than our clock's.
+   * Whether another request may be signed. The pipeline is counted from the oldest unanswered request and
+   * includes answered ones, because replicas keep only that many of a client's latest replies. Until the
+   * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
+   * ahead of our clock.
    */
   #hasRoom(): boolean {
     const [oldest] = this.#signed.values();
@@ -146,7 +148,7 @@ function deadlineError(
   return new DeadlineError([what, whom, where, ...said].join("; "), sent);
 }
 
-/** Why these operations can never be a request; null if they can. */
+/** Returns the reason why these operations cannot form a request, or null if they can. */
 function flawOf(operations: readonly Uint8Array[]): string | null {
   if (operations.length === 0) return "a request without operations";
   const { requestCommandsMax, operationBytesMax, requestBytesMax } = LIMITS;

@@ -1,17 +1,22 @@
 import { CLOCK_TIMESTAMP_MAX, COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 
-/** Timestamps in one millisecond: a client that signs more per second than 64,000 on average runs ahead of its clock. */
+/**
+ * Timestamps per millisecond. A client that signs more than 64,000 requests per second on average runs ahead
+ * of its clock.
+ */
 export const TICKS_PER_MILLI = 64;
 
 const FIRST_LEAP = 1024;
 const LEAP_MAX = 2 ** 32;
 
 /**
- * Timestamps and nonces of one client: strictly increasing, across restarts too, with nothing stored. They start at the
- * wall clock, 1/64 ms to a tick, so a restarted client is ahead of its past self unless that ran ahead of the clock for
- * longer than the restart took, or the clock was set back. Then replicas say which timestamps have passed ({@link pass});
- * older ones only refuse, and {@link leap} catches up. The clock counts until the year 2100, and 48 bits last beyond it.
+ * Generates a client's timestamps and nonces, which increase strictly, also across restarts, without stored
+ * state. They follow the wall clock in ticks of 1/64 ms. A restarted client can repeat old values only if the
+ * previous process was further ahead of the clock than the restart took, or if the clock was set back.
+ * Replicas then report the latest used timestamp ({@link pass}). Older replicas only refuse the request, and
+ * the client skips ahead with {@link leap}. The clock counts until the year 2100, and 48 bits last beyond
+ * that.
  */
 export class Timestamps {
   readonly #nowMillis: () => number;
@@ -25,12 +30,15 @@ export class Timestamps {
     this.#nowMillis = nowMillis;
   }
 
-  /** What {@link next} would give now: the clock's, or one more than the last if that is later. */
+  /**
+   * The value that {@link next} would return now: the clock, or the last timestamp plus one if that is
+   * higher.
+   */
   get upcoming(): number {
     return Math.max(this.#clock(), this.#last + 1);
   }
 
-  /** Whether there is none left. */
+  /** Whether all timestamps are used up. */
   get exhausted(): boolean {
     return this.#last >= COUNTER_MAX;
   }
@@ -41,7 +49,10 @@ export class Timestamps {
     return this.#last;
   }
 
-  /** All up to this one have passed. A clock that is behind runs on from there, so that the client table's floor does not overtake it. */
+  /**
+   * Marks all timestamps up to this one as used. A clock that is behind is shifted forward to this timestamp,
+   * so that the client table's floor does not overtake the clock.
+   */
   pass(timestamp: number): void {
     if (timestamp > this.upcoming) this.#offset += timestamp - this.#clock();
     this.#last = Math.max(this.#last, timestamp);
@@ -54,7 +65,7 @@ export class Timestamps {
     this.#leap = Math.min(this.#leap * 4, LEAP_MAX);
   }
 
-  /** The last one was late enough: the next leap is a small one. */
+  /** Resets the leap size, because the cluster accepted a timestamp. */
   accepted(): void {
     this.#leap = FIRST_LEAP;
   }

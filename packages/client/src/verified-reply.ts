@@ -1,19 +1,22 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { decodeOutcome, type Outcome, type PlainReply, type ProvenReply } from "@destiny/core/wire/reply";
 
-/** What lets anybody check a reply without the cluster: the way from the results to a root that a certificate is over. */
+/**
+ * The proof with which a reply can be verified offline: a Merkle path from the results to a root, and a
+ * certificate over that root.
+ */
 export interface ReplyProof {
   /** Root over the results of all requests of the entry. */
   readonly root: Digest;
   /** The certificate over (seq, entry, root). */
   readonly aggregate: Uint8Array;
-  /** Which of the entry's answered requests this is, of how many. */
+  /** Index of this request among the `count` answered requests of the entry. */
   readonly index: number;
   readonly count: number;
   readonly path: readonly Digest[];
 }
 
-/** What became of a request: executed, once, at one place of the global order. */
+/** The outcome of a request that was executed once, at position (`seq`, `entry`) of the global order. */
 export interface VerifiedReply {
   readonly client: Digest;
   readonly timestamp: number;
@@ -21,7 +24,7 @@ export interface VerifiedReply {
   readonly entry: number;
   /** One per operation, in order. */
   readonly outcomes: readonly Outcome[];
-  /** Null if not a certificate but enough equal replies vouched for it. */
+  /** Null if the reply was accepted because of f + 1 matching replies instead of a certificate. */
   readonly proof: ReplyProof | null;
 }
 
@@ -31,7 +34,10 @@ export interface Executed {
   readonly position: number;
 }
 
-/** The reply in the form that callers get, with results of its own: what came in is a view of a whole frame. */
+/**
+ * Converts a replica's message to the form that callers get. The results are copied, because they are views
+ * that would keep the whole frame in memory.
+ */
 export function toVerifiedReply(reply: ProvenReply | PlainReply, proof: ReplyProof | null): VerifiedReply {
   const { client, timestamp, seq, entry } = reply;
   const outcomes = reply.results.map((result) => decodeOutcome(Uint8Array.from(result)));

@@ -11,21 +11,22 @@ const DEADLINE_MILLIS = 30_000;
 export interface FetchEntryOptions {
   /** How long the replica may take: 30,000. */
   readonly deadlineMillis?: number;
-  /** Spares opening one. */
+  /** An open verifier to use instead of a temporary one. */
   readonly verifier?: ProofVerifier;
 }
 
-/** What a key had after a slot of the global order. */
+/** The value of a key after a slot of the global order. */
 export interface ProvenValue {
   readonly seq: number;
-  /** Undefined if the key had none. */
+  /** Undefined if the key had no value. */
   readonly value: Uint8Array | undefined;
 }
 
 /**
- * What a replica's `GET /proof/KEY` proves of this key, offline; null if it proves nothing. Nothing was executed for it, so it is as
- * old as the replica's last checkpoint. A verifier spares opening one. Only clusters that rely on trusted subsystems, and whose
- * replies are proven, have such proofs.
+ * Verifies the response of a replica's `GET /proof/KEY` offline. Returns the proven value, or null if the
+ * proof is invalid. The read is not ordered, so the value is as old as the replica's last checkpoint. Passing
+ * `verifier` avoids opening a new one. Only clusters with trusted subsystems and proven replies have such
+ * proofs.
  */
 export async function verifyEntry(
   key: string,
@@ -38,8 +39,9 @@ export async function verifyEntry(
 }
 
 /**
- * Reads a key from one replica, by the address of its gateway. The replica need not be trusted, and executes nothing. Throws a
- * {@link ConnectError} if it does not answer, and {@link UnprovenError} if it proves nothing.
+ * Reads a key from one replica's gateway and verifies the proof. The replica need not be trusted, and
+ * executes nothing. Throws {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if
+ * the proof is missing or invalid.
  */
 export async function fetchEntry(
   gateway: string | URL,
@@ -53,7 +55,7 @@ export async function fetchEntry(
   const url = new URL(`${prefix}/proof/${encodeURIComponent(key)}`, base);
   const address = `${url.origin}${prefix}`;
   const response = await fetch(url, { signal: AbortSignal.timeout(deadlineMillis) }).catch((error: Error) => {
-    // What `fetch` says itself is no reason.
+    // The message of a `fetch` error is generic; the actual reason is in its cause.
     const { message } = error.cause instanceof Error ? error.cause : error;
     throw new ConnectError(`no gateway answers at ${address}: ${message}`);
   });
@@ -67,7 +69,7 @@ export async function fetchEntry(
   throw new UnprovenError(`${address}: ${reason}`);
 }
 
-/** What the gateway says, or its status. */
+/** Returns the gateway's error message, or else the HTTP status. */
 async function reasonOf(response: Response): Promise<string> {
   const text = await response.text();
   try {

@@ -9,9 +9,10 @@ import type { VerifiedReply } from "./verified-reply.ts";
 export { replyFromJson, replyToJson } from "./reply-json.ts";
 
 /**
- * Whether a reply's own proof holds, offline: that the cluster executed the client's request of that timestamp, at that
- * place and with those outcomes. It does not say what the request asked. False for a reply without a proof. A
- * verifier spares opening one; it may know the same results by another certificate.
+ * Verifies a reply's proof offline: that the cluster executed the client's request with that timestamp, at
+ * that position in the global order and with those outcomes. The proof does not cover the request's
+ * operations. Returns false for a reply without a proof. Passing `verifier` avoids opening a new one; that
+ * verifier also accepts results that it has already verified with another certificate.
  */
 export async function verifyReply(
   reply: VerifiedReply,
