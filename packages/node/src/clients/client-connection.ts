@@ -15,7 +15,7 @@ import type { Traffic } from "./traffic.ts";
 const HELLO_BYTES = 2 + 32 + 32;
 /** Version, kind, length and a request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
-/** How long a refused client may take to read why. */
+/** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const FAREWELL_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
 
@@ -25,31 +25,33 @@ const KEEP_ALIVE_MILLIS = 15_000;
  */
 export type PauseReason = "checks" | "turn" | "frames" | "replies";
 
-/** Whom a connection tells. */
+/** The limits, counters and callbacks that a connection gets from its server. */
 export interface ConnectionOwner {
   readonly limits: ClientLimits;
   readonly traffic: Traffic;
-  /** A frame with bytes of its own, to be held as long as need be. */
+  /** A complete frame has arrived. The frame has its own buffer and may be retained. */
   onFrame(connection: ClientConnection, frame: Uint8Array): void;
   /** A chunk was read. `pendingBytes` is the length of the frame that the chunk leaves incomplete, or 0. */
   onRead(connection: ClientConnection, bytes: number, pendingBytes: number): void;
   /** The bytes of waiting replies have changed by this amount. */
   onBacklog(bytes: number): void;
-  /** Once: nothing more comes in. The fault is the client's; without one the connection just ended, or we closed it. */
+  /**
+   * Called once, when the connection stops delivering frames. `fault` is set if the client caused the close.
+   */
   onClosed(connection: ClientConnection, fault: ClientFault | undefined): void;
-  /** Once, last: the socket is gone. */
+  /** Called once, after all other callbacks, when the socket has closed. */
   onGone(connection: ClientConnection): void;
 }
 
 /** One TLS connection of a client: frames in, replies out, both bounded. */
 export class ClientConnection {
-  /** Whose replies come here, in the order of their hellos: programs with many clients share a connection. */
+  /** The clients that share this connection, in the order of their hellos. */
   readonly clients: Set<Digest> = new Set();
-  /** Whether a signature of the client came over it. */
+  /** Whether the connection has carried a valid client signature. */
   proven = false;
   /** Whether the client knows heartbeats and notices. */
   readonly takesNotices: boolean;
-  /** Bytes of its requests that the owner has not answered for. */
+  /** Bytes of this connection's requests that are still being verified. */
   underWayBytes = 0;
   readonly #socket: TLSSocket;
   readonly #owner: ConnectionOwner;
@@ -61,7 +63,7 @@ export class ClientConnection {
   /** Bytes of a frame that is not complete, and when its first one came. */
   #partialBytes = 0;
   #partialSinceMillis = 0;
-  /** Looks at the clock since the client last sent anything. */
+  /** Number of sweeps since the client last sent data. */
   #silentSweeps = 0;
 
   constructor(socket: TLSSocket, owner: ConnectionOwner) {
@@ -82,7 +84,7 @@ export class ClientConnection {
     });
   }
 
-  /** A hello was good: longer frames from now on, and no deadline. */
+  /** Adds a client after a valid hello, stops the hello timeout and raises the frame size limit. */
   open(client: Digest): void {
     this.#deadline.stop();
     this.clients.add(client);
@@ -94,7 +96,10 @@ export class ClientConnection {
     return this.#replies.bytes;
   }
 
-  /** Writes an encoded message, together with all others of this callback and before the messages for peers. */
+  /**
+   * Queues an encoded message. All messages of the current callback are written together, before the messages
+   * for peers.
+   */
   send(message: Uint8Array): void {
     if (this.#closed) return;
     const { traffic } = this.#owner;
@@ -123,11 +128,15 @@ export class ClientConnection {
     if (this.takesNotices && this.#pauses.size > 0 && this.#replies.bytes === 0) this.send(HEARTBEAT);
   }
 
-  /** What a look at the clock finds: a frame that does not end, replies that nobody reads, or a client that is gone. */
+  /**
+   * Called at each sweep. Returns the fault if the client is silent, a frame is overdue, or replies are not
+   * being read.
+   */
   overdue(nowMillis: number, frameTimeoutMillis: number): ClientFault | undefined {
     const { stallTimeoutMillis, silentSweepsMax } = this.#owner.limits;
     this.#silentSweeps = this.#pauses.size > 0 ? 0 : this.#silentSweeps + 1;
-    // The time of a frame does not run while the server is too busy to read. Unread replies are the client's own doing.
+    // The frame timeout restarts while the server has paused reading, unless the client caused the pause by
+    // not reading its replies.
     if (this.#pauses.size > 0 && !this.#pauses.has("replies")) this.#partialSinceMillis = nowMillis;
     if (this.takesNotices && this.clients.size > 0 && this.#silentSweeps > silentSweepsMax) return "silent";
     if (this.#partialBytes > 0 && nowMillis - this.#partialSinceMillis > frameTimeoutMillis)
@@ -135,12 +144,13 @@ export class ClientConnection {
     return this.#replies.stalledMillis(nowMillis) > stallTimeoutMillis ? "stalled" : undefined;
   }
 
-  /** Says why, as far as the client still listens, and ends the connection. */
+  /** Sends a refusal, without a guarantee of delivery, and closes the connection. */
   refuse(refusal: Refusal, fault: ClientFault): void {
     if (this.#closed) return;
     this.#replies.flush();
     this.#socket.end(encodeFrame(encodeReplicaMessage(refusal)));
-    // What still comes is read and dropped, or the system would answer with a reset that overtakes our words.
+    // Keep reading and discarding input. Unread data would cause a TCP reset, which could discard the
+    // refusal.
     this.#socket.resume();
     this.#shut(fault);
     this.#deadline = new Countdown(FAREWELL_MILLIS, () => this.#socket.destroy());
@@ -171,7 +181,7 @@ export class ClientConnection {
     this.#silentSweeps = 0;
     if (this.#partialBytes === 0) this.#partialSinceMillis = runningMillis();
     this.#partialBytes += chunk.length;
-    // Plain bytes: a Buffer's slice would be a view where a copy is meant.
+    // Convert to a plain Uint8Array, because `Buffer.slice` returns a view where a copy is needed.
     const fits = this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     if (this.#closed) return;
     if (fits) this.#owner.onRead(this, chunk.length, this.#parser.pendingBytes);
@@ -182,7 +192,7 @@ export class ClientConnection {
     this.#owner.traffic.framesIn += 1;
     this.#partialBytes -= HEADER_BYTES + frame.length;
     this.#partialSinceMillis = runningMillis();
-    // A request waits long enough for a copy to be cheaper than the chunk that it would keep alive.
+    // Copy the frame, because a queued request would otherwise keep the whole chunk in memory.
     this.#owner.onFrame(this, frame.length === frame.buffer.byteLength ? frame : frame.slice());
   }
 

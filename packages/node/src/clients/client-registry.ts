@@ -32,13 +32,19 @@ export class ClientRegistry {
     return this.#byClient.get(client) ?? [];
   }
 
-  /** The connection that makes room for `newcomer` in a full server: the oldest one without a valid signature. */
+  /**
+   * Returns the connection to evict for `newcomer` when the server is full: the oldest without a valid
+   * signature.
+   */
   oldestUnproven(newcomer: ClientConnection): ClientConnection | undefined {
     for (const connection of this.#unproven) if (connection !== newcomer) return connection;
     return undefined;
   }
 
-  /** The connection that makes room for one more of this client, if the client has `perClientMax` already. */
+  /**
+   * Returns the connection to evict if the client already has `perClientMax` connections, preferably one
+   * without a valid signature.
+   */
   surplusOf(client: Digest, perClientMax: number): ClientConnection | undefined {
     const own = [...this.of(client)];
     return own.length < perClientMax ? undefined : (own.find(({ proven }) => !proven) ?? own[0]);

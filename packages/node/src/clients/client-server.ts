@@ -38,9 +38,12 @@ import { ReadingTurns } from "./reading-turns.ts";
 import { newTraffic } from "./traffic.ts";
 
 const SWEEP_MILLIS = 1_000;
-/** One client of so many hears at each sweep that the replica is crowded: if all left at once, the next replica would be. */
+/**
+ * A crowded replica notifies about one in this many clients per sweep. If all clients left at once, they
+ * would overload the next replica.
+ */
 const CLIENTS_PER_TOLD = 20;
-/** The client signed a timestamp that is not after its last one. */
+/** Refusals which mean that the request's timestamp has already passed. */
 const PASSED: readonly RefusalCode[] = [
   RefusalCode.TimestampUsed,
   RefusalCode.Superseded,
@@ -49,8 +52,10 @@ const PASSED: readonly RefusalCode[] = [
 const NOBODY: Digest = "\0".repeat(32);
 
 /**
- * Where clients connect: TLS 1.3 with the replica's certificate, frames with one message each. It checks form, not
- * signatures, and keeps everything that a client could make grow within bounds.
+ * The server for client connections: TLS 1.3 with the replica's certificate, and one message per frame. A
+ * {@link ClientConnection} splits the stream into frames, `#onFrame` decodes each frame, and `#deliver`
+ * passes requests to `onSubmit` and `onAssign`; replies return through {@link send}. The server checks the
+ * format of messages but not their signatures, and bounds every resource that a client can consume.
  */
 export class ClientServer {
   readonly #options: ClientServerOptions;
@@ -60,9 +65,14 @@ export class ClientServer {
   readonly #frames: FrameBudget;
   readonly #budget: ReadingBudget;
   readonly #owner: ConnectionOwner;
-  /** Every connection with a socket, before its hello and after its end too. */
+  /**
+   * All connections whose socket exists, including connections before their hello and during their shutdown.
+   */
   readonly #connections = new Set<ClientConnection>();
-  /** What gives a pending connection's place back once its hello was good. */
+  /**
+   * For each connection, the callback that releases its place among the pending connections after a valid
+   * hello.
+   */
   readonly #admissions = new WeakMap<ClientConnection, () => void>();
   #door: Door | undefined;
   #sweep: NodeJS.Timeout | undefined;
@@ -90,7 +100,9 @@ export class ClientServer {
     };
   }
 
-  /** Listens. Throws {@link ConfigurationError} if the key, the certificate or the port is not right. */
+  /**
+   * Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable.
+   */
   static async open(options: ClientServerOptions): Promise<ClientServer> {
     const server = new ClientServer(options);
     await server.#start();
@@ -102,7 +114,9 @@ export class ClientServer {
     return present(this.#door, "an open server listens").port;
   }
 
-  /** Sends a message to every connection of a client; to nobody if it has none. */
+  /**
+   * Sends a message to every connection of a client. The message is dropped if the client has no connection.
+   */
   send(client: Digest, message: ReplicaMessage): void {
     let encoded: Uint8Array | undefined;
     const isLate = message.type === "refusal" && PASSED.includes(message.code);
@@ -144,7 +158,7 @@ export class ClientServer {
 
   #onSecure(socket: TLSSocket, admitted: () => void): void {
     if (this.#closed || !CLIENT_PROTOCOLS.includes(socket.alpnProtocol || "")) {
-      socket.on("error", () => undefined); // Nobody else listens any more.
+      socket.on("error", () => undefined); // The socket has no other error listener.
       socket.destroy();
       this.#report("handshake", undefined);
       return;
@@ -237,14 +251,15 @@ export class ClientServer {
     bytes: number,
   ): void {
     const { onSubmit, onAssign, noticeFor } = this.#options;
-    // An assignment that comes too late changes nothing, and nobody would say so.
+    // An assignment request with a stale nonce is ignored without a reply, so send the client a notice with
+    // its latest timestamp.
     if (message.type === "assign" && message.assign.nonce <= noticeFor(message.assign.client).latest)
       this.#notify(connection, message.assign.client);
     const link: ClientLink = { prove: () => this.#prove(connection) };
     const done = message.type === "submit" ? onSubmit(message.request, link) : onAssign(message.assign, link);
     if (done === undefined) return;
     this.#budget.take(connection, bytes);
-    // A rejection is the owner's own fault, and stays one that stops the process.
+    // A rejection is a bug in the handler. It is left unhandled on purpose, so that it stops the process.
     void done.finally(() => this.#budget.give(connection, bytes));
   }
 
@@ -298,7 +313,10 @@ function decode(frame: Uint8Array): ClientMessage | undefined {
   }
 }
 
-/** TLS 1.3 alone and no tickets, as between replicas; clients prove who they are by signatures, not by certificates. */
+/**
+ * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not
+ * by certificates.
+ */
 function tlsOptions(options: ClientServerOptions, limits: ClientLimits): TlsOptions {
   return {
     cert: options.certPem,

@@ -3,40 +3,49 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 
-/** What a server of clients spends at most, and how long it waits. */
+/** Resource limits and timeouts of the client server. */
 export interface ClientLimits {
-  /** Connections past their hello, in all. */
+  /** Maximum number of connections that have completed their hello. */
   readonly connectionsMax: number;
   /** Clients on all connections together. A client counts once for each of its connections. */
   readonly clientsMax: number;
-  /** Connections under one client's name. */
+  /** Maximum number of connections of one client. */
   readonly connectionsPerClientMax: number;
-  /** Connections before their hello, in all. */
+  /** Maximum number of connections that have not completed their hello. */
   readonly pendingMax: number;
-  /** The same per remote address. */
+  /** Like `pendingMax`, for each remote address. */
   readonly pendingPerAddressMax: number;
-  /** From TCP connection to TLS handshake, and again from there to the hello. */
+  /** Timeout for the TLS handshake, and separately for the hello after the handshake. */
   readonly handshakeTimeoutMillis: number;
-  /** From the first byte of a frame to its last. */
+  /** Timeout from the first byte of a frame to its last byte. */
   readonly frameTimeoutMillis: number;
-  /** The same while other frames wait for the memory that this frame holds. */
+  /** Replaces `frameTimeoutMillis` while other frames wait for the memory that this frame holds. */
   readonly blockingFrameTimeoutMillis: number;
   /** A connection that has replies to write and has written none for so long is closed. */
   readonly stallTimeoutMillis: number;
   /**
-   * Looks at a connection, one a second, after which a client that sends heartbeats and has sent nothing is gone. Counted, not
-   * timed: while this process does not run, nobody can be heard.
+   * Number of sweeps (one per second) without data after which a client that uses heartbeats is disconnected.
+   * Counting sweeps instead of time keeps a pause of this process from counting against the client.
    */
   readonly silentSweepsMax: number;
-  /** Bytes of replies that may wait for one connection; above, we stop reading its requests. */
+  /**
+   * Maximum bytes of queued replies for one connection. Above this limit the connection's requests are not
+   * read.
+   */
   readonly backlogBytesMax: number;
-  /** The same for all connections together; above, the connection with the most is closed. */
+  /**
+   * Maximum bytes of queued replies for all connections. Above this limit the connections with the largest
+   * backlogs are closed.
+   */
   readonly backlogBytesTotalMax: number;
   /** Bytes of large frames that may be incomplete at once; further large frames wait. */
   readonly incompleteBytesMax: number;
-  /** Bytes of requests of one connection that may be under way in the owner; above, we stop reading from it. */
+  /**
+   * Maximum bytes of one connection's requests that are being verified. Above this limit the connection is
+   * not read.
+   */
   readonly underWayBytesMax: number;
-  /** The same for all connections together. */
+  /** Like `underWayBytesMax`, for all connections together. */
   readonly underWayBytesTotalMax: number;
 }
 
@@ -61,13 +70,14 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
 };
 
 /**
- * Why a connection was refused or closed, where that was the other side's doing.
- *
- * `crowded`: a cap on connections. `handshake`: not our TLS. `deadline`: too slow until its hello. `hello`: the first
- * message is none. `cluster`: it means another cluster. `not-admitted`: the genesis does not list it. `frame-length`:
- * zero or above the limit. `malformed`: not a message. `impostor`: a message in another client's name. `slow-frame`: a
- * frame that does not end. `slow-reader`: too many replies wait in all, and it has the most. `stalled`: it reads nothing.
- * `silent`: it sends nothing, not even a heartbeat.
+ * Why a client's connection was refused or closed. `crowded`: a connection limit was reached. `handshake`:
+ * the TLS handshake failed or chose no client protocol. `deadline`: the hello came too late. `hello`: the
+ * first message is not a hello. `cluster`: the hello names another cluster. `not-admitted`: the genesis does
+ * not list the client. `frame-length`: a frame's length is zero or above the limit. `malformed`: a frame
+ * cannot be decoded. `impostor`: a message names a client that has not said hello on this connection.
+ * `slow-frame`: a frame was not completed in time. `slow-reader`: the total reply backlog is too large, and
+ * this connection has the largest. `stalled`: the client reads no replies. `silent`: the client sends
+ * nothing, not even heartbeats.
  */
 export type ClientFault =
   | "crowded"
@@ -87,13 +97,13 @@ export type ClientFault =
 /** The connection that a message came over. */
 export interface ClientLink {
   /**
-   * The owner found a signature of the client in what came over this connection. A name in a hello is worth nothing: when
-   * places are scarce, connections that never proved theirs go first.
+   * Records that a message on this connection had a valid client signature. A hello is not authenticated, so
+   * connections without a valid signature are evicted first when the server is full.
    */
   prove(): void;
 }
 
-/** All that a server of clients must know. */
+/** Options of the client server. */
 export interface ClientServerOptions {
   readonly replica: ReplicaId;
   readonly cluster: Digest;
@@ -102,24 +112,28 @@ export interface ClientServerOptions {
   readonly certPem: string;
   readonly keyPem: string;
   readonly limits?: Partial<ClientLimits>;
-  /** Who coordinates the client now: the welcome says so. */
+  /** Returns the client's current coordinator, which is sent in the welcome. */
   readonly coordinatorOf: (client: Digest) => ReplicaId;
-  /** What a client had better know before it signs: in the welcome's company, and when it signs what has passed. */
+  /**
+   * Returns the notice for a client. Notices are sent before the welcome, after a stale timestamp or nonce,
+   * and when the replica is crowded.
+   */
   readonly noticeFor: (client: Digest) => Notice;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
   /**
-   * A request in the name of the connection's client, its signature unchecked. What it returns settles when the request
-   * has been checked and taken or refused: until then its bytes count as under way.
+   * Handles a request from a client of the connection. The signature is not verified yet. The returned
+   * promise must settle once the request is accepted or refused; until then the request's bytes count against
+   * `underWayBytesMax`.
    */
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
-  /** A wish for another coordinator, its signature unchecked. */
+  /** Handles a client's request for another coordinator. The signature is not verified yet. */
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
-  /** The client is undefined before its hello. */
+  /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
   readonly report: (fault: ClientFault, client: Digest | undefined) => void;
 }
 
-/** Totals since the server opened, and what is there now. */
+/** Current values, and totals since the server opened. */
 export interface ClientServerStatistics {
   readonly connections: number;
   readonly clients: number;

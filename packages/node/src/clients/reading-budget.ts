@@ -1,8 +1,9 @@
 import type { ClientConnection } from "./client-connection.ts";
 
 /**
- * Bounds the bytes of requests that are being checked: a connection with too many is not read from until some are done, and
- * with too many in all, whoever sends next waits.
+ * Bounds the bytes of requests that are being verified. A connection is paused when it exceeds its own limit,
+ * or when it delivers a request while the total exceeds the global limit. The connection resumes when enough
+ * verifications have finished.
  */
 export class ReadingBudget {
   readonly #eachMax: number;
@@ -15,7 +16,7 @@ export class ReadingBudget {
     this.#totalMax = totalMax;
   }
 
-  /** Bytes under way, in all. */
+  /** Total bytes of requests that are being verified. */
   get total(): number {
     return this.#total;
   }
@@ -40,7 +41,7 @@ export class ReadingBudget {
     }
   }
 
-  /** The connection is closed; what it has under way still comes back by {@link give}. */
+  /** Forgets a closed connection. Its outstanding bytes are still released through {@link give}. */
   forget(connection: ClientConnection): void {
     this.#paused.delete(connection);
   }

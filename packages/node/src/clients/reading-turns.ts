@@ -26,7 +26,7 @@ export class ReadingTurns {
     connection.pause("turn");
   }
 
-  /** The connection is closed. */
+  /** Removes a closed connection from the queue. */
   forget(connection: Reader): void {
     this.#waiting.delete(connection);
   }

@@ -2,12 +2,15 @@ import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
 import { runningMillis } from "@destiny/crypto/time/running-time";
 
-/** What a waiting message takes in memory beside its bytes. */
+/** Estimated memory overhead of a queued message. */
 const MESSAGE_OVERHEAD_BYTES = 256;
-/** Bytes that the socket gets at once. Writes of this size end often enough to show that a slow client still reads. */
+/**
+ * Target size of one socket write. Writes of this size complete often enough to show that a slow client is
+ * still reading.
+ */
 const WRITE_BYTES = 262_144;
 
-/** The messages that wait for one client connection. Messages of one callback leave in one write. */
+/** The outgoing messages of one client connection. Messages queued in one callback are sent in one write. */
 export class ReplyQueue {
   readonly #socket: Writable;
   readonly #onChange: (bytes: number) => void;
@@ -28,14 +31,14 @@ export class ReplyQueue {
     return this.#bytes;
   }
 
-  /** For how long messages have waited without the end of a write. */
+  /** Time for which messages have been waiting without any write completing. */
   stalledMillis(nowMillis: number): number {
     return this.#bytes === 0 ? 0 : nowMillis - this.#progressMillis;
   }
 
   push(message: Uint8Array): void {
     if (this.#bytes === 0) this.#progressMillis = runningMillis();
-    // A message that has to wait must not keep a whole buffer of the pool in memory.
+    // Copy a message that has to wait, so that it does not keep a whole pooled buffer in memory.
     const pinsPool = this.#socket.writableLength > 0 && message.length < WRITE_BYTES;
     this.#messages.push(pinsPool ? message.slice() : message);
     if (!this.#scheduled) process.nextTick(() => this.flush());

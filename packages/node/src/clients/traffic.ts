@@ -1,4 +1,6 @@
-/** What all connections of a server have carried. Plain counters: they are touched for every frame. */
+/**
+ * Traffic totals over all connections of a server. These are plain numbers because every frame updates them.
+ */
 export interface Traffic {
   framesIn: number;
   framesOut: number;

@@ -8,8 +8,8 @@ import { DESCRIBE_SERVICE } from "../process/run-replica.ts";
 import { entryPath } from "./replica-process.ts";
 
 /**
- * Which service a program has, as `destiny start --program` would run it. It is loaded in a process of its own, since it may do
- * anything. Throws {@link ConfigurationError}.
+ * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
+ * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}.
  */
 export async function describeProgram(file: string): Promise<ServiceId> {
   const path = resolve(file);

@@ -4,12 +4,15 @@ import type { StatusReport } from "../observability/status-report.ts";
 
 const TIMEOUT_MILLIS = 2_000;
 
-/** Where to ask a replica how it is: its status listener, else its gateway; null if others reach neither. */
+/**
+ * The address for status requests: the replica's status listener, or else its gateway. Null if the genesis
+ * lists neither.
+ */
 export function statusAddressOf({ status, http }: GenesisReplica): HostPort | null {
   return status ?? http;
 }
 
-/** What a replica says of itself at `GET /status`. Rejects if it does not answer within two seconds. */
+/** Fetches a replica's `GET /status`. Rejects if there is no answer within two seconds. */
 export async function fetchStatus(address: HostPort, signal?: AbortSignal): Promise<StatusReport> {
   const timeout = AbortSignal.timeout(TIMEOUT_MILLIS);
   const until = signal === undefined ? timeout : AbortSignal.any([timeout, signal]);
@@ -18,7 +21,7 @@ export async function fetchStatus(address: HostPort, signal?: AbortSignal): Prom
   return (await response.json()) as StatusReport;
 }
 
-/** An HTTP address for people and browsers. */
+/** Formats an address as an HTTP URL. */
 export function urlOf({ host, port }: HostPort): string {
   return `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }

@@ -1,12 +1,15 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
-/** How much of a log's end is looked at. */
+/** Number of bytes that are read from the end of a log. */
 const TAIL_BYTES = 8_192;
 const LINE_MAX = 400;
-/** What Node prints of an error's properties, after its stack trace. */
+/** Matches the properties of an error, which Node prints after the stack trace. */
 const PROPERTIES = / \{\n(?: {2}.*\n)+\}/g;
 
-/** The last line of a log that says something, in plain words if it is a record of the logger; empty if there is none. */
+/**
+ * Returns the last line of a log that is not blank or part of a stack trace, or an empty string. A JSON log
+ * record is converted to plain text.
+ */
 export function lastLineOf(path: string): string {
   const lines = tailOf(path)
     .replace(PROPERTIES, "")

@@ -16,19 +16,24 @@ import { type Exit, ReplicaProcess } from "./replica-process.ts";
 export interface LocalClusterOptions {
   /** Options of the runtime for every replica. */
   readonly runtimeOptions?: readonly string[] | undefined;
-  /** The program of every replica, which calls `replicaProgram`; if absent, one that runs `service`. */
+  /** The program of every replica, which must call `replicaProgram`. The default program runs `service`. */
   readonly program?: string | undefined;
-  /** The module of the service; if absent, each replica runs what its folder remembers, else the key-value store. */
+  /**
+   * The module of the service. If absent, each replica runs the service recorded in its folder, or else the
+   * key-value store.
+   */
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
-  /** A replica ended that nobody had asked to. */
+  /** Called when a replica's process exits without having been stopped or killed by this object. */
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
-  /** A replica has not started after so many seconds, and is waited for. */
+  /** Called periodically while a replica is still starting, with the seconds that have passed. */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
 }
 
-/** All replicas of a cluster as processes of this machine: started, stopped, killed and started again. */
+/**
+ * Runs all replicas of a cluster as processes on this machine, and can stop, kill and restart each replica.
+ */
 export class LocalCluster {
   /** The folder that `destiny init` made, absolute. */
   readonly directory: string;
@@ -63,18 +68,21 @@ export class LocalCluster {
     return join(this.directory, `replica-${id}`);
   }
 
-  /** Starts all; rejects with the first `ReplicaStartError`, and then none is left. */
+  /**
+   * Starts all replicas. If one fails to start, stops all of them and rejects with the first
+   * `ReplicaStartError`.
+   */
   async start(onReady: (started: ReplicaProcess) => void = () => undefined): Promise<void> {
     const starts = this.genesis.replicas.map(async ({ id }) => onReady(await this.startReplica(id)));
     const results = await Promise.allSettled(starts.map((start) => this.#stopOnFailure(start)));
     const failed = results.find((result) => result.status === "rejected");
     if (failed === undefined) return;
     await this.stop();
-    // What the first failure made the others say is no reason.
+    // Report the first failure; the other errors are only its consequences.
     throw this.#stopping.signal.reason ?? failed.reason;
   }
 
-  /** Starts one that does not run. */
+  /** Starts a replica that is not running. */
   async startReplica(id: ReplicaId): Promise<ReplicaProcess> {
     const { onLost: _, ...how } = this.#options;
     const options = { id, directory: this.replicaDirectory(id), ...how };
@@ -84,7 +92,7 @@ export class LocalCluster {
     return started;
   }
 
-  /** Stops one cleanly. */
+  /** Stops a replica gracefully. */
   async stopReplica(id: ReplicaId): Promise<void> {
     const running = this.#processes.get(id);
     if (running === undefined) return;
@@ -92,7 +100,7 @@ export class LocalCluster {
     await running.stop();
   }
 
-  /** Ends one on the spot. */
+  /** Kills a replica immediately. */
   async kill(id: ReplicaId): Promise<void> {
     const running = this.#processes.get(id);
     if (running === undefined) return;
@@ -100,7 +108,10 @@ export class LocalCluster {
     await running.kill();
   }
 
-  /** Stops all that run or are about to, for this reason, and waits for them. For good; safe to call twice. */
+  /**
+   * Stops all running and starting replicas, and waits for the running ones to exit. Pending starts reject
+   * with `reason`. No replica can be started afterwards. Safe to call twice.
+   */
   async stop(reason: unknown = new Error("the cluster stops")): Promise<void> {
     if (!this.#stopping.signal.aborted) this.#stopping.abort(reason);
     const running = [...this.#processes.values()];
@@ -108,7 +119,7 @@ export class LocalCluster {
     await Promise.all(running.map((each) => each.stop()));
   }
 
-  /** What a replica says of itself over HTTP. Rejects if it does not, within two seconds. */
+  /** Fetches a replica's status over HTTP. Rejects if there is no answer within two seconds. */
   status(id: ReplicaId): Promise<StatusReport> {
     const replica = this.genesis.replicas[id];
     const address = replica === undefined ? null : statusAddressOf(replica);

@@ -9,7 +9,8 @@ import { Countdown } from "@destiny/crypto/time/running-time";
 import { lastLineOf } from "./last-line.ts";
 
 const RUNTIME_OPTIONS: readonly string[] = [
-  // Batches die young, and the default of 16 MiB has them copied before they do.
+  // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
+  // freed.
   "--max-semi-space-size=64",
   // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
   "--initial-old-space-size=256",
@@ -18,25 +19,25 @@ const RUNTIME_OPTIONS: readonly string[] = [
 /** Name of the file in a replica's folder that its process logs to. */
 export const LOG_FILE = "replica.log";
 
-/** A longer log is set aside, as one old one, when the replica starts. */
+/** A log above this size is rotated when the replica starts. One old log is kept. */
 const LOG_BYTES_MAX = 67_108_864;
-/** How often it is said that a replica has not started yet. */
+/** Interval between reports that a replica has not started yet. */
 const REMIND_SECONDS = 30;
-/** From the polite signal to the other one. */
+/** Time from SIGTERM to SIGKILL. */
 const GRACE_MILLIS = 10_000;
 
 /** How a process ended: by itself with a code, or by a signal. */
 export interface Exit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** What it said of the cause, to us or in its log; empty if nothing. */
+  /** The cause that the process reported over IPC or in its log; empty if there is none. */
   readonly reason: string;
 }
 
 /** A replica did not start. The message says which, why, and where its log is. */
 class ReplicaStartError extends Error {
   override readonly name = "ReplicaStartError";
-  /** Whether it is the operator's to mend: a port in use, a file that is not right. */
+  /** Whether the cause is a configuration error, such as a port in use or an invalid file. */
   readonly configuration: boolean;
 
   constructor(message: string, configuration: boolean) {
@@ -45,26 +46,33 @@ class ReplicaStartError extends Error {
   }
 }
 
-/** What a replica's process needs. */
+/** Options for starting a replica's process. */
 export interface ReplicaProcessOptions {
   readonly id: ReplicaId;
   /** The replica's folder, absolute. */
   readonly directory: string;
-  /** Options of the runtime, before the program's. */
+  /** Options for Node, placed before the program on the command line. */
   readonly runtimeOptions?: readonly string[] | undefined;
-  /** The program; one that runs `service`, or what the folder remembers, if absent. */
+  /**
+   * The program to run. The default program runs `service`, or else the service recorded in the replica's
+   * folder.
+   */
   readonly program?: string | undefined;
   /** A module whose service to run, or a program that runs a replica itself (see `process/load-service.ts`). */
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
-  /** Told every half minute while it has not started: a busy machine may take long, and is waited for. */
+  /**
+   * Called every 30 seconds while the replica is starting. Startup has no timeout, because a busy machine may
+   * be slow.
+   */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
 }
 
 /**
- * One replica in a process of its own, which starts its trusted signer itself. It is the leader of its own process group,
- * so that a Ctrl-C meant for us does not end it and its signer in no order; and it ends when we do, by its standard input.
+ * A replica running as a child process, which starts its own trusted signer. The child leads its own process
+ * group, so that a Ctrl-C for this process does not stop the replica and its signer in an arbitrary order.
+ * The child exits when its standard input closes, and thus when this process ends.
  */
 export class ReplicaProcess {
   readonly id: ReplicaId;
@@ -81,7 +89,7 @@ export class ReplicaProcess {
     this.#child.on("message", ({ reason }: { readonly reason: string }) => {
       this.#reason = reason;
     });
-    // Not "exit", which may come before its last words.
+    // Wait for "close", because "exit" may be emitted before the child's last message.
     this.exited = once(this.#child, "close").then(
       ([code, signal]) => this.#onExit(code as number | null, signal as NodeJS.Signals | null),
       (error: Error) => this.#onExit(null, null, error.message),
@@ -106,7 +114,7 @@ export class ReplicaProcess {
     return this.#child.pid ?? 0;
   }
 
-  /** Lets it and its signer stand still, with their connections open, until {@link resume}. */
+  /** Suspends the replica and its signer until {@link resume}. Their connections stay open. */
   freeze(): void {
     this.#signalGroup("SIGSTOP");
   }
@@ -115,9 +123,9 @@ export class ReplicaProcess {
     this.#signalGroup("SIGCONT");
   }
 
-  /** Asks it to stop; ends it if it has not after ten seconds. */
+  /** Sends SIGTERM to the replica, and kills its process group if it has not exited after ten seconds. */
   async stop(): Promise<Exit> {
-    this.resume(); // Whoever stands still does not hear it.
+    this.resume(); // A suspended process cannot handle SIGTERM.
     if (this.#running) this.#child.kill("SIGTERM");
     const late = new Countdown(GRACE_MILLIS, () => this.#killGroup());
     const exit = await this.exited;
@@ -125,7 +133,7 @@ export class ReplicaProcess {
     return exit;
   }
 
-  /** Ends it on the spot, as a power failure would. */
+  /** Kills the replica and its signer immediately, without any cleanup. */
   async kill(): Promise<Exit> {
     this.#killGroup();
     return this.exited;
@@ -134,7 +142,7 @@ export class ReplicaProcess {
   #onExit(code: number | null, signal: NodeJS.Signals | null, reason: string = this.#reason): Exit {
     this.#running = false;
     process.off("exit", this.#killGroup);
-    // A process that a defect of the program or of the system ended has written down at most.
+    // A process that crashed sends no reason over IPC, but may have written one to its log.
     const isSilent = reason === "" && code !== null && code !== 0;
     return { code, signal, reason: isSilent ? lastLineOf(this.logPath) : reason };
   }
@@ -151,7 +159,7 @@ export class ReplicaProcess {
     }
   }
 
-  /** A process that serves says so in its first line of standard output. */
+  /** Waits for the first line of standard output, which a replica writes once it is serving. */
   async #ready(onSlow: ReplicaProcessOptions["onSlow"], signal: AbortSignal | undefined): Promise<void> {
     const { stdout } = this.#child;
     if (stdout === null) return;
@@ -196,7 +204,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
     if (service !== undefined) args.push("--program", resolve(service));
     if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
     const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
-    child.stdin?.on("error", () => undefined); // It ended; `exited` tells.
+    child.stdin?.on("error", () => undefined); // `exited` reports the exit of the child.
     return child;
   } finally {
     closeSync(log);
@@ -208,7 +216,10 @@ function setAside(logPath: string): void {
   if (size > LOG_BYTES_MAX) renameSync(logPath, `${logPath}.1`);
 }
 
-/** The program that one replica is, as compiled: sources, which tests run from, are nothing that Node could start. */
+/**
+ * Path of the replica's compiled entry point. Tests import this module as TypeScript, which a child process
+ * cannot run, so the path then points into `dist`.
+ */
 export function entryPath(): string {
   const compiled = import.meta.url.endsWith(".ts") ? "../../dist/process/main.js" : "../process/main.js";
   return fileURLToPath(new URL(compiled, import.meta.url));

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-/** What a process has used so far. */
+/** The resource usage of a process. */
 export interface ResourceUse {
   readonly cpuSeconds: number;
   /** Memory that is in use now. */
@@ -11,7 +11,9 @@ export interface ResourceUse {
 const TICKS_PER_SECOND = 100;
 const KIBIBYTE = 1024;
 
-/** What a process used; null if it has ended, or this system does not tell by `/proc`. */
+/**
+ * Reads a process's resource usage from `/proc`. Null if the process has ended or the system has no `/proc`.
+ */
 export function resourceUse(pid: number): ResourceUse | null {
   const stat = read(`/proc/${pid}/stat`);
   const resident = /^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`) ?? "");
@@ -40,7 +42,7 @@ function processIds(): number[] {
   }
 }
 
-/** What follows the name, which may hold anything, in parentheses. */
+/** Returns the fields after the command name, which is in parentheses and may contain any character. */
 function fieldsOf(stat: string): string[] {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }

@@ -7,9 +7,9 @@ import type { ListenAddresses } from "./replica-settings.ts";
 
 /** Ports of one replica, one after the other: mesh, clients, HTTP. Status listeners follow after all replicas of a host. */
 const PORTS_EACH = 3;
-/** First port on machines that we cannot ask whether it is free. */
+/** Default first port on other machines, where free ports cannot be probed. */
 const REMOTE_BASE_PORT = 7_100;
-/** Where to look for free ports: above the well-known, below those that systems hand out by themselves. */
+/** The range searched for free ports lies above the well-known ports and below the ephemeral ports. */
 const LOCAL_PORT_MIN = 10_000;
 const LOCAL_PORT_MAX = 30_000;
 const PORT_MAX = 65_535;
@@ -25,7 +25,10 @@ export interface AddressPlan {
   /** First port on each host; found if absent. */
   readonly basePort?: number | undefined;
   readonly http: HttpExposure;
-  /** Who reaches the status listeners; whoever reaches the replicas if absent, but nobody where the gateways are on loopback too. */
+  /**
+   * Who can reach the status listeners. The default is `exposed`, or `off` for replicas on a loopback
+   * address.
+   */
   readonly status?: HttpExposure | undefined;
 }
 
@@ -73,7 +76,7 @@ export async function planAddresses(plan: AddressPlan): Promise<readonly Replica
   });
 }
 
-/** Where an HTTP listener is, for those who may reach it. */
+/** Returns the advertised address and the bind address of an HTTP listener with this exposure. */
 function listenerOf(
   host: string,
   port: number,
@@ -94,13 +97,16 @@ export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || (isIP(host) === 4 && host.startsWith("127."));
 }
 
-/** A first port from which on enough ports are free, if all replicas are on this machine. */
+/**
+ * Chooses the first port: the start of a free range if all replicas share one loopback host, or else the
+ * default.
+ */
 async function chooseBase(hosts: readonly string[]): Promise<number> {
   const [host = "127.0.0.1"] = hosts;
   if (!isLoopback(host) || hosts.some((other) => other !== host)) return REMOTE_BASE_PORT;
   const count = PORTS_EACH * hosts.length;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    // Anywhere in the range, since another cluster may be looking at the same moment.
+    // The start is random, because another cluster may be searching for ports at the same time.
     const base = randomInt(LOCAL_PORT_MIN, LOCAL_PORT_MAX - count);
     if (await areFree(host, base, count)) return base;
   }

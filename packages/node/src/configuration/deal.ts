@@ -21,7 +21,7 @@ import type { ReplicaSecrets } from "./key-files.ts";
 const SEED_BYTES = 32;
 const EPOCH_BYTES = 6;
 
-/** What the trusted dealer makes keys for. */
+/** The cluster for which the trusted dealer generates keys. */
 export interface DealPlan {
   readonly name: string;
   readonly protocol: string;
@@ -29,11 +29,13 @@ export interface DealPlan {
   readonly service: ServiceId | undefined;
   readonly addresses: readonly ReplicaAddresses[];
   readonly schemes: { readonly commits: SchemeKeys["kind"]; readonly replies: SchemeKeys["kind"] };
-  /** Clients beside the default one and the gateways, if not anyone may submit; in hex. */
+  /**
+   * Public keys, in hex, of the clients admitted besides the default client and the gateways; or `"anyone"`.
+   */
   readonly admitted: readonly string[] | "anyone";
 }
 
-/** One replica's secrets: its own, those for its signer alone, and its TLS key. */
+/** One replica's secrets: the host's secrets, the signer's secrets and the TLS key. */
 export interface DealtReplica {
   readonly secrets: ReplicaSecrets;
   readonly signer: { readonly identitySeed: string; readonly shareSecret: string };
@@ -53,7 +55,10 @@ interface KeyPair {
   readonly publicKey: string;
 }
 
-/** Plays the trusted dealer: draws all keys of a new cluster. Who holds the result holds the cluster. */
+/**
+ * Acts as the trusted dealer and generates all keys of a new cluster. The result gives full control of the
+ * cluster.
+ */
 export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<DealtCluster> {
   const n = plan.addresses.length;
   const faults = faultsOf(plan.protocol, n, plan.parameters.slowReplicas);
@@ -133,8 +138,8 @@ function dealScheme(
 }
 
 /**
- * A client key for each gateway, such that its own replica coordinates it: keys choose coordinators (`homeOf`), so keys
- * are drawn until there is one for each.
+ * Generates a client key for each gateway such that the gateway's own replica is its coordinator. The key
+ * determines the coordinator (`homeOf`), so keys are generated until every replica has one.
  */
 function drawGateways(n: number): readonly KeyPair[] {
   const gateways = new Map<number, KeyPair>();

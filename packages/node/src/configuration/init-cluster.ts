@@ -36,19 +36,22 @@ export const CLUSTER_FILES = {
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
 const LIST_REPLICAS_MAX = 9;
 
-/** What operating systems put into an empty volume or folder. */
+/** Entries that operating systems create in an otherwise empty volume or folder. */
 const OF_SYSTEM: readonly string[] = ["lost+found", ".DS_Store"];
 
-/** What a new cluster is to be. Whatever is absent has a default. */
+/** The specification of a new cluster. Every optional field has a default. */
 export interface ClusterPlan {
   readonly replicas: number;
-  /** Made; may be there if it is empty. */
+  /** The folder to create. An existing folder must be empty. */
   readonly directory: string;
   readonly protocol?: string | undefined;
   readonly name?: string | undefined;
-  /** What is replicated; if given, replicas with any other service do not start. */
+  /** The id of the replicated service. If given, replicas refuse to start with any other service. */
   readonly service?: ServiceId | undefined;
-  /** The program that has it, for the replicas' folders to remember; the built-in key-value store if absent. */
+  /**
+   * The service's program, which is recorded in each replica's folder. The default is the built-in key-value
+   * store.
+   */
   readonly program?: string | undefined;
   /** Host of each replica, `{i}` standing for its id; `127.0.0.1` if absent. */
   readonly hostTemplate?: string | undefined;
@@ -56,7 +59,10 @@ export interface ClusterPlan {
   readonly basePort?: number | undefined;
   /** Who reaches the HTTP gateways; `loopback` if absent. */
   readonly http?: HttpExposure | undefined;
-  /** Who reaches the status listeners; if absent, whoever reaches the replicas, and there are none on a loopback address. */
+  /**
+   * Who can reach the status listeners. The default is `exposed`, or `off` for replicas on a loopback
+   * address.
+   */
   readonly status?: HttpExposure | undefined;
   /** Origins of pages that may use the HTTP gateways from a browser; none if absent, `*` for all. */
   readonly origins?: readonly string[] | undefined;
@@ -72,13 +78,14 @@ export interface ClusterPlan {
 export interface InitialCluster {
   readonly directory: string;
   readonly genesis: Genesis;
-  /** One per replica, each all that this replica needs. */
+  /** One folder per replica, containing all files that the replica needs. */
   readonly replicaDirectories: readonly string[];
 }
 
 /**
- * Makes a cluster: genesis, a folder for each replica, a description and a key for clients. All of it appears at once or
- * not at all. Throws {@link ConfigurationError} for a plan that cannot be, and the signal's reason when it aborts.
+ * Creates a cluster: the genesis, a folder for each replica, and a description and key for clients. The files
+ * are written to a temporary folder and moved into place only when complete. Throws {@link
+ * ConfigurationError} for an invalid plan, and the signal's reason if aborted.
  */
 export async function initCluster(
   plan: ClusterPlan,
@@ -129,12 +136,12 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   const cluster = await withBackend(usesBls ? log : () => undefined, (backend) =>
     dealCluster(dealPlan, backend),
   );
-  // What is refused at every start is refused here first.
+  // Validate the genesis now, as every replica will at startup.
   parseGenesis(cluster.genesis);
   return { cluster, addresses };
 }
 
-/** What measurement chose: see the decision record on certificate schemes. */
+/** The defaults are based on measurements: see the decision record on certificate schemes. */
 function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["kind"]> {
   if (n <= LIST_REPLICAS_MAX) return { commits: "list", replies: "list" };
   return { commits: "multisig", replies: "threshold" };
@@ -152,7 +159,10 @@ async function withBackend<T>(
   }
 }
 
-/** A folder on the disk where the cluster will be, so that one step takes it there. */
+/**
+ * Creates a temporary folder on the same file system as the target, so that a rename can move the files into
+ * place.
+ */
 function makeDraft(parent: string, name: string): string {
   try {
     mkdirSync(parent, { recursive: true });
@@ -165,7 +175,10 @@ function makeDraft(parent: string, name: string): string {
   }
 }
 
-/** A folder that is there may be a mounted volume, which nothing replaces. What makes it a cluster comes last. */
+/**
+ * Moves the files one by one, because an existing folder may be a mount point, which cannot be replaced. The
+ * genesis moves last, because it marks the folder as a cluster.
+ */
 function moveContent(from: string, to: string): void {
   const names = readdirSync(from).filter((name) => name !== CLUSTER_FILES.genesis);
   for (const name of [...names, CLUSTER_FILES.genesis]) renameSync(join(from, name), join(to, name));
@@ -185,7 +198,7 @@ async function writeCluster(
   writeNewFile(join(directory, CLUSTER_FILES.client), toJsonText(description), 0o644);
   writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
   for (const [id, replica] of replicas.entries()) {
-    // Each waits for the disk several times: let a Ctrl-C come through.
+    // Writing a replica's folder blocks on the disk several times, so yield to let a Ctrl-C be handled.
     await setImmediate();
     signal?.throwIfAborted();
     const folder = join(directory, folderOf(id));

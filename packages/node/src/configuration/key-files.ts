@@ -3,7 +3,10 @@ import { readJsonFile } from "../files/json-file.ts";
 import { checkSecretFile, toJsonText, writeNewFile } from "../files/secret-file.ts";
 import { hexOf } from "../genesis/shape.ts";
 
-/** A replica's own secrets, each 32 bytes in hex. Those of its trusted signer are in the signer's folder alone. */
+/**
+ * A replica's own secrets, each 32 bytes in hex. The trusted signer's secrets are stored only in the signer's
+ * folder.
+ */
 export interface ReplicaSecrets {
   /** Ed25519 seed of the genesis' `hostKey`. */
   readonly hostSeed: string;
@@ -28,7 +31,7 @@ const replicaKey = z.strictObject({
 });
 const clientKey = z.strictObject({ format: z.literal(FORMAT), seed });
 
-/** Writes a new `replica.key`, for its owner's eyes alone. */
+/** Writes a new `replica.key` that only its owner can read. */
 export function writeReplicaKey(path: string, secrets: ReplicaSecrets): void {
   writeNewFile(path, toJsonText({ format: FORMAT, ...secrets }), 0o600);
 }
@@ -40,7 +43,7 @@ export function readReplicaKey(path: string): ReplicaSecrets {
   return secrets;
 }
 
-/** Writes a new `client.key`, for its owner's eyes alone: the Ed25519 seed of a client. */
+/** Writes a client's Ed25519 seed to a new `client.key` that only its owner can read. */
 export function writeClientKey(path: string, seedHex: string): void {
   writeNewFile(path, toJsonText({ format: FORMAT, seed: seedHex }), 0o600);
 }

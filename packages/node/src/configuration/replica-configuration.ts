@@ -27,7 +27,7 @@ export const FILES = {
   signer: "signer",
 } as const;
 
-/** All that a replica must know to start, read from its folder and found consistent. */
+/** A replica's complete configuration, read from its folder and checked for consistency. */
 export interface ReplicaConfiguration {
   /** The replica's folder, absolute. */
   readonly directory: string;
@@ -43,7 +43,10 @@ export interface ReplicaConfiguration {
   readonly hostNames: readonly string[];
   readonly dataDirectory: string;
   readonly signerDirectory: string;
-  /** Where the trusted signer is to listen: short enough, and in a folder of this user alone. */
+  /**
+   * Path of the trusted signer's Unix socket. The path fits the length limit for sockets, and its folder is
+   * private to this user.
+   */
   readonly signerSocketPath: string;
   readonly logLevel: LogLevel;
   readonly limits: ReplicaLimits;
@@ -89,14 +92,20 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
   };
 }
 
-/** Makes this replica's shares of scheme `pi`. Throws {@link ConfigurationError} if its secret is another's. */
+/**
+ * Opens the signer for this replica's shares of scheme `pi`. Throws {@link ConfigurationError} if the secret
+ * does not match the replica's key in the genesis.
+ */
 export function openReplyShares(configuration: ReplicaConfiguration, backend: BlsBackend): ShareSigner {
   const { genesis, secrets } = configuration;
   const own = { scheme: genesis.schemes.replies, secret: secrets.replyShareSecret };
   return openShares(configuration, backend, "replyShareSecret", own);
 }
 
-/** Makes those of scheme `sigma`; undefined if the protocol has no fast path. Throws as {@link openReplyShares}. */
+/**
+ * Opens the signer for shares of scheme `sigma`; undefined if the protocol has no fast path. Throws like
+ * {@link openReplyShares}.
+ */
 export function openFastShares(
   configuration: ReplicaConfiguration,
   backend: BlsBackend,
@@ -125,14 +134,18 @@ function openShares(
   return signer;
 }
 
-/** In the signer's own folder if that is not too long for a socket, else in the system's folder for such things. */
+/**
+ * Places the socket in the signer's folder, or under the temporary directory if that path is too long for a
+ * socket.
+ */
 function socketPathFor(signerDirectory: string): string {
   const near = join(signerDirectory, "socket");
   if (Buffer.byteLength(near) <= SOCKET_PATH_BYTES_MAX) return near;
   const name = Buffer.from(sha256(Buffer.from(signerDirectory)))
     .toString("hex")
     .slice(0, 16);
-  // Not by `userInfo`, which fails for a user without an entry in the system's list, as containers have.
+  // `os.userInfo` is avoided because it throws for a user without a passwd entry, which is common in
+  // containers.
   return join(tmpdir(), `destiny-${process.getuid?.() ?? ""}-${name}`, "socket");
 }
 

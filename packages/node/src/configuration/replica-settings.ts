@@ -11,11 +11,13 @@ export const SETTINGS_FORMAT = 1;
 /** How much is logged: pino's levels. */
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
 
-/** What one replica may spend; unlike the cluster's parameters, its operator's alone to choose. */
+/**
+ * Resource limits of one replica. Unlike the cluster's parameters, each operator chooses them independently.
+ */
 export interface ReplicaLimits {
   /** Disk space for decided slots that a checkpoint covers, kept for replicas that are behind. */
   readonly historyBytesMax: number;
-  /** Bytes that may wait for one peer before what comes on top is dropped. */
+  /** Maximum bytes queued for one peer. Further messages are dropped. */
   readonly meshBacklogBytesMax: number;
   /** Connections of clients, in all. */
   readonly clientConnectionsMax: number;
@@ -33,13 +35,13 @@ export interface ReplicaLimits {
 export interface ListenAddresses {
   readonly mesh: HostPort;
   readonly client: HostPort;
-  /** The gateway: whoever reaches it may write. */
+  /** The gateway. Anyone who can connect to this address can submit commands. */
   readonly http: HostPort | null;
-  /** The status listener: whoever reaches it may read how the replica is. */
+  /** The status listener, which gives read-only access to the replica's status. */
   readonly status: HostPort | null;
 }
 
-/** What `replica.json` says. Paths are relative to its folder. */
+/** The contents of `replica.json`. Paths are relative to the file's folder. */
 export interface ReplicaSettings {
   readonly format: typeof SETTINGS_FORMAT;
   readonly id: ReplicaId;
@@ -92,8 +94,8 @@ const limits = z.strictObject({
 const ORIGINS_MAX = 64;
 
 /**
- * The origin of a web site as browsers name it, from any of its addresses; `*`, which stands for all, as it is. Undefined if the text is
- * neither.
+ * Returns the origin of an HTTP or HTTPS URL, as browsers send it. The wildcard `*` is returned unchanged.
+ * Returns undefined for any other text.
  */
 export function originOf(text: string): string | undefined {
   if (text === "*") return text;

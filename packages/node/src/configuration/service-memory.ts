@@ -14,11 +14,11 @@ const FILE = "service.json";
 const FORMAT = 1;
 const REMEDY = "correct it, or remove the file and start the replica with --program FILE";
 
-/** What a replica's folder remembers of the service that it ran last. */
+/** The record, in a replica's folder, of the service that the replica ran last. */
 export interface ServiceMemory {
-  /** Null if the service did not say. */
+  /** Null if the service has no id. */
   readonly service: ServiceId | null;
-  /** The module or program that had it, absolute; null for the built-in key-value store. */
+  /** Absolute path of the service's module or program; null for the built-in key-value store. */
   readonly program: string | null;
 }
 
@@ -28,7 +28,10 @@ const shape = z.strictObject({
   program: z.string().nullable(),
 });
 
-/** What the folder remembers; undefined if it has run nothing yet. Throws {@link ConfigurationError} for a spoilt file. */
+/**
+ * Reads `service.json`; undefined if the file does not exist. Throws {@link ConfigurationError} for an
+ * invalid file.
+ */
 export function readServiceMemory(directory: string): ServiceMemory | undefined {
   const path = join(directory, FILE);
   if (!existsSync(path)) return undefined;
@@ -36,7 +39,7 @@ export function readServiceMemory(directory: string): ServiceMemory | undefined 
   return { service, program };
 }
 
-/** Has the folder remember a service: all of it, or what it remembered before. */
+/** Replaces `service.json` atomically. */
 export function writeServiceMemory(directory: string, { service, program }: ServiceMemory): void {
   const path = join(directory, FILE);
   writeFileSync(`${path}.new`, toJsonText({ format: FORMAT, service, program }), { mode: 0o644 });
@@ -44,8 +47,9 @@ export function writeServiceMemory(directory: string, { service, program }: Serv
 }
 
 /**
- * Refuses, with a {@link ConfigurationError}, any service but the one that the cluster runs: the one that the genesis names or,
- * if it names none, the one that this replica has run since its first start. Then remembers which program had it.
+ * Checks that `service` is the cluster's service, and records it with its program in the replica's folder.
+ * The cluster's service is the one that the genesis names, or else the one already recorded in the folder.
+ * Throws {@link ConfigurationError} on a mismatch.
  */
 export function settleService(
   configuration: ReplicaConfiguration,
@@ -58,13 +62,13 @@ export function settleService(
   const expected = genesis.service ?? before?.service;
   if (expected !== undefined && !isSame(expected, running))
     throw wrongService(directory, { expected, running });
-  // Clusters of the first release remember nothing, and their data does not say which service made it.
+  // Data from the first release has no service record, so the service that created the data is unknown.
   if (expected === undefined && existsSync(dataPath(dataDirectory))) return;
   if (before !== undefined && isSame(before.service, running) && before.program === program) return;
   try {
     writeServiceMemory(directory, { service: running, program });
   } catch {
-    // A folder that is mounted read-only remembers nothing: whoever starts the replica names the program each time.
+    // A read-only folder cannot store the record. The operator must then name the program at every start.
   }
 }
 

@@ -8,9 +8,9 @@ import { wallClock } from "./wall-clock.ts";
 
 /** Batches that are remembered: some seconds under full load, in well under a megabyte. */
 const BATCHES_MAX = 2_048;
-/** Latencies that are kept until somebody takes them. */
+/** Maximum number of latencies kept between calls of `takeLatencies`. */
 const LATENCIES_MAX = 4_096;
-/** More than there are instances: a slot and its instance make one number. */
+/** Exceeds every instance id, so that `slot * INSTANCES + instance` is a unique key. */
 const INSTANCES = 65_536;
 
 type Trace = { -readonly [Key in keyof BatchTimes]: BatchTimes[Key] };
@@ -29,11 +29,11 @@ export class BatchTrace implements BatchObserver {
   readonly #now: () => number;
   /** By slot and instance. */
   readonly #traces = new BoundedMap<number, Trace>(BATCHES_MAX);
-  /** Those that have executed, in a ring. */
+  /** Ring buffer of the traces of executed batches. */
   readonly #executed: Trace[] = [];
   #count = 0;
   #latencies: number[] = [];
-  /** Commands executed since somebody last asked, by coordinator. */
+  /** Commands executed since the last call of `takeCounts`, by coordinator. */
   #counts: number[] = [];
 
   constructor(options: BatchTraceOptions) {
@@ -83,14 +83,17 @@ export class BatchTrace implements BatchObserver {
     return this.#executed.filter((trace) => trace.seq === seq).sort((a, b) => a.entry - b.entry);
   }
 
-  /** How long the batches of this replica took that were done since this was last asked, in milliseconds. */
+  /**
+   * Returns and clears the latencies, in milliseconds, of this replica's own batches that finished since the
+   * last call.
+   */
   takeLatencies(): number[] {
     const taken = this.#latencies;
     this.#latencies = [];
     return taken;
   }
 
-  /** How many commands have executed since this was last asked, by the replica that coordinated them. */
+  /** Returns and clears the number of commands executed since the last call, indexed by coordinator. */
   takeCounts(): number[] {
     const taken = this.#counts;
     this.#counts = [];

@@ -5,44 +5,49 @@ import { divergences } from "./divergences.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
 
-/** Whether a replica takes part, will take part again by itself, runs but cannot execute, or is not there. */
+/**
+ * A replica's condition: participating, recovering by itself, running but unable to execute, or unreachable.
+ */
 export type Condition = "working" | "recovering" | "blocked" | "away";
 
-/** One replica, by its own word, that of its process, or that of its peers. */
+/** The state of one replica, derived from its process, its own status or its peers' statuses. */
 export interface ReplicaView {
   readonly id: ReplicaId;
   readonly condition: Condition;
-  /** The same in words, such as "killed 4 s ago". */
+  /** The condition as text, such as "killed 4 s ago". */
   readonly state: string;
   readonly executed: number | null;
   readonly stable: number | null;
-  /** What it says of itself, if it was asked. */
+  /** The replica's own status; null if the replica was not asked or did not answer. */
   readonly status: StatusReport | null;
   readonly process: ProcessReport | null;
-  /** Whether it is the primary of the instance that orders. */
+  /** Whether the replica is the primary of the ordering instance. */
   readonly orders: boolean;
-  /** Whether clients' commands go through it. */
+  /** Whether the replica currently coordinates clients' commands. */
   readonly coordinates: boolean;
 }
 
-/** A sentence on how the cluster is, and how much it matters. */
+/** A sentence about the cluster's health, with its severity. */
 export interface Remark {
   readonly level: "good" | "notice" | "bad";
   readonly text: string;
 }
 
-/** A cluster as people look at it. */
+/** A summary of a cluster's state for display. */
 export interface ClusterView {
   readonly replicas: readonly ReplicaView[];
-  /** Of the instance that orders; null if none does, or no replica has said anything. */
+  /** Status of the ordering instance; null if the protocol has none or no replica has reported. */
   readonly order: InstanceStatus | null;
-  /** As the replica sees them that is furthest. */
+  /** The instances as reported by the replica that has executed the most slots. */
   readonly instances: readonly InstanceStatus[];
-  /** The first one says whether commands go on. */
+  /** The first remark says whether the cluster executes commands. */
   readonly remarks: readonly Remark[];
 }
 
-/** What is known of a cluster: the word of the replicas that answer, and of the processes if somebody runs them here. */
+/**
+ * The input of {@link clusterView}: the statuses of the replicas that answered, and their process states if
+ * they run locally.
+ */
 export interface Known {
   readonly cluster: Pick<ClusterFacts, "n" | "f" | "quorum">;
   readonly statuses: readonly StatusReport[];
@@ -52,8 +57,8 @@ export interface Known {
 }
 
 /**
- * Puts together what replicas say of themselves and of each other. `/readyz`, `destiny status` and the live page all show this
- * judgement.
+ * Combines the replicas' reports about themselves and their peers into one assessment, which `/readyz`,
+ * `destiny status` and the live page all use.
  */
 export function clusterView(known: Known): ClusterView {
   const { statuses, cluster } = known;
@@ -65,7 +70,10 @@ export function clusterView(known: Known): ClusterView {
   return { replicas, order, instances, remarks };
 }
 
-/** Why a replica is not ready: its own obstacles, or else what it knows against the whole cluster. Empty if the replica is ready. */
+/**
+ * Returns the reasons why a replica is not ready: its own obstacles, or else the cluster-wide failures that
+ * its status shows. Empty if the replica is ready.
+ */
 export function unreadinessOf(status: StatusReport): readonly string[] {
   const own = obstaclesOf(status).map(({ reason }) => reason);
   if (own.length > 0) return own;
@@ -77,7 +85,10 @@ export function failuresOf({ remarks }: ClusterView): readonly string[] {
   return remarks.filter(({ level }) => level === "bad").map(({ text }) => text);
 }
 
-/** The instance that orders comes after those of all replicas, or is the only one. Whoever is in the highest view knows best. */
+/**
+ * Returns the ordering instance's status with the highest reported view. The ordering instance has index n,
+ * or is the only instance.
+ */
 function orderOf(statuses: readonly StatusReport[], n: number): InstanceStatus | null {
   const seen = statuses.flatMap(({ instances }) => instances[instances.length === 1 ? 0 : n] ?? []);
   return seen.sort((a, b) => b.view - a.view || Number(b.active) - Number(a.active))[0] ?? null;
@@ -142,7 +153,10 @@ function stateByDigest(id: ReplicaId, statuses: readonly StatusReport[]): State 
   return differs ? { condition: "blocked", state: "state differs" } : null;
 }
 
-/** If its process runs here, it was asked and did not answer. */
+/**
+ * Derives a replica's state from its peers' reports. `asked` means that the replica's process runs locally
+ * and did not answer a status request.
+ */
 function stateByPeers(said: readonly StatusReport["peers"][number][], asked: boolean): State {
   const silent = Math.min(...said.map(({ silentSeconds }) => silentSeconds));
   if (silent >= SILENT_SECONDS && Number.isFinite(silent)) {
@@ -223,17 +237,17 @@ function progressOf(sight: Sight): Remark {
   return { level: "good", text: `All ${n} replicas work. Any ${f === 1 ? "one" : f} of them may fail.` };
 }
 
-/** So that a sentence of it begins with the replica's name. */
+/** Returns the verb that goes between "Replica N" and the state in a sentence. */
 function verbBefore(state: string): string {
   if (state.startsWith("ended")) return "";
   if (state.startsWith("not")) return "is ";
   return state.endsWith("ago") ? "was " : "has been ";
 }
 
-/** What commands wait for although there is a quorum; null if they go on. */
+/** Explains why commands wait although there is a quorum; null if commands execute. */
 function interruptionOf({ replicas, order, instances }: Sight, away: readonly ReplicaView[]): string | null {
   if (order === null) {
-    // Nobody orders: a round takes all instances.
+    // Without an ordering instance, every round needs a contribution from each instance.
     const awaited = away.find(({ id }) => instances[id]?.primary === id);
     if (awaited === undefined) return null;
     return `Commands wait until another replica has taken over the instance of replica ${awaited.id}.`;
@@ -256,7 +270,10 @@ function suspicions(order: InstanceStatus | null): Remark[] {
   ];
 }
 
-/** Of replicas that work: clients of the others go elsewhere anyway. */
+/**
+ * Remarks on working replicas that do not coordinate. Other replicas are omitted, because their clients move
+ * elsewhere anyway.
+ */
 function absentCoordinators({ replicas, instances }: Sight): Remark[] {
   if (instances.length === 1) return [];
   const idle = replicas.filter(({ condition, coordinates }) => condition === "working" && !coordinates);
@@ -279,7 +296,7 @@ function namesOf(ids: readonly ReplicaId[]): string {
   return sorted.length === 0 ? `Replica ${last}` : `Replicas ${sorted.join(", ")} and ${last}`;
 }
 
-/** Seconds as people say them. A line never breaks before the unit. */
+/** Formats a duration in seconds, minutes or hours, with a non-breaking space before the unit. */
 function duration(seconds: number): string {
   if (seconds < 120) return `${seconds}\u00A0s`;
   const minutes = Math.floor(seconds / 60);

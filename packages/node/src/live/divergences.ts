@@ -1,6 +1,9 @@
 import type { StatusReport } from "../observability/status-report.ts";
 
-/** A sentence for every two replicas that have different states after the same slot: what must never be. */
+/**
+ * Returns a message for each replica whose checkpoint digest differs from the first digest reported for the
+ * same slot. Correct replicas never differ.
+ */
 export function divergences(statuses: readonly (StatusReport | null)[]): string[] {
   const first = new Map<number, StatusReport>();
   const found: string[] = [];

@@ -1,7 +1,10 @@
 import type { ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { StatusReport } from "../observability/status-report.ts";
 
-/** When one replica saw a batch reach each stage, in milliseconds since 1970 by its own clock; null for what it did not see. */
+/**
+ * The times at which one replica saw a batch reach each stage, in milliseconds since 1970 by that replica's
+ * clock. Null for a stage that the replica did not observe.
+ */
 export interface BatchTimes {
   /** Its place in the global order: the slot, and the entry within it. */
   readonly seq: SequenceNumber;
@@ -13,7 +16,7 @@ export interface BatchTimes {
   readonly disseminated: number | null;
   readonly ordered: number | null;
   readonly executed: number;
-  /** At the replica that collected the proof of its results; null elsewhere. */
+  /** Set only at the replica that collected the proof of the batch's results. */
   readonly proven: number | null;
 }
 
@@ -43,35 +46,38 @@ export interface ReplicaLive {
 export interface ProcessReport {
   readonly replica: ReplicaId;
   readonly state: "starting" | "running" | "frozen" | "stopped" | "killed" | "ended";
-  /** Since when, in milliseconds since 1970. */
+  /** When the process entered this state, in milliseconds since 1970. */
   readonly since: number;
 }
 
-/** Something that was done to a replica's process, or happened to it. */
+/** A change in the state of a replica's process. */
 export interface ProcessEvent extends ProcessReport {
   readonly state: Exclude<ProcessReport["state"], "starting">;
 }
 
-/** Commands that `destiny up` writes for show while the page asks for it. */
+/** The demonstration load that `destiny up` generates while the page requests it. */
 export interface TrafficReport {
   readonly on: boolean;
   readonly answered: number;
-  /** Given up, after half a minute without an answer. */
+  /** Number of commands that got no answer within 30 seconds. */
   readonly failed: number;
 }
 
-/** What only `destiny up` knows: it runs the replicas. */
+/** Information that only `destiny up` has, because it runs the replicas' processes. */
 export interface LocalReport {
   readonly processes: readonly ProcessReport[];
-  /** Of the last minutes, the oldest first. */
+  /** Events of the last minutes, the oldest first. */
   readonly events: readonly ProcessEvent[];
   readonly traffic: TrafficReport;
 }
 
-/** What does not change while a cluster runs. */
+/** The properties of a cluster that are constant while it runs. */
 export interface ClusterFacts extends Pick<StatusReport, "protocol" | "n" | "f" | "quorum" | "keyValue"> {}
 
-/** `GET /live`: the replicas that the server can speak for. A gateway speaks for its own, `destiny up` for all that answer. */
+/**
+ * The response of `GET /live`. A gateway reports its own replica; `destiny up` reports all replicas that
+ * answer.
+ */
 export interface LiveReport {
   /** The clock of the server, in milliseconds since 1970. */
   readonly at: number;
@@ -81,14 +87,14 @@ export interface LiveReport {
   readonly local: LocalReport | null;
 }
 
-/** When a command was sent, or came to a replica's gateway, and when its verified reply was there. */
+/** When a command was sent or arrived at a gateway, and when its verified reply was available. */
 export interface GatewayTimes {
   readonly entry: number;
   readonly received: number;
   readonly answered: number;
 }
 
-/** `GET /batches/SEQ`: what became of one slot of the global order, as each replica saw it. */
+/** The response of `GET /batches/SEQ`: each replica's timings for one slot of the global order. */
 export interface SlotReport {
   readonly replicas: readonly {
     readonly replica: ReplicaId;

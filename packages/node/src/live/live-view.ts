@@ -10,20 +10,20 @@ const SAMPLE_MILLIS = 1_000;
 const SAMPLES_MAX = 180;
 /** Batches that a report lists. */
 const LISTED_BATCHES = 32;
-/** However many pages ask, a report is made this often at most. */
+/** A report is cached for this long, regardless of how many pages request it. */
 const REPORT_MILLIS = 250;
 /** Commands of the gateway whose times are remembered. */
 const COMMANDS_MAX = 256;
 
-/** What a sample is taken of. */
+/** The part of a replica's status that is sampled. */
 export interface LiveSource {
   readonly core: { readonly executed: SequenceNumber };
   readonly peers: readonly Pick<PeerStatistics, "peer" | "framesIn">[];
 }
 
 /**
- * What the live page shows of one replica beside its status: the last minutes, and who has been silent for how long. It looks at
- * the replica once a second, and its cost does not grow with the number of pages.
+ * Collects the live page's data about one replica: samples of the last minutes, and how long each peer has
+ * been silent. The replica is sampled once a second, so the cost does not grow with the number of open pages.
  */
 export class LiveView {
   readonly #trace: BatchTrace;
@@ -76,13 +76,13 @@ export class LiveView {
     }
   }
 
-  /** The gateway has answered a command that came to it at that time. */
+  /** Records that the gateway has answered a command that arrived at time `received`. */
   answered({ seq, entry }: { readonly seq: SequenceNumber; readonly entry: number }, received: number): void {
     if (this.#answered.length === COMMANDS_MAX) this.#answered.shift();
     this.#answered.push({ seq, entry, received, answered: this.#now() });
   }
 
-  /** For how long nothing has come from a peer, to the second. Peers speak at least once a second. */
+  /** Whole seconds since the last frame from a peer. Peers send at least one frame per second. */
   silentSeconds(peer: ReplicaId): number {
     return Math.floor((this.#now() - (this.#heard.get(peer)?.at ?? this.#startedAt)) / 1_000);
   }

@@ -10,19 +10,19 @@ const STANDARD_ERROR = 2;
 /** Where log lines go. */
 export interface LogOptions {
   readonly level: LogLevel;
-  /** Bound to every line; absent before it is known. */
+  /** The replica id that is added to every line; absent if the id is not known yet. */
   readonly replica?: ReplicaId;
   /** A file or file descriptor; standard error if absent. */
   readonly output?: string | number;
 }
 
-/** For the last lines before the process ends: on a full disk, or with a reader that has stopped reading, they are lost. */
+/** Maximum wait for a flush. With a full disk or a stalled reader, the last lines are lost. */
 const FLUSH_MILLIS = 1_000;
 
-/** A logger, and the way to get its last words out before the process ends. */
+/** A logger, and a function that flushes it before the process exits. */
 export interface Log {
   readonly logger: Logger;
-  /** Resolves when all that waits is written, or cannot be: after a second at most. */
+  /** Resolves when all buffered lines are written or writing fails, and after one second at the latest. */
   flush(): Promise<void>;
 }
 
@@ -31,16 +31,18 @@ export interface Log {
  * about. Writing never blocks the caller, and a reader that is too slow loses lines instead of costing memory.
  */
 export function openLog(options: LogOptions): Log {
-  // Node makes a pipe non-blocking when its stream is first used. A blocking one would hold a thread for as long as nobody reads.
+  // Node makes a pipe non-blocking when its stream is first accessed. A write to a blocking pipe would occupy
+  // a thread until the reader reads.
   if (options.output === undefined) void process.stderr;
   const output = new sonicBoom.SonicBoom({
     dest: options.output ?? STANDARD_ERROR,
     sync: false,
     maxLength: WAITING_BYTES_MAX,
   });
-  // Who reads our log may go away; that is no reason to stop.
+  // Write errors are ignored: the replica must keep running when the reader of its log exits.
   output.on("error", () => undefined);
-  // Without the stream's `flushSync`, which pino calls for a fatal line: it tries again for ever.
+  // Hide the stream's `flushSync` from pino, which calls it for a fatal line, because `flushSync` retries
+  // forever.
   const stream = { write: (line: string) => void output.write(line) };
   const logger = pino(
     {
@@ -67,7 +69,8 @@ function flush(output: sonicBoom.SonicBoom): Promise<void> {
       resolve();
     };
     output.once("drain", done).once("error", done);
-    // Every write ends with one of these events, and this one is the last.
+    // Every write ends with "drain" or "error", so an empty write triggers one of them after the buffered
+    // lines.
     output.write("");
   });
 }

@@ -3,7 +3,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom
 import type { HostRecorder } from "../host/types.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
-/** Spans from a fast signature to a disk in trouble, in seconds. */
+/** Histogram buckets in seconds, from the time of a fast signature to that of a very slow disk write. */
 const SECONDS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5];
 const BATCH_BYTES = [512, 4_096, 16_384, 65_536, 131_072, 262_144, 524_288, 1_048_576, 2_097_152];
 const GROUP_RECORDS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 1_024];
@@ -12,11 +12,11 @@ const REFUSALS: ReadonlyMap<number, string> = new Map(
   Object.entries(RefusalCode).map(([name, code]) => [code, name]),
 );
 
-/** What happens at a replica, counted. Recording costs well under a microsecond. */
+/** The metrics of a replica. Recording an event costs well under a microsecond. */
 export interface Metrics extends HostRecorder {
-  /** The gateway answered. */
+  /** Records a response of the gateway. */
   httpAnswered(method: string, status: number, seconds: number): void;
-  /** From here on every scrape reads the present state too. */
+  /** Sets the source from which every scrape reads the current state. */
   watch(source: () => MetricsSource): void;
   /** All metrics, in the text format of Prometheus. */
   text(): Promise<string>;
@@ -51,7 +51,10 @@ function addProcessMetrics(registry: Registry): void {
   }
 }
 
-/** Values on their way to a metric. The library takes many at once in a fraction of the time: its code is in no cache between two slots. */
+/**
+ * Buffers values for a metric. The library records a batch of values much faster than single values, because
+ * its code drops out of the processor's caches between slots.
+ */
 class Recorded {
   readonly #values: Float64Array = new Float64Array(64);
   readonly #take: (value: number) => void;

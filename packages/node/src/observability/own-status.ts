@@ -9,7 +9,7 @@ import type { Metrics } from "./metrics.ts";
 import { ProgressWatch } from "./progress-watch.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "./status-report.ts";
 
-/** What the status of this process is made of. */
+/** The sources of this process's status. */
 export interface OwnStatusParts {
   readonly configuration: ReplicaConfiguration;
   readonly metrics: Metrics;
@@ -18,7 +18,7 @@ export interface OwnStatusParts {
   readonly keyValue: boolean;
 }
 
-/** How the replica of this process is, from before it runs. */
+/** Provides the status of this process's replica. It can answer before the replica has started. */
 export class OwnStatus implements StatusBackend {
   readonly #parts: OwnStatusParts;
   readonly #progress = new ProgressWatch(runningMillis);
@@ -29,12 +29,12 @@ export class OwnStatus implements StatusBackend {
     this.#parts = parts;
   }
 
-  /** It runs from now on. */
+  /** Records that the replica has started. */
   runs(replica: RunningReplica): void {
     this.#replica = replica;
   }
 
-  /** An HTTP listener has got its port. */
+  /** Records the port to which an HTTP listener is bound. */
   listens(listener: "http" | "status", port: number): void {
     this.#ports = { ...this.#ports, [listener]: port };
   }

@@ -12,7 +12,9 @@ export type MetricsSource = Pick<
   "core" | "peers" | "store" | "clients" | "held" | "misbehaviour"
 > & { readonly ready: boolean };
 
-/** A metric that is read off the state: its name without prefix, what it says, and how to read it. */
+/**
+ * A metric derived from state: its name without prefix, its help text, and the function that reads its value.
+ */
 type Reading<T> = readonly [name: string, help: string, read: (state: T) => number];
 
 const REPLICA: readonly Reading<ReplicaStatus>[] = [
@@ -97,7 +99,7 @@ const REFUSED: readonly Reading<Refused>[] = [
   ["refused_input_total", "Input of peers and clients that was refused", ({ count }) => count],
 ];
 
-/** What was refused of one peer, `-` if nothing authenticated it, for one reason. */
+/** The count of refused input for one peer and reason. `peer` is `-` for unauthenticated input. */
 interface Refused {
   readonly peer: string;
   readonly reason: string;
@@ -117,7 +119,9 @@ const CLIENTS: readonly Reading<ClientServerStatistics>[] = [
 
 type Labels = Readonly<Record<string, string | number>>;
 
-/** Metrics that are read off the same kind of state, once per place where there is one. */
+/**
+ * Metrics that are read from the same type of state, with one label set for each state, such as each peer.
+ */
 interface Family<T> {
   readonly readings: readonly Reading<T>[];
   readonly labelNames: readonly string[];
@@ -125,7 +129,7 @@ interface Family<T> {
   readonly states: (source: MetricsSource) => readonly T[];
 }
 
-/** Takes the metrics that are state, not events, when somebody looks. */
+/** Updates the metrics that are derived from the replica's state, at each scrape. */
 export class Samples {
   readonly #registry: Registry;
   readonly #takers: readonly ((source: MetricsSource) => void)[];
@@ -177,7 +181,10 @@ export class Samples {
     };
   }
 
-  /** A total is a counter to those who read it, even if it is kept elsewhere. */
+  /**
+   * Registers a metric and returns its setter. A name that ends in `_total` is exported as a counter,
+   * although its value is copied from the state.
+   */
   #setter(
     [suffix, help]: Reading<never>,
     labelNames: readonly string[],

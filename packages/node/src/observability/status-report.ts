@@ -16,15 +16,15 @@ export interface NodeAddresses {
   readonly status: HostPort | null;
 }
 
-/** How a peer is, as one replica sees it. */
+/** The state of a peer, as one replica sees it. */
 export interface PeerReport {
   readonly replica: ReplicaId;
   readonly linked: boolean;
-  /** For how long nothing has come from it. Peers speak at least once a second. */
+  /** Seconds since the last frame from the peer. Peers send at least one frame per second. */
   readonly silentSeconds: number;
-  /** Last slot of the global order that it says it has executed; null before it has said so. */
+  /** Last slot of the global order that the peer reports as executed; null before its first report. */
   readonly executed: number | null;
-  /** Slot of the newest stable checkpoint that it says it knows. */
+  /** Slot of the newest stable checkpoint that the peer reports. */
   readonly stable: number | null;
 }
 
@@ -38,24 +38,29 @@ export interface ProgressReport {
   readonly differingPeers: readonly ReplicaId[];
 }
 
-/** How a running replica is, as `GET /status` says it: plain JSON, digests in hex. */
+/** The response of `GET /status`: plain JSON, with digests in hex. */
 export interface StatusReport {
   readonly replica: ReplicaId;
   readonly cluster: string;
   readonly protocol: string;
   readonly n: number;
   readonly f: number;
-  /** Replicas without which nothing is decided. */
+  /** Number of replicas that a decision needs. */
   readonly quorum: number;
-  /** How well the trusted signer is kept apart. */
+  /** The isolation tier of the trusted signer. */
   readonly trust: TrustTier;
-  /** Boot epoch of the trusted signer: another one after it has lost its memory (hybster.md 10.1). */
+  /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
   /** How many signers were admitted again in this cluster, as far as this replica has executed. */
   readonly configuration: number;
-  /** The configuration that first has its own signer; null while it waits to be admitted. */
+  /**
+   * The first configuration that contains this replica's current signer; null while the signer awaits
+   * admission.
+   */
   readonly admittedWith: number | null;
-  /** Whether it replicates the built-in key-value store, which `/kv/` speaks to, or a service of its operator's own. */
+  /**
+   * Whether the service is the built-in key-value store, which `/kv/` serves, rather than a custom service.
+   */
   readonly keyValue: boolean;
   readonly pid: number;
   readonly uptimeSeconds: number;
@@ -72,14 +77,17 @@ export interface StatusReport {
   readonly stable: number;
   /** Newest checkpoint taken here: two replicas with the same `seq` must have the same `digest`. */
   readonly checkpoint: { readonly seq: number; readonly digest: string | null };
-  /** Slots by which it is behind what any peer has spoken of; null while too few peers speak to tell. */
+  /**
+   * Number of slots by which this replica trails the highest slot that a peer has mentioned; null while too
+   * few peers are heard.
+   */
   readonly lag: number | null;
-  /** The state that it fetches from peers, by pages; null if it fetches none. */
+  /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
   readonly queuedBytes: number;
   readonly instances: readonly InstanceStatus[];
-  /** What peers and clients sent that was refused: how often, by `peer reason`. */
+  /** Counts of refused input from peers and clients, keyed by `peer reason`. */
   readonly refused: Readonly<Record<string, number>>;
   /** Slots from one checkpoint to the next. Absent before version 0.3.0. */
   readonly checkpointPeriod?: number;
@@ -87,7 +95,7 @@ export interface StatusReport {
   readonly progress?: ProgressReport;
 }
 
-/** What a status says that the replica does not know of itself. */
+/** The fields of a status report that do not come from the replica's `NodeStatus`. */
 export interface StatusSurroundings {
   readonly cluster: Digest;
   readonly addresses: NodeAddresses;
@@ -97,7 +105,7 @@ export interface StatusSurroundings {
   readonly progress: ProgressReport;
 }
 
-/** Puts the status of a replica in the form in which others get it. */
+/** Converts a replica's internal status to the public report. */
 export function statusReport(
   status: NodeStatus,
   { cluster, addresses, keyValue, silentSeconds, ...more }: StatusSurroundings,

@@ -3,14 +3,15 @@ import { STOP_SIGNALS } from "./stop-requests.ts";
 
 /** Requests that a thread of Node's pool works on, by their names in `process.getActiveResourcesInfo`. */
 const POOL_REQUEST = /^(FSReq|GetAddrInfo|GetNameInfo)/;
-/** How long they may take to end by themselves. */
+/** Maximum wait for pending thread-pool requests before the process is ended by a signal. */
 const PATIENCE_MILLIS = 1_000;
 const RETRY_MILLIS = 20;
 
 /**
- * Ends this process with a status. `process.exit` waits for the threads of Node's pool, and one may hang for good in a system call:
- * a write to a terminal that is held, a look-up at a name server that is silent. Then a signal ends the process instead: SIGTERM, which
- * service managers count as a clean end, if the status is 0, else SIGKILL.
+ * Ends this process with an exit status. `process.exit` waits for Node's thread pool, where a thread can
+ * block forever, for example in a write to a suspended terminal or in a DNS lookup. In that case the process
+ * kills itself instead: with SIGTERM, which service managers treat as a clean exit, if the status is 0, and
+ * otherwise with SIGKILL.
  */
 export async function endProcess(status: number): Promise<never> {
   for (let waited = 0; isPoolBusy(); waited += RETRY_MILLIS) {

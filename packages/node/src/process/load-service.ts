@@ -12,8 +12,9 @@ interface Definition extends ServiceId {
 }
 
 /**
- * The service of a module: its default export, or its only one that `defineService` made. A module that exports none may run a
- * replica itself, by `replicaProgram`: then the process is its own, and this never returns. Throws {@link ConfigurationError}.
+ * Loads the service of a module: the default export, or else the only export created by `defineService`. A
+ * module that exports no service may run a replica itself by calling `replicaProgram`; this function then
+ * never returns. Throws {@link ConfigurationError}.
  */
 export async function loadService(file: string): Promise<Service> {
   const path = resolve(file);
@@ -49,7 +50,7 @@ function placeOf(error: unknown, path: string): string {
   const frames = error instanceof Error ? (error.stack ?? "") : "";
   const frame = /\bfile:\/\/\S+?:\d+/.exec(frames)?.[0];
   if (frame !== undefined && !frame.includes(import.meta.url)) return ` (${fileOf(frame)})`;
-  // What the parser refuses has no frame; the same runtime names the line when it only checks the file.
+  // A syntax error has no stack frame in the user's file, but `node --check` prints the line.
   const { stderr } = spawnSync(process.execPath, ["--check", path], { encoding: "utf8" });
   const line = /^\S+:\d+$/m.exec(stderr)?.[0];
   return line === undefined ? "" : ` (${fileOf(line)})`;
@@ -60,11 +61,11 @@ function fileOf(place: string): string {
   return `${file.startsWith("file:") ? fileURLToPath(file) : file}:${line}`;
 }
 
-/** The default export alone if it is a service; else all that there are. */
+/** Returns the default export if it is a service, or else all exported services. */
 function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly Definition[] {
   const main = exports["default"];
   if (isDefinition(main)) return [main];
-  // What a CommonJS module exports is its default export as a whole.
+  // The exports of a CommonJS module are the properties of its default export.
   const inside = typeof main === "object" && main !== null ? Object.values(main) : [];
   return [...new Set([...Object.values(exports), ...inside].filter(isDefinition))];
 }
@@ -77,7 +78,10 @@ function isDefinition(value: unknown): value is Definition {
   );
 }
 
-/** Resolves never: either the module runs a replica, which ends the process, or nothing is left to do and it runs none. */
+/**
+ * Never resolves. If the module runs a replica, that replica ends the process. If the event loop empties
+ * instead, the module runs no replica and the promise rejects.
+ */
 function ownProgram(path: string): Promise<never> {
   return new Promise((_, reject) => {
     process.once("beforeExit", () => {

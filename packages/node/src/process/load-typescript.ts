@@ -1,7 +1,7 @@
 import { createRequire, register } from "node:module";
 import { readWithoutTypes } from "./strip-types.ts";
 
-/** What Node 22.18 and later say of themselves; the types of Node 20 do not know it. */
+/** The part of `process.features` that Node 22.18 and later provide and the types of Node 20 lack. */
 interface Features {
   readonly typescript?: false | "strip" | "transform";
 }

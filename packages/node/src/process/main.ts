@@ -12,15 +12,20 @@ import { ExitCode } from "./run-replica.ts";
 
 const OPTIONS = { config: { type: "string" }, program: { type: "string" } } as const;
 
-/** The program that has the service: the one that is asked for, else the one that the replica's folder remembers. */
+/**
+ * Returns the service's program: the `--program` argument, or else the program recorded in the replica's
+ * folder.
+ */
 function programToRun(args: readonly string[]): string | undefined {
-  // What is wrong with the other options is said by those who read them.
+  // Parsing is not strict, because `runReplica` reports errors in the other options.
   const { config, program } = parseArgs({ args: [...args], options: OPTIONS, strict: false }).values;
   if (typeof program === "string") return resolve(program);
   return typeof config === "string" ? (readServiceMemory(resolve(config))?.program ?? undefined) : undefined;
 }
 
-/** The service of a program, which finds the process as if it had been started by itself. */
+/**
+ * Loads the service of a program. `process.argv` is rewritten as if the program had been started directly.
+ */
 async function serviceOf(program: string): Promise<Service> {
   const [runtime = "", , ...args] = process.argv;
   const place = args.findIndex((arg) => arg === "--program" || arg.startsWith("--program="));

@@ -1,9 +1,9 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-/** What has no 64-bit addresses: a store maps more memory than they have. */
+/** 32-bit architectures, whose address space is too small for the store's memory mapping. */
 const NARROW: readonly string[] = ["arm", "ia32", "mips", "mipsel"];
 
-/** @throws ConfigurationError where no replica can run, though a client may */
+/** @throws ConfigurationError on a platform that cannot run a replica. Clients may still run there. */
 export function checkPlatform(platform: string = process.platform, arch: string = process.arch): void {
   if (platform === "win32") {
     throw new ConfigurationError(

@@ -15,22 +15,28 @@ import { onStopRequest } from "./stop-requests.ts";
 /** How long a clean stop may take before the process ends anyway. */
 const STOP_TIMEOUT_MILLIS = 15_000;
 
-/** What the author of a program may choose; the rest its operator does. */
+/** The options that a program's author chooses. All other settings come from the operator's configuration. */
 export interface ReplicaProgramOptions {
-  /** What is replicated, in its initial state; the key-value store if absent. The same at every replica of a cluster. */
+  /**
+   * The replicated service in its initial state; the key-value store if absent. Must be the same at every
+   * replica.
+   */
   readonly service?: Service;
 }
 
 /**
- * All that the program of a replica does: reads `--config DIRECTORY`, runs the replica until the process is told to stop, and
- * ends the process with an `ExitCode`. Never returns.
+ * The main function of a replica's process. `runReplica` loads the folder given by `--config DIRECTORY`; the
+ * service is then checked against the cluster's, wrapped by `guardService` and started by `serve`. When the
+ * replica is told to stop or fails, the process exits with an `ExitCode`. Never returns.
  */
 export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<never> {
   running ??= run(options);
   return running;
 }
 
-/** A process runs one replica, however often it is asked to. */
+/**
+ * The result of the first call. A process runs only one replica, even if `replicaProgram` is called again.
+ */
 let running: Promise<never> | undefined;
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
@@ -39,7 +45,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? new KeyValue();
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
-  // Whoever started us need not listen, and a log may be on a full disk.
+  // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   const code = await runReplica(
     {
@@ -62,8 +68,9 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
 }
 
 /**
- * Tells whoever forked this process which service it has; null if the service does not say. The answer is for a new cluster, so a service
- * that cannot run at the newest feature level throws a `ConfigurationError`.
+ * Sends the service's id to the parent process, or null if the service has no id, and exits. The id is used
+ * to create a new cluster, so a service that cannot run at the newest feature level throws a
+ * `ConfigurationError`.
  */
 function describe(service: Service = new KeyValue()): Promise<never> {
   guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL }, () => undefined);
@@ -74,7 +81,10 @@ function describe(service: Service = new KeyValue()): Promise<never> {
   });
 }
 
-/** The first request stops the replica cleanly; one that follows later, or a stop that takes too long, ends the process at once. */
+/**
+ * Resolves at the first stop request, which starts a graceful shutdown. A later signal, or a shutdown that
+ * takes too long, ends the process immediately.
+ */
 function toldToStop(): Promise<string> {
   return new Promise((resolve) => {
     const end = (): void => void endProcess(ExitCode.Failed);

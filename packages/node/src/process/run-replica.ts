@@ -9,13 +9,13 @@ import { type Log, openLog } from "../observability/logger.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
 
-/** What the process ends with. */
+/** Exit codes of a replica's process. */
 export const ExitCode = {
-  /** Stopped as it was told. */
+  /** The replica stopped on request. */
   Done: 0,
   /** The replica failed. */
   Failed: 1,
-  /** It was not started as it must be: the operator's to put right. */
+  /** The arguments or the configuration are invalid, and the operator must correct them. */
   Misconfigured: 2,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
@@ -23,22 +23,25 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 /** How a replica is started, given its configuration. */
 export type Start = (configuration: ReplicaConfiguration, log: Log) => Promise<Serving>;
 
-/** The world around the process. */
+/** The process's arguments, output streams and stop signal. */
 export interface Surroundings {
   readonly args: readonly string[];
-  /** For programs: one line of JSON once the replica serves. */
+  /** Writes machine-readable output: one line of JSON once the replica serves. */
   readonly stdout: (line: string) => void;
-  /** For people: one line. */
+  /** Writes one line of human-readable output. */
   readonly stderr: (line: string) => void;
-  /** For the process that started this one, if it listens: why the replica ended or did not start. The log may be on a full disk. */
+  /**
+   * Tells the parent process why the replica failed or did not start. This also works when the log's disk is
+   * full.
+   */
   readonly reason?: (text: string) => void;
   /** Resolves with the signal's name when the process is told to stop. */
   readonly told: Promise<string>;
 }
 
-/** The end of standard input stops the replica too: for whoever starts it as a child, and may die. */
+/** Flag that stops the replica when its standard input ends, so that a child does not outlive its parent. */
 export const EXIT_WITH_STDIN = "exit-with-stdin";
-/** The program only says which service it has, to whoever forked it. */
+/** Flag that makes the program report its service's id to the parent process and exit. */
 export const DESCRIBE_SERVICE = "describe-service";
 /** A replay of the log may differ from the recorded results. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
@@ -51,7 +54,7 @@ const OPTIONS = {
 const USAGE =
   "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
 
-/** Runs one replica from start to stop, and tells what the process has to end with. Never rejects. */
+/** Runs one replica from start to stop, and returns the exit code. Never rejects. */
 export async function runReplica(surroundings: Surroundings, start: Start): Promise<ExitCode> {
   let log: Log | undefined;
   try {
@@ -80,11 +83,11 @@ async function untilTheEnd(replica: Serving, surroundings: Surroundings, log: Lo
   }
   if (end instanceof ConfigurationError) throw end;
   logFailure(end, surroundings, log);
-  // What a failed replica still holds is let go of by the end of the process.
+  // A failed replica is not stopped gracefully; the exit of the process releases its resources.
   return ExitCode.Failed;
 }
 
-/** For whoever started us: where to reach the replica, as one line of JSON. */
+/** The line of JSON that tells the parent process that the replica is ready, and at which addresses. */
 function readyLine({ addresses }: Serving, { id }: ReplicaConfiguration): string {
   return JSON.stringify({ event: "ready", replica: id, pid: process.pid, ...addresses });
 }
@@ -113,7 +116,10 @@ function explain(error: unknown, surroundings: Surroundings, log: Log | undefine
   return ExitCode.Failed;
 }
 
-/** A broken invariant is a defect of this program, whatever peers sent: it is told apart from a failed disk. */
+/**
+ * Logs a fatal error. A violated invariant is always a bug in this program, so its message differs from that
+ * of other failures, such as disk errors.
+ */
 function logFailure(error: unknown, { reason }: Surroundings, { logger }: Log): void {
   const what =
     error instanceof InvariantViolation ? "broken invariant, please report it" : "the replica failed";

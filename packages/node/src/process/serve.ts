@@ -62,7 +62,7 @@ export async function serve(
   }
 }
 
-/** A service, and the function that is told before the service executes an entry. */
+/** A service, and an optional callback that is called before the service executes an entry. */
 type Executing = { readonly service: Service } & Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
@@ -77,7 +77,7 @@ async function serveWith(
   const live = new LiveView(trace);
   const keyValue = service.id?.name === KEY_VALUE.name;
   const own = new OwnStatus({ configuration, metrics, live, keyValue });
-  // First, so that whoever looks after the process sees that it starts.
+  // The status listener opens first, so that a supervisor can see that the replica is starting.
   const statusListener = await openStatusListener(configuration, own, log);
   try {
     const observer = observerOf(listen.http === null ? undefined : trace, executing);
@@ -117,7 +117,7 @@ function observerOf(trace: BatchTrace | undefined, executing: Executing): BatchO
   };
 }
 
-/** Only reads: whoever may look at a replica need not be allowed to write. */
+/** Opens the read-only status listener, which allows monitoring without write access. */
 async function openStatusListener(
   configuration: ReplicaConfiguration,
   own: OwnStatus,
@@ -166,7 +166,10 @@ interface OpenGateway {
   close(): Promise<void>;
 }
 
-/** A client like any other, with a key of its own: it retries and verifies as the library does. */
+/**
+ * Opens the HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client with
+ * its own key, so it retries requests and verifies replies like any other client.
+ */
 async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined> {
   const { configuration, replica, metrics, live, own, log } = parts;
   const { listen, limits, secrets } = configuration;
@@ -178,7 +181,7 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
     cluster,
     seed: Uint8Array.from(Buffer.from(secrets.gatewaySeed, "hex")),
     coordinator: configuration.id,
-    // Replicas start one by one, hours apart if need be.
+    // The other replicas may start much later, so the gateway does not wait for them.
     awaitReplicas: false,
     log: (line) => logger.warn(line),
   });
@@ -224,7 +227,7 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
   }
 }
 
-/** Our own replica is here, whatever way others take to it. */
+/** Replaces this replica's advertised client address with its local listening address. */
 function withLocalAddress(
   description: ClusterDescription,
   { id, listen }: ReplicaConfiguration,

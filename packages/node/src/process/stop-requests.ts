@@ -1,9 +1,12 @@
 import { runningMillis } from "@destiny/crypto/time/running-time";
 
-/** A terminal, a service manager and a wrapper may each signal every process: within this time, that is one request. */
+/**
+ * Signals within this time count as one stop request, because a terminal, a service manager and a wrapper may
+ * each signal the process.
+ */
 const SAME_MILLIS = 1_000;
 
-/** The signals that ask a process to end and leave it time to. */
+/** The signals that request a graceful shutdown. */
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Calls `stop` at the first signal that asks this process to end, and `insist` at any that comes more than a second later. */

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
-/** What the compiler throws: no Error. */
+/** The value that the compiler throws for a syntax error. It is not an `Error`. */
 interface Refusal {
   readonly message: string;
   readonly startLine?: number;

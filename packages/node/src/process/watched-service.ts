@@ -102,14 +102,20 @@ export class WatchedService {
     }
   }
 
-  /** The watchdog has this run on the main thread, in the middle of the stuck call. Null if the call has returned meanwhile. */
+  /**
+   * Runs on the main thread in the middle of the stuck call, invoked by the watchdog through the inspector.
+   * Returns null if the call has returned in the meantime.
+   */
   #onStuck(): StuckCall | null {
     if (this.#call[0] === 0) return null;
     this.#restoreSignals ??= releaseStopSignals();
     return { function: functionNameOf(this.#body) ?? this.#method, caller: this.#caller() };
   }
 
-  /** The body is a view of its operation, and ends where the operation ends. */
+  /**
+   * Finds the client of the running call. The body is a view that ends where its operation ends, which
+   * identifies the request.
+   */
   #caller(): string | null {
     const body = this.#body;
     const contains = ({ buffer, byteOffset, length }: Uint8Array): boolean =>

@@ -6,7 +6,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { currentScope } from "./command-scope.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
-/** What a guarded service gets in place of a built-in function. */
+/** The function that runs in place of a built-in function when a guarded service calls it. */
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
 
 // These texts become part of replies, on which replicas must agree. Changing one needs a new feature level.
