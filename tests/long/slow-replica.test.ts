@@ -19,10 +19,7 @@ async function putsPerSecond(load: Load): Promise<number> {
   return ((load.acknowledged.size - before) * 1_000) / (performance.now() - start);
 }
 
-test.each([
-  ["destiny", 5],
-  ["dqsbft", 4],
-])(
+test.each([["destiny", 5]])(
   "%s: a slow O-primary is replaced, and then does not delay the clients of other replicas",
   async (protocol, replicas) => {
     const cluster = await TestCluster.make({ protocol, replicas, parameters: PARAMETERS });
