@@ -104,7 +104,8 @@ export function isLoopback(host: string): boolean {
 async function chooseBase(hosts: readonly string[]): Promise<number> {
   const [host = "127.0.0.1"] = hosts;
   if (!isLoopback(host) || hosts.some((other) => other !== host)) return REMOTE_BASE_PORT;
-  const count = PORTS_EACH * hosts.length;
+  // The ports of the status listeners follow the other ports of all replicas.
+  const count = (PORTS_EACH + 1) * hosts.length;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     // The start is random, because another cluster may be searching for ports at the same time.
     const base = randomInt(LOCAL_PORT_MIN, LOCAL_PORT_MAX - count);
