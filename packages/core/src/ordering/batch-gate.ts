@@ -7,8 +7,8 @@ import type { Hash, Value } from "../wire/value.ts";
 import { Body } from "../wire/view-change.ts";
 
 /**
- * Backups refuse a fresh batch that is malformed or has a bad client signature. A batch decided all the same, by a view
- * change, is executed without what is bad in it (dqbft.md 4.4, H8).
+ * Backups reject a fresh batch that is malformed or has an invalid client signature. If a view change decides
+ * such a batch anyway, execution skips the invalid parts (dqbft.md 4.4, H8).
  */
 export function judgeBatch(value: Value, hash: Hash): Verdict {
   if (!isWellFormedBatch(value, hash)) return Verdict.Fault;
@@ -21,12 +21,14 @@ export interface BatchWithMoves {
   readonly assignments: readonly AssignRequest[];
 }
 
-/** Pure in the batch, as {@link judgeBatch}: correct replicas judge alike. */
+/**
+ * Whether the batch and its assignments are valid. Depends only on their bytes, so correct replicas agree.
+ */
 export function isValidWithMoves({ value, assignments }: BatchWithMoves, hash: Hash): boolean {
   return judgeBatch(value, hash) === Verdict.Accept && assignments.every(({ valid }) => valid === true);
 }
 
-/** What its clients have signed, and nobody has looked at yet. */
+/** The checks of the client signatures in a batch and its assignments that are not verified yet. */
 export function checksWithMoves({ value, assignments }: BatchWithMoves, hash: Hash): readonly Check[] {
   const found: Check[] = [];
   for (const request of requestsOf(value, hash)) addRequestChecks(request, found);
@@ -50,7 +52,7 @@ export function batchChecks(
   return all;
 }
 
-/** The value that a message carries, alone or in a proposal: it may come to be executed either way. */
+/** The value in a proposal or a `Body` message. A value that arrives in either form may be executed. */
 export function valueIn(message: Message): Value | null {
   return message instanceof Proposal || message instanceof Body ? message.value : null;
 }

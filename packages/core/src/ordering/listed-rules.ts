@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
 import type { Delivery, Rulebook } from "./orderer.ts";
 
-/** What comes next in the order. */
+/** The batch or assignment that must execute next. */
 export type Expected =
   | {
       readonly type: "batch";
@@ -12,12 +12,15 @@ export type Expected =
     }
   | { readonly type: "assign"; readonly client: Digest; readonly nonce: number };
 
-/** Rules that list all that is executed in its order, part by part: one round after the other, or one slot. */
+/**
+ * Base class of rulebooks that list the expected executions one part at a time, where a part is a round or a
+ * slot, and compare the actual executions with that list.
+ */
 export abstract class ListedRules implements Rulebook {
-  /** What is left of the present part. */
+  /** The remaining expected executions of the current part. */
   protected readonly expected: Expected[] = [];
 
-  /** Adds what the next part executes. What is wrong with that part, or null. */
+  /** Appends the executions of the next part to `expected`. Returns a description of a violation, or null. */
   protected abstract open(replica: ReplicaId): string | null;
 
   executed(replica: ReplicaId, { seq, entry, coordinator, value }: Delivery): string | null {

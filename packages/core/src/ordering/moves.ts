@@ -3,12 +3,12 @@ import { ASSIGNMENTS_MAX } from "../wire/assignments.ts";
 import type { AssignRequest } from "../wire/messages.ts";
 import type { OrdererSuperior, Routing } from "./orderer.ts";
 
-/** Wishes that may wait, for all clients together. */
+/** Maximum number of pending reassignment requests, for all clients together. */
 const WISHES_MAX = 1024;
 
 /**
- * Each client has a coordinator, and replaces it itself if it is not served: nobody else proposes for it. Keeps clients' wishes for
- * other coordinators: the newest of each client, until one is executed.
+ * Routing in which only a client's coordinator proposes its commands, and a client that is not served asks
+ * for another coordinator. Keeps the newest reassignment request of each client until it executes.
  */
 export class Moves implements Routing {
   readonly partitioned = true;
@@ -37,13 +37,16 @@ export class Moves implements Routing {
     this.#wishes.set(request.client, request);
   }
 
-  /** For the next proposal. They stay until they are executed: that proposal may be left out of the order. */
+  /**
+   * The requests for the next proposal. They are kept until executed, because the proposal may not be
+   * ordered.
+   */
   take(): readonly AssignRequest[] {
     for (const [client, wish] of this.#wishes) if (!this.#superior.wants(wish)) this.#wishes.delete(client);
     return [...this.#wishes.values()].slice(0, ASSIGNMENTS_MAX);
   }
 
-  /** It has been executed: older ones of the same client are of no use any more. */
+  /** Forgets a client's pending request when that request or a newer one has executed. */
   settle({ client, nonce }: AssignRequest): void {
     const known = this.#wishes.get(client);
     if (known !== undefined && known.nonce <= nonce) this.#wishes.delete(client);

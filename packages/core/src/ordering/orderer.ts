@@ -16,7 +16,7 @@ import type { WatchAccount } from "./suspicion/watch.ts";
 /** The address of an orderer itself, beside those of its instances. */
 export const COMPOSITION: InstanceId = 0xfffe;
 
-/** How far an instance is, as it says itself, and what was seen of it. */
+/** Combines an instance's own progress with the statistics of its watch. */
 export function instanceStatus(
   instance: InstanceId,
   agreement: Agreement,
@@ -33,12 +33,15 @@ export interface Delivery {
   readonly seq: SequenceNumber;
   /** Place within the slot. */
   readonly entry: number;
-  /** The replica whose instance disseminated it: rank 0 of its execution collectors. */
+  /** The replica whose instance disseminated the batch, and the first collector of its proof of execution. */
   readonly coordinator: ReplicaId;
   readonly value: Value;
 }
 
-/** The replica around an orderer. From these it calls nothing of the orderer back but its {@link Routing}. */
+/**
+ * The orderer's interface to the replica. These callbacks call back into the orderer only through {@link
+ * Routing}.
+ */
 export interface OrdererSuperior {
   /** Executes the next entry of the one order. */
   execute(delivery: Delivery): void;
@@ -50,16 +53,19 @@ export interface OrdererSuperior {
   checkpoint(seq: SequenceNumber, part: Uint8Array): void;
   /** An instance has moved to a stable checkpoint above what is executed here: the state must be transferred. */
   outrun(anchor: Anchor): void;
-  /** Whether this replica is behind: a stable checkpoint above its execution is known. Then it accuses nobody (dqbft.md 8). */
+  /**
+   * Whether a stable checkpoint above the executed slot is known. A replica that is behind accuses nobody
+   * (dqbft.md 8).
+   */
   readonly behind: boolean;
   /**
-   * Sends the coordinator what waits of this client here: half the time that it has is over (dqbft.md 8, help first). False
-   * if nothing does: then nobody can be blamed for it.
+   * Forwards a client's waiting requests to its coordinator, after half of the timeout (dqbft.md 8, help
+   * first). Returns false if there are none, in which case the coordinator must not be blamed.
    */
   forward(client: Digest): boolean;
   /** A value that this replica submitted is not decided where it was proposed, and never will be there (dqbft.md 4.1, re-queue). */
   dropped(value: Value): void;
-  /** Who coordinates clients may have changed: a view was entered. */
+  /** Called when a view was entered, which may have changed the coordinators of clients. */
   moved(): void;
 }
 
@@ -67,17 +73,20 @@ export interface OrdererSuperior {
 export type BatchStage = "proposed" | "disseminated" | "ordered";
 
 /**
- * Hears how far each batch is, once per batch and stage: for a driver that has a clock, and for people. Nothing here depends on
- * it. Each call is on the hot path: it must be cheap and must not throw.
+ * Observes the stages of each batch, so that a driver can measure latencies. The protocol does not depend on
+ * the observer. The calls are on the hot path: they must be cheap and must not throw.
  */
 export interface BatchObserver {
-  /** The batch in this slot of its instance has reached a stage; a stage may be heard of late, or again. */
+  /**
+   * The batch in this slot of the instance has reached a stage. A stage may be reported late or more than
+   * once.
+   */
   onStage(stage: BatchStage, instance: InstanceId, slot: SequenceNumber): void;
-  /** Its commands execute next. */
+  /** Called before the batch's commands execute. */
   onExecuting?(delivery: Delivery): void;
-  /** It has executed, at its place in the global order. */
+  /** Called after the batch has executed. */
   onExecuted(instance: InstanceId, slot: SequenceNumber, delivery: Delivery): void;
-  /** This replica has collected the proof of its results. */
+  /** Called when this replica has combined the proof of the entry's results. */
   onProven(seq: SequenceNumber, entry: number): void;
 }
 
@@ -89,23 +98,23 @@ export interface OrdererContext {
   readonly parameters: Parameters;
   readonly members: Members;
   readonly superior: OrdererSuperior;
-  /** Replicas of which nothing has been heard lately: a hint, which instances add to and take from, too. */
+  /** Replicas presumed down. This is only a hint, and instances also add and remove entries. */
   readonly silent: Set<ReplicaId>;
   /** Replicas that have sent no status for two whole periods: most likely they are down, or cannot be reached. */
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly observer?: BatchObserver | undefined;
 }
 
-/** How far one instance is, for people. */
+/** The progress of one instance, for status reports. */
 export interface InstanceStatus extends WatchAccount {
   readonly instance: InstanceId;
-  /** The view that it is in, or on its way to. */
+  /** The current view, or the target of the running view change. */
   readonly view: View;
-  /** The view that it entered last: 0 if it has entered none yet. */
+  /** The last view that the instance entered; 0 if it has entered none yet. */
   readonly entered: View;
-  /** Of that view; null where no replica leads. */
+  /** The primary of `view`; null if the protocol has no primary. */
   readonly primary: ReplicaId | null;
-  /** Whether it is in the view: else it is changing views. */
+  /** False during a view change. */
   readonly active: boolean;
   /** Last slot of the probation of the view {@link entered}; 0 if there is none. */
   readonly probation: SequenceNumber;
@@ -118,21 +127,27 @@ export interface InstanceStatus extends WatchAccount {
 export interface Routing {
   /** Whether every client is assigned a coordinator in the client table, and only that one's proposals of its commands count. */
   readonly partitioned: boolean;
-  /** Who has to propose this client's commands now; `assigned` is who the client table says. */
+  /**
+   * The replica that must propose this client's commands now. `assigned` is the coordinator in the client
+   * table.
+   */
   coordinatorOf(client: Digest, assigned: ReplicaId): ReplicaId;
   /** Coordinators that serve no new commands now. */
   readonly away: readonly ReplicaId[];
-  /** This replica holds a request that another one has to propose in time. Said again when the client's coordinator changes. */
+  /**
+   * Starts waiting for the coordinator to propose a request that this replica holds. Called again when the
+   * client's coordinator changes.
+   */
   expect(request: Request, coordinator: ReplicaId): void;
-  /** Nothing of this client up to the timestamp is waited for any more: it has executed, or never will. */
+  /** Stops waiting for the client's requests up to the timestamp, which have executed or never will. */
   served(client: Digest, timestamp: number): void;
-  /** A client's wish for another coordinator, authentic, on its way into the order. */
+  /** Submits a client's authenticated request for another coordinator to be ordered. */
   reassign(request: AssignRequest): void;
 }
 
 /** Clients' commands that wait at this replica. */
 export interface Batches {
-  /** Whether any wait. */
+  /** Whether any commands are waiting. */
   readonly waiting: boolean;
   /**
    * The next batch to propose; null if it is better to wait for more commands. `idle` says that everything that this replica
@@ -143,40 +158,55 @@ export interface Batches {
 
 /** What an orderer restarts from. */
 export interface Saved {
-  /** Its part of the saved state; null if there is none. */
+  /** The orderer's part of the saved state; null if there is no saved state. */
   readonly part: Uint8Array | null;
   /** The newest stable checkpoint known. */
   readonly anchor: Anchor | null;
-  /** Its log, in any order. */
+  /** The orderer's log records, in any order. */
   readonly records: readonly LogRecord[];
 }
 
-/** Turns batches proposed anywhere into one sequence, the same at every correct replica. A replica knows only this. */
+/**
+ * Merges the batches of all proposers into one sequence that is the same at every correct replica. This
+ * interface is all that a replica knows of its protocol.
+ */
 export interface Orderer {
   readonly routing: Routing;
   /** Last slot of the global order that is executed. */
   readonly executed: SequenceNumber;
-  /** First and once: takes part from here on. Throws DecodeError. */
+  /** Starts the orderer from saved data. Called once, before any event. Throws DecodeError. */
   start(saved: Saved): void;
   /** After every event: proposes what may be proposed now, and whatever else the protocol needs to go on. */
   propose(batches: Batches): void;
-  /** Whether to look into a message at all, before its checks: not, where a peer sends more than anybody needs. All if absent. */
+  /**
+   * Whether a message should be verified at all; false if its sender exceeds a rate limit. If the method is
+   * absent, all messages are admitted.
+   */
   admits?(from: ReplicaId, instance: InstanceId, message: Message): boolean;
   /** What must hold for a message to be authentic, or null if it is none for this instance. */
   checks(instance: InstanceId, message: Message): readonly Check[] | null;
-  /** False if nothing came of it but one vote more somewhere: then nothing else can have become possible either. */
+  /**
+   * Handles a message. Returns false if its only effect was one more counted vote, so no other progress is
+   * possible.
+   */
   receive(from: ReplicaId, instance: InstanceId, message: Message): boolean;
   expire(instance: InstanceId, timer: TimerId): void;
-  /** False if nothing came of it that others than the instance could see, as with {@link receive}. */
+  /**
+   * Handles a job's result. Returns false if nothing changed outside the instance, as with {@link receive}.
+   */
   complete(job: Job, result: JobResult): boolean;
-  /** A peer says how far it is: get what is missing here, and show it views that have passed it by. */
+  /**
+   * Handles a peer's status: pulls the slots that are missing here, and sends the peer proof of views that it
+   * missed.
+   */
   pursue(from: ReplicaId, status: Status): void;
   /**
-   * A newer checkpoint is stable. `own` is the part of the newest one that was taken here and that it covers: what that covers
-   * may be forgotten. Null if the state was transferred from peers: the order goes on from the anchor. Throws DecodeError.
+   * Advances the low watermarks for a new stable checkpoint. `own` is the orderer's part of the newest local
+   * checkpoint that the anchor covers, and the log up to there may be discarded. `own` is null after a state
+   * transfer: ordering then continues from the anchor. Throws DecodeError.
    */
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[];
-  /** Of every instance, in their order: for peers and for people. */
+  /** The status of every instance, in the order of their ids. */
   status(): readonly InstanceStatus[];
 }
 
@@ -189,27 +219,31 @@ export interface RulebookContext {
 }
 
 /**
- * The rules by which a protocol may execute something, stated once more and independently. The checker tells it what happens in a
- * simulation, with Byzantine replicas. Each answer says what is wrong, or is null.
+ * An independent statement of the rules by which a protocol may execute entries. The checker reports the
+ * events of a simulation with Byzantine replicas to the rulebook. Each method returns a description of a
+ * violation, or null.
  */
 export interface Rulebook {
   sent?(message: Message, from: ReplicaId): string | null;
-  /** Signed with a replica's own key, or by its trusted subsystem. */
+  /** A replica has signed a claim, with its own key or by its trusted subsystem. */
   signed?(replica: ReplicaId, claim: Claim): string | null;
-  /** A correct replica executes this before all others. */
+  /** A correct replica is the first to execute this entry. */
   executed(replica: ReplicaId, delivery: Delivery): string | null;
-  /** The same for a client's move to another coordinator. */
+  /** A correct replica is the first to execute this move of a client to another coordinator. */
   assigned?(replica: ReplicaId, move: Pick<AssignRequest, "client" | "nonce">): string | null;
 }
 
 /** A way to make an orderer: `single(agreement)`, `dqbft({ disseminate, order })`. */
 export interface OrderingProtocol {
   readonly name: string;
-  /** Its own messages, and those of its agreements. */
+  /** The messages of the ordering and of its agreement protocols. */
   readonly messages: MessageTable;
   /** Windows of slots that a correct replica may have executed above the last stable checkpoint; one if absent. */
   readonly windowsMax?: number;
-  /** For the checker. Absent if what is executed are decided slots, by themselves or by references as in DQBFT. */
+  /**
+   * The rules for the checker. Absent if the protocol executes decided slots, directly or by references as in
+   * DQBFT.
+   */
   readonly rulebook?: (context: RulebookContext) => Rulebook;
   create(context: OrdererContext): Orderer;
 }

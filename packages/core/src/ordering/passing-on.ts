@@ -7,8 +7,8 @@ import type { Message } from "../wire/messages.ts";
 const BROADCAST_MAX = 16;
 
 /**
- * Passes a message of another on: in large clusters to a few, who pass it on themselves, since all to all would be n² messages.
- * The seed chooses whom.
+ * Relays another replica's message. In large clusters it goes to a few peers, chosen by the seed, that relay
+ * it in turn, because a broadcast by every replica would take n² messages.
  */
 export function passOn(
   port: Port,
@@ -21,14 +21,16 @@ export function passOn(
   for (const to of chosenFor(seed, self, n, relayFanout(n))) port.send(to, message);
 }
 
-/** Whom a replica passes something on to: different replicas choose differently, and each the same again. */
+/**
+ * Selects `fanout` peers to relay to. The choice is deterministic for a seed, and differs between replicas.
+ */
 export function chosenFor(seed: number, self: ReplicaId, n: number, fanout: number): readonly ReplicaId[] {
   const random = new Random(Math.imul(seed, n) + self);
   const chosen: ReplicaId[] = [];
-  /** Ascending. */
+  /** The excluded replicas, in ascending order. */
   const taken = [self];
   while (chosen.length < Math.min(fanout, n - 1)) {
-    // A rank among those that are left; each taken replica before it moves it by one.
+    // Draws a rank among the remaining replicas, and converts it to an id by skipping the excluded ones.
     const rank = random.below(n - taken.length);
     let before = 0;
     while ((taken[before] ?? n) <= rank + before) before += 1;
@@ -38,7 +40,7 @@ export function chosenFor(seed: number, self: ReplicaId, n: number, fanout: numb
   return chosen;
 }
 
-/** A seed for {@link chosenFor}: something's digest, as a number. */
+/** Derives a seed for {@link chosenFor} from a digest. */
 export function seedOf(digest: Digest): number {
   return digest.charCodeAt(0) * 65_536 + digest.charCodeAt(1) * 256 + digest.charCodeAt(2);
 }

@@ -5,11 +5,11 @@ import { ReplicaSet } from "../kernel/replica-set.ts";
 export interface ReliableBroadcastOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  /** Tells the others. */
+  /** Broadcasts this replica's vote. */
   readonly vote: (type: "echo" | "ready", digest: Digest) => void;
 }
 
-/** What one replica sends to all. */
+/** A batch that one replica broadcasts. */
 export interface Broadcastable {
   readonly digest: Digest;
   readonly proposer: ReplicaId;
@@ -21,7 +21,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
   readonly #faults: FaultModel;
   readonly #echoes = new Tally();
   readonly #readies = new Tally();
-  /** The one that the proposer sent first, and the one that is certified, if that is another one. */
+  /** The first batch received from the proposer, and the certified batch if that differs. */
   #first: Batch | null = null;
   #second: Batch | null = null;
   #isReady = false;
@@ -32,7 +32,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
     this.#faults = options.faults;
   }
 
-  /** What all correct replicas deliver, once that is known. */
+  /** The digest of the batch that all correct replicas deliver, once it is known. */
   get certified(): Digest | null {
     return this.#certified;
   }
@@ -61,7 +61,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
     else this.#second = batch;
   }
 
-  /** The proposer's batch is here, valid and in the log. By sending it the proposer has said so itself. */
+  /** Echoes a batch that is valid and logged. The proposal itself counts as the proposer's echo. */
   echo({ digest, proposer }: Broadcastable): void {
     const { self, vote } = this.#options;
     this.onEcho(proposer, digest);
@@ -82,7 +82,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
     if (count >= quorum) this.#certified = digest;
   }
 
-  /** It is known otherwise that correct replicas have delivered this one. */
+  /** Marks a digest as certified, given other evidence that correct replicas have delivered its batch. */
   certify(digest: Digest): void {
     this.#certified = digest;
   }
@@ -98,14 +98,14 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
   }
 }
 
-/** The replicas that have voted, and how many for which digest: the first vote of each counts. */
+/** Counts votes by digest. Only the first vote of each replica counts. */
 export class Tally extends ReplicaSet {
   /** The digest of the first vote, and the votes for it. Without faults there is no other. */
   #digest: Digest | null = null;
   #count = 0;
   #others: Map<Digest, number> | null = null;
 
-  /** How many have voted for this digest now; 0 if the replica had voted before. */
+  /** Adds a vote. Returns the new count for its digest, or 0 if the replica had already voted. */
   count(from: ReplicaId, digest: Digest): number {
     if (!this.add(from)) return 0;
     this.#digest ??= digest;

@@ -7,26 +7,26 @@ const ASSIGNMENTS_MAX = 1024;
 
 interface Wish {
   readonly request: AssignRequest;
-  /** In an O-value that is accepted here. */
+  /** Whether the request is in an O-value that this replica has accepted. */
   proposed: boolean;
 }
 
-/** Clients' wishes for other coordinators that have not executed: the newest of each client (dqbft.md 4.2). */
+/** Pending requests of clients for another coordinator: the newest request of each client (dqbft.md 4.2). */
 export class Assignments {
   readonly #wishes = new Map<Digest, Wish>();
   #waiting = 0;
 
-  /** How many are not proposed. */
+  /** Number of requests that are not proposed yet. */
   get waiting(): number {
     return this.#waiting;
   }
 
-  /** The clients whose wishes are not proposed, the oldest first. */
+  /** The requests that are not proposed yet, oldest first. */
   get unproposed(): readonly AssignRequest[] {
     return [...this.#wishes.values()].filter(({ proposed }) => !proposed).map(({ request }) => request);
   }
 
-  /** One assignment per client waits: the newest. Whether it is news. */
+  /** Stores a request, replacing an older one of the same client. Returns whether the request was stored. */
   offer(request: AssignRequest): boolean {
     const wish = this.#wishes.get(request.client);
     if (wish !== undefined && wish.request.nonce >= request.nonce) return false;
@@ -36,7 +36,10 @@ export class Assignments {
     return true;
   }
 
-  /** An assignment has executed: it, and older ones of its client, need not be ordered any more. Whether none is left. */
+  /**
+   * Forgets a client's request once that request or a newer one has executed. Returns whether the client has
+   * none left.
+   */
   settle({ client, nonce }: AssignRequest): boolean {
     const wish = this.#wishes.get(client);
     if (wish === undefined) return true;
@@ -45,7 +48,10 @@ export class Assignments {
     return this.#wishes.delete(client);
   }
 
-  /** An O-value is accepted: what it assigns is proposed. The clients that waited for it. */
+  /**
+   * Marks the assignments of an accepted O-value as proposed. Returns the clients whose requests were
+   * waiting.
+   */
   onAccepted(list: OrderList): readonly Digest[] {
     const served: Digest[] = [];
     for (const entry of list.entries) {
@@ -60,14 +66,14 @@ export class Assignments {
     return served;
   }
 
-  /** The O-instance has entered a view: of what was accepted, only this is left. */
+  /** Called when the O-instance enters a view. Only the requests in `accepted` still count as proposed. */
   reopen(accepted: Iterable<OrderList>): void {
     for (const wish of this.#wishes.values()) wish.proposed = false;
     this.#waiting = this.#wishes.size;
     for (const list of accepted) this.onAccepted(list);
   }
 
-  /** Up to `max` for the next O-value. They count as proposed. */
+  /** Returns up to `max` requests for the next O-value, and marks them as proposed. */
   take(max: number): AssignRequest[] {
     const taken: AssignRequest[] = [];
     if (this.#waiting === 0) return taken;

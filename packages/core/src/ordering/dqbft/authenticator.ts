@@ -21,7 +21,10 @@ import { COMPOSITION, type OrdererContext } from "../orderer.ts";
 import { orderListOf } from "./order-value.ts";
 import { lowIn } from "./orderer-part.ts";
 
-/** Which protocols disseminate and order: the paper's four variants are data. */
+/**
+ * The agreement protocols of the D-instances and the O-instance. The paper's four variants differ only in
+ * these.
+ */
 export interface DqbftRecipe {
   readonly disseminate: AgreementProtocol;
   readonly order: AgreementProtocol;
@@ -65,12 +68,12 @@ export class Authenticator {
     return instance === COMPOSITION ? this.#ownChecks(message) : null;
   }
 
-  /** Whether a D-instance's protocol knows what to do with a Pull. */
+  /** Whether the protocol of the D-instances supports Pull messages. */
   get answersPulls(): boolean {
     return this.#recipe.disseminate.checks(this.address(0), new Pull(1, 1, true)) !== null;
   }
 
-  /** The composition's own messages. Complaints are not among them. */
+  /** The checks for the composition's own messages, other than complaints. */
   #ownChecks(message: Message): readonly Check[] | null {
     if (message instanceof AssignRequest) return [assignCheck(message)];
     if (message instanceof HeaderRelay) {
@@ -78,7 +81,7 @@ export class Authenticator {
     }
     if (message instanceof Contradiction) return this.#contradictionChecks(message);
     if (message instanceof Reinstate) return message.signer < this.#n ? [reinstateCheck(message)] : null;
-    // Authentic by their channel: they prove nothing to anybody else.
+    // The channel authenticates these messages. They need no signature because they are never relayed.
     return [Need, Rejoin, Challenge, Health].some((kind) => message instanceof kind) ? [] : null;
   }
 

@@ -4,15 +4,15 @@ import type { Micros, TimerId } from "../../kernel/ids.ts";
 const DOUBLINGS_MAX = 10;
 
 /**
- * Spaces out what must not happen often (dqbft.md 6): after each time a pause, twice as long as the last one; quiet as long as
- * a pause makes the next one shorter again.
+ * Exponential back-off (dqbft.md 6). Each `start` begins a pause and doubles the next one. Each undisturbed
+ * period after a pause halves the number of doublings.
  */
 export class BackOff {
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
   #count = 0;
-  /** A pause lasts; after it a time of probation, in which the count does not grow; then rest. */
+  /** A pause is followed by periods of probation until the count is 0, and then by rest. */
   #phase: "rest" | "pause" | "probation" = "rest";
   #disturbed = false;
 
@@ -22,19 +22,19 @@ export class BackOff {
     this.#delay = delay;
   }
 
-  /** Whether the pause lasts. */
+  /** Whether a pause is running. */
   get running(): boolean {
     return this.#phase === "pause";
   }
 
-  /** What is to happen more rarely has happened: a pause begins. */
+  /** Begins a pause, after the rate-limited action has happened. */
   start(): void {
     this.#phase = "pause";
     this.#time();
     this.#count += 1;
   }
 
-  /** Something was not well meanwhile: the time until the next pause is shorter begins anew. */
+  /** Records a disturbance, so that the current period of probation does not shorten the next pause. */
   disturb(): void {
     this.#disturbed = true;
   }

@@ -38,13 +38,13 @@ export const Timer: Readonly<
   Grace: 4,
   Rejoin: 5,
   Pace: 6,
-  /** This, plus the replica that is given its D-instance back. */
+  /** Base id of the reinstatement back-off timers: the timer for replica j is this id plus j. */
   Grant: 16,
-  /** This, plus the D-instance whose slot is timed. */
+  /** Base id of the decision deadline timers: the timer for D-instance j is this id plus j. */
   Deadline: 32_768,
 };
 
-/** Parts of a suspicion delay after which a slot is late, and its header passed on. */
+/** A slot is late, and its header is relayed, after the suspicion delay divided by this number. */
 const RELAYS_PER_SUSPICION = 4;
 
 export interface ComponentsOptions {
@@ -55,7 +55,11 @@ export interface ComponentsOptions {
   readonly jobs: Jobs;
 }
 
-/** The parts of the composition, and who of them hears of what. */
+/**
+ * Creates the parts of DQBFT and routes the instances' notices between them. An accepted D-proposal goes to
+ * `Headers`, from which `OrderPrimary` proposes references. Accepted and decided O-values go to `OrderLog`.
+ * Decided O-values and batches go to `Sequencer`, which executes them. `Oversight` times each stage.
+ */
 export class Components {
   readonly instances: Instances;
   readonly authenticator: Authenticator;
@@ -77,7 +81,7 @@ export class Components {
   readonly #n: number;
   readonly #headers: Headers;
   readonly #punctuality: Punctuality;
-  /** D-instances in foreign views. */
+  /** D-instances whose current view belongs to a substitute. */
   readonly #away = new Set<ReplicaId>();
   #stable: SequenceNumber = 0;
   /** The configuration that the instances were told of. */
@@ -143,7 +147,10 @@ export class Components {
     return [...this.#away].sort((a, b) => a - b);
   }
 
-  /** Acts on what the instances reported, once none of them is on the stack. `touched`: whose event it was, if it was of one. */
+  /**
+   * Processes the instances' notices until no more progress is possible. Must not run inside a call of an
+   * instance. `touched` is the instance that handled the event, if any.
+   */
   settle(touched: InstanceId | null): void {
     for (;;) {
       const notices = this.instances.takeNotices();
@@ -165,7 +172,10 @@ export class Components {
     this.oversight.look(instance);
   }
 
-  /** An admission is executed: every instance is sealed on its own (dqbft.md H13). */
+  /**
+   * Reconfigures each instance separately after an admission has executed (dqbft.md H13). Returns whether it
+   * did.
+   */
   #reconfigure(): boolean {
     const { executed } = this.#options.context.members;
     if (executed <= this.#configuration) return false;
@@ -174,7 +184,7 @@ export class Components {
     return true;
   }
 
-  /** The same, if anything may have happened to all of them. */
+  /** Like {@link settle}, after an event that may have affected every instance. */
   settleAll(): void {
     this.settle(null);
     for (let instance = 0; instance <= this.#n; instance += 1) this.#look(instance);
@@ -272,7 +282,7 @@ export class Components {
     this.oversight.onOrdering(this.assignments.onAccepted(list));
   }
 
-  /** An ordered slot whose batch is not decided here. Its header may never have reached us: ask. */
+  /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
   #pursue(instance: ReplicaId, seq: SequenceNumber): void {
     const agreement = this.instances.of(instance);
     if (agreement.known < seq) agreement.pursue(seq);
@@ -290,7 +300,8 @@ export class Components {
     superior.moved();
   }
 
-  // dqbft.md 6: the new O-primary goes on from what its NewView proposes again, and gets what is not ordered from all.
+  // Handles a new O-view (dqbft.md 6). The O-log is rebuilt from the NewView's proposals, and every replica
+  // sends the new O-primary its assignments that are not proposed.
   #onOrderEntered(): void {
     this.log.reopen();
     this.orderPace.onOrderView();
@@ -308,7 +319,10 @@ export class Components {
     this.oversight.look(instance);
   }
 
-  /** It has left its view or entered one: no header of before is of use, and no command is proposed in a foreign view. */
+  /**
+   * Called when a D-instance leaves or enters a view. Discards its headers and records whether a substitute
+   * leads it.
+   */
   #onDisseminatorMoved(instance: ReplicaId): void {
     this.#headers.clear(instance);
     this.#punctuality.forget(instance);
@@ -321,7 +335,10 @@ export class Components {
     else this.#away.add(instance);
   }
 
-  /** A header of the newer view is proof of it, and where there is one its NewView can be had. */
+  /**
+   * Sends the O-primary a header of the D-instance's current view. The header proves that the view exists, so
+   * the O-primary can fetch its NewView.
+   */
   #show(instance: ReplicaId): void {
     const { primary } = this.instances.order;
     const [header] = this.#headers.above(instance, 0);

@@ -73,7 +73,10 @@ class Dqbft implements Orderer {
     return this.#components.sequencer.executed;
   }
 
-  /** The log holds all that we had proposed, so a primary goes on in its view, and gives nothing up. */
+  /**
+   * Recovers from the saved state and the log. The log holds all of this replica's proposals, so a primary
+   * continues in its view.
+   */
   start({ part, anchor, records }: Saved): void {
     if (part !== null) this.#restore(decodePart(part, this.#n), anchor);
     for (const record of records) this.#components.instances.of(record.instance).recover(record);
@@ -94,7 +97,7 @@ class Dqbft implements Orderer {
     }
   }
 
-  /** In this replica's own D-instance, while it leads there. */
+  /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
     const { instances, sequencer, submissions } = this.#components;
     const { self } = this.#context;
@@ -107,7 +110,7 @@ class Dqbft implements Orderer {
     }
   }
 
-  /** Every replica relays a client's wish to the O-primary; only that one orders it. */
+  /** Every replica relays a client's reassignment request to the O-primary, which orders it. */
   #reassign(request: AssignRequest): void {
     const { assignments, oversight, instances } = this.#components;
     if (assignments.offer(request)) oversight.onAssignment(request.client);
@@ -116,7 +119,10 @@ class Dqbft implements Orderer {
     this.#components.settle(null);
   }
 
-  /** Headers that are passed on are many, and only help: each peer's are counted before anything is verified. */
+  /**
+   * Rate-limits each peer's relayed headers before verification. Relays are numerous and not needed for
+   * correctness.
+   */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
     if (instance !== COMPOSITION || !(message instanceof HeaderRelay)) return true;
     return this.#components.relays.admits(from, message);
@@ -159,7 +165,7 @@ class Dqbft implements Orderer {
     }
     const agreement = this.#components.instances.of(job.instance);
     const moved = movesByResult(agreement, job.ticket, result) || this.#components.instances.hasNotices;
-    // A primary may go on proposing once its signature is here. For the others theirs is one more vote.
+    // A primary may propose again once its signature is ready. A backup's signature is only one more vote.
     const leads = agreement.primary === this.#context.self;
     if (!leads && !moved) return false;
     this.#components.settle(job.instance);
@@ -236,7 +242,7 @@ class Dqbft implements Orderer {
   }
 
   #onAssignRequest(request: AssignRequest): void {
-    // Every replica relays it: all but the first come late.
+    // Every replica relays the request, so most copies are duplicates or arrive after it has executed.
     if (request.valid !== true || !this.#context.superior.wants(request)) return;
     if (this.#components.assignments.offer(request)) this.#components.oversight.onAssignment(request.client);
   }

@@ -10,18 +10,18 @@ export interface EvidenceReviewOptions {
   readonly instances: InstanceTable;
   /** Shows the O-primary that a D-instance has entered a view. */
   readonly show: (instance: ReplicaId) => void;
-  /** Accuses the primary of this view of an instance of what no correct one does. */
+  /** Accuses the primary of this view of an instance of violating the protocol. */
   readonly accuse: (instance: number, view: number) => void;
 }
 
 /**
- * Looks at the headers that the O-primary gives as evidence (dqbft.md 4.3). One that belies its own view's NewView accuses the
- * D-primary that certified it, never the O-primary. One of a view that has ended is voted for at once (H3); but who goes on
- * using such headers after a period of grace is accused.
+ * Inspects the headers that the O-primary gives as evidence (dqbft.md 4.3). A header that contradicts its
+ * view's NewView incriminates the D-primary that certified it, never the O-primary. A header of an ended view
+ * is accepted (H3), but an O-primary that still uses such headers after a grace period is accused.
  */
 export class EvidenceReview {
   readonly #options: EvidenceReviewOptions;
-  /** D-instances of which stale headers were seen: whether the period of grace is over. */
+  /** The state of the grace period of each D-instance for which stale headers were seen. */
   readonly #stale = new Map<ReplicaId, "shown" | "waiting" | "over">();
   #timing = false;
 
@@ -35,7 +35,7 @@ export class EvidenceReview {
     }
   }
 
-  /** An instance has entered a view: what was stale is a matter of the past. */
+  /** Cancels the affected grace periods when an instance enters a view. */
   onEntered(instance: number): void {
     if (instance === this.#options.instances.orderInstance) this.#stale.clear();
     else this.#stale.delete(instance);
@@ -43,7 +43,7 @@ export class EvidenceReview {
 
   expire(): void {
     this.#timing = false;
-    // Whoever came while the timer ran has not had all of its time: that takes one more round.
+    // A grace period that began while the timer was running needs one more full timer period.
     for (const [instance, state] of this.#stale) {
       this.#stale.set(instance, state === "shown" ? "waiting" : "over");
     }

@@ -1,12 +1,12 @@
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
 
-/** Clients of one coordinator that are waited for at once. */
+/** Maximum number of awaited clients per coordinator. */
 const CLIENTS_MAX = 4096;
 
 /** The newest request of each client that its coordinator has yet to propose, as far as this replica has seen (dqbft.md 8, first row). */
 export class Expectations {
-  /** Made with the first of each coordinator. */
+  /** The expected timestamps by coordinator and client. Each map is allocated on first use. */
   readonly #byCoordinator: (Map<Digest, number> | null)[];
   readonly #coordinators = new Map<Digest, ReplicaId>();
 
@@ -14,7 +14,9 @@ export class Expectations {
     this.#byCoordinator = new Array<null>(n).fill(null);
   }
 
-  /** The coordinator of whom it was expected before, if that is another one. */
+  /**
+   * Records an expected request. Returns the client's previous coordinator if that has changed, else null.
+   */
   expect({ client, timestamp }: Request, coordinator: ReplicaId): ReplicaId | null {
     const before = this.#coordinators.get(client);
     if (before !== undefined && before !== coordinator) this.#byCoordinator[before]?.delete(client);
@@ -26,7 +28,10 @@ export class Expectations {
     return before !== undefined && before !== coordinator ? before : null;
   }
 
-  /** Its requests up to the timestamp are done with. Of whom nothing is expected any more, if so. */
+  /**
+   * Marks a client's requests up to the timestamp as done. Returns its coordinator if that ends the wait,
+   * else null.
+   */
   served(client: Digest, timestamp: number): ReplicaId | null {
     const coordinator = this.#coordinators.get(client);
     if (coordinator === undefined) return null;

@@ -13,7 +13,7 @@ export interface GapFillingOptions {
   readonly faults: FaultModel;
   readonly hash: Hash;
   readonly port: Port;
-  /** Of the replica layer, which takes anchors. */
+  /** The port of the replica layer, through which anchors are sent. */
   readonly rootPort: Port;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
@@ -22,14 +22,15 @@ export interface GapFillingOptions {
 }
 
 /**
- * Slots that are ordered and that nobody proposed must come to be decided all the same (dqbft.md 4.5, H2): the primary of the
- * D-instance, home or substitute, proposes the no-op there. It acts on its own decided O-log; a Need only brings that up to date.
+ * Fills slots that are ordered but have no proposal (dqbft.md 4.5, H2): the primary of the D-instance, home
+ * or substitute, proposes no-ops in them. The primary acts on its own decided O-log, or on `Need` messages
+ * from f + 1 replicas. A single `Need` only makes it catch up on the O-log.
  */
 export class GapFilling {
   readonly #options: GapFillingOptions;
-  /** D-instances whose primary this replica is, in its view. */
+  /** D-instances in whose current view this replica is the primary. */
   readonly #led = new Set<ReplicaId>();
-  /** By D-instance: up to which slot each replica says that it is ordered. */
+  /** For each D-instance, the highest slot that each replica claims is ordered. */
   readonly #claims = new Map<ReplicaId, Map<ReplicaId, SequenceNumber>>();
   #anchor: Anchor | null = null;
 
@@ -38,7 +39,7 @@ export class GapFilling {
     this.#led.add(options.self);
   }
 
-  /** The newest stable checkpoint that is known: what is below it cannot be had otherwise any more. */
+  /** Records the newest anchor, which is the answer to a `Need` for a slot that is already discarded. */
   onAnchor(anchor: Anchor): void {
     if (anchor.seq > (this.#anchor?.seq ?? 0)) this.#anchor = anchor;
   }
@@ -51,7 +52,7 @@ export class GapFilling {
     this.#claims.delete(instance);
   }
 
-  /** Proposes what is owed. */
+  /** Proposes no-ops for the ordered slots that have no proposal. */
   run(): void {
     for (const instance of this.#led) {
       const agreement = this.#options.instances.of(instance);
@@ -85,7 +86,9 @@ export class GapFilling {
     this.#claims.set(instance, claims.set(from, Math.max(seq, claims.get(from) ?? 0)));
   }
 
-  /** What at least one correct replica says: it counts as ordered (dqbft.md 4.5), up to the end of the window. */
+  /**
+   * The highest slot that f + 1 replicas claim is ordered (dqbft.md 4.5), limited to the end of the window.
+   */
   #claimed(instance: ReplicaId): SequenceNumber {
     const claims = this.#claims.get(instance);
     if (claims === undefined) return 0;

@@ -7,12 +7,13 @@ import { type OrderLimits, orderListOf, type Reference, withinLimits } from "./o
 export type Held = (reference: Reference) => boolean;
 
 /**
- * The gate at O-backups (dqbft.md 4.3), for fresh proposals. It depends on the bytes of the proposal alone: never on
- * whether a body, a decision or an earlier reference is here, so that a correct O-primary is accepted by every correct
- * backup at once (H1, H3, H8). The edge has checked the evidence's signatures.
+ * Validates a fresh O-proposal at a backup (dqbft.md 4.3). Acceptance never requires a batch, a decision or
+ * an earlier reference to be present locally, so every correct backup accepts a correct O-primary's proposal
+ * at once (H1, H3, H8). The driver has checked the signatures in the evidence.
  *
- * No certificate covers the evidence, so a relay may have damaged it: what a replica holds itself does as well, which can only
- * make it accept more (H29). Nor is there a quota: what the O-primary knows to be disseminated need not be here (H28).
+ * No certificate covers the evidence, so a relay may have damaged it. Evidence that this replica holds itself
+ * therefore also counts, which can only cause more acceptance (H29). The quota of optimistic references is
+ * not checked, because the O-primary may know of disseminations that this replica has not seen (H28).
  */
 export function judgeOrder(
   value: Value,
@@ -49,7 +50,10 @@ export function isPessimistic(header: Proposal): boolean {
   return header.seq <= header.extension;
 }
 
-/** A fresh value that a D-primary may propose: a substitute none but the no-op (dqbft.md 4.1). */
+/**
+ * Whether a D-primary may propose a fresh value with this many commands. A substitute may propose only no-ops
+ * (dqbft.md 4.1).
+ */
 export function mayDisseminate(view: number, n: number, commands: number): boolean {
   return view % n === 0 || commands === 0;
 }

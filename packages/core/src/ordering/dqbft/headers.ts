@@ -7,9 +7,12 @@ interface Accepted {
   readonly value: Value | null;
 }
 
-/** The D-proposals accepted here, of each D-instance's present view, above the low watermark: headers, and what they are of. */
+/**
+ * The headers and values of the D-proposals accepted in each D-instance's current view, above the low
+ * watermark.
+ */
 export class Headers {
-  /** Made with the first header of each D-instance. */
+  /** One map per D-instance, allocated on first use. */
   readonly #bySlot: (Map<SequenceNumber, Accepted> | null)[];
 
   constructor(n: number) {
@@ -33,7 +36,7 @@ export class Headers {
     return headers.sort((a, b) => a.seq - b.seq);
   }
 
-  /** Whether any of its values above this slot is such a one. */
+  /** Whether any value of the D-instance above this slot satisfies `test`. */
   some(instance: ReplicaId, above: SequenceNumber, test: (value: Value) => boolean): boolean {
     for (const { header, value } of this.#of(instance).values()) {
       if (header.seq > above && value !== null && test(value)) return true;
@@ -41,7 +44,7 @@ export class Headers {
     return false;
   }
 
-  /** The D-instance has left its view: no header of it is of use any more. */
+  /** Discards all headers of a D-instance whose view has changed. */
   clear(instance: ReplicaId): void {
     this.#bySlot[instance] = null;
   }

@@ -2,8 +2,8 @@ import type { Agreement } from "../../agreement/agreement.ts";
 import type { InstanceId, SequenceNumber, View } from "../../kernel/ids.ts";
 
 /**
- * How far instances were when they were last looked at, side by side: what peers tell of theirs is compared with this, since in a
- * large cluster each of hundreds tells of hundreds.
+ * Caches each instance's decided slot and view in flat arrays, for fast comparison with the peers' statuses.
+ * In a large cluster, hundreds of peers each report on hundreds of instances.
  */
 export class InstanceProgress {
   readonly #decided: Float64Array;

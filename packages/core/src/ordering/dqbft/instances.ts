@@ -29,10 +29,13 @@ export interface InstancesOptions {
   readonly header: (reference: Reference) => Proposal | undefined;
 }
 
-/** The instances, for those who look after them. */
+/** The part of {@link Instances} that the other components use. */
 export type InstanceTable = Pick<Instances, "of" | "order" | "orderInstance" | "port" | "all">;
 
-/** The n D-instances and the O-instance. What they report is kept until somebody asks, when none of them is on the stack. */
+/**
+ * The n D-instances and the O-instance. Their callbacks are queued as notices, which are processed after the
+ * call into the instance has returned.
+ */
 export class Instances {
   readonly order: Agreement;
   readonly orderInstance: InstanceId;
@@ -66,24 +69,27 @@ export class Instances {
     return present(this.all[instance], "an instance of this cluster");
   }
 
-  /** The way out for messages of this instance's own protocol. */
+  /** The port for messages of this instance's own protocol. */
   port(instance: InstanceId): Port {
     return present(this.#ports[instance], "an instance of this cluster");
   }
 
-  /** Whether they have reported anything since it was last taken. */
+  /** Whether any notices are queued. */
   get hasNotices(): boolean {
     return this.#notices.length > 0;
   }
 
-  /** What they reported since it was last asked. */
+  /** Removes and returns the queued notices. */
   takeNotices(): readonly Notice[] {
     const notices = this.#notices;
     this.#notices = NONE;
     return notices;
   }
 
-  /** Field by field: what is made by spreading other objects differs in shape from one to the next, and is slow to look at. */
+  /**
+   * Lists the options field by field, because objects built by spreading get different hidden classes, which
+   * slows access.
+   */
   #create(
     instance: InstanceId,
     protocol: AgreementProtocol,
@@ -116,8 +122,9 @@ export class Instances {
       outrun: (anchor) => this.#onOutrun(anchor),
       judge: (proposal) => this.#judgeBatch(proposal),
       proposed: (proposal) => {
-        // What every correct backup refuses is never disseminated: ordered by its header, it would block the order for good.
-        // What a new view proposes again, nobody refuses.
+        // A fresh proposal that correct backups reject is not reported. It is never disseminated, so ordering
+        // it by its header would block execution forever. Proposals that a new view repeats are never
+        // rejected.
         const fresh = proposal.seq > this.of(home).standing.maximum;
         if (fresh && this.#judgeBatch(proposal) !== Verdict.Accept) return;
         this.#report({ type: "disseminating", instance: home, proposal });
@@ -143,7 +150,7 @@ export class Instances {
     this.#options.context.superior.outrun(anchor);
   }
 
-  /** There is one at a time, mostly. */
+  /** Queues a notice. The array starts with one element, because there is rarely a second. */
   #report(notice: Notice): void {
     if (this.#notices === NONE) this.#notices = [notice];
     else this.#notices.push(notice);
@@ -187,7 +194,7 @@ export class Instances {
 
 const NONE: Notice[] = [];
 
-/** What an instance told us, until no instance is on the stack. */
+/** A callback of an instance, queued until the call into the instance has returned. */
 export type Notice =
   /** A proposal that can come to be decided was accepted by a D-instance. */
   | { readonly type: "disseminating"; readonly instance: ReplicaId; readonly proposal: Proposal }
@@ -197,7 +204,7 @@ export type Notice =
       readonly seq: SequenceNumber;
       readonly value: Value;
     }
-  /** A fresh O-proposal was looked at, with this evidence. */
+  /** A fresh O-proposal with this evidence was judged. */
   | { readonly type: "judged"; readonly evidence: readonly Evidence[] }
   | { readonly type: "ordering" | "ordered"; readonly seq: SequenceNumber; readonly list: OrderList }
   | { readonly type: "contradicted"; readonly proof: Contradiction }
@@ -205,9 +212,10 @@ export type Notice =
   | { readonly type: "left"; readonly instance: InstanceId };
 
 /**
- * The evidence of an O-proposal of ours that is certified by now. A batch of our own may have been ordered while it was being
- * certified: then its header takes the place of the draft's, for certificates are made in the order in which they were asked for. If
- * there is none, since the batch's instance has left its view meanwhile, backups judge by what they hold themselves.
+ * Completes the evidence of this replica's O-proposal once the proposal is certified. A local batch may have
+ * been ordered with an uncertified draft header. Certificates are made in request order, so the certified
+ * header now replaces the draft. If that header is missing because the D-instance has left its view, all
+ * evidence is dropped and backups rely on their own.
  */
 export function completeEvidence(
   evidence: readonly Evidence[],

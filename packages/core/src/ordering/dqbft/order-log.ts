@@ -11,8 +11,9 @@ interface Slot {
 }
 
 /**
- * The O-log ahead of execution, folded by the execution rule twice: as it is accepted here, `simNext` of dqbft.md 3, which the
- * O-primary proposes by; and as it is decided here, `simDec`, which says what the primaries of D-instances owe.
+ * Applies the execution rule to the O-log ahead of execution, in two ways. The accepted slots give `simNext`
+ * of dqbft.md 3, from which the O-primary chooses its next references. The decided slots give `simDec`, which
+ * determines the slots that D-primaries must fill.
  */
 export class OrderLog {
   readonly #limits: OrderLimits;
@@ -22,7 +23,7 @@ export class OrderLog {
   #acceptedSeq: SequenceNumber = 0;
   #decided: ReferenceRule;
   #decidedSeq: SequenceNumber = 0;
-  /** D-instances of whose slots the forecasts say something else than when it was last asked. */
+  /** D-instances for which `next` or `owed` may have changed since the last `takeMoved`. */
   readonly #moved = new Set<InstanceId>();
 
   constructor(limits: OrderLimits) {
@@ -47,7 +48,10 @@ export class OrderLog {
     return this.#accepted.next(instance);
   }
 
-  /** `simDec` less one: every slot of a D-instance up to this one is ordered for good, so it must come to be decided. */
+  /**
+   * `simDec` minus one: the last slot of a D-instance that is irrevocably ordered, and so must eventually be
+   * decided.
+   */
   owed(instance: InstanceId): SequenceNumber {
     return this.#decided.next(instance) - 1;
   }
@@ -67,7 +71,7 @@ export class OrderLog {
     this.#foldAccepted();
   }
 
-  /** An O-slot is decided: whatever was accepted there before, this it is. */
+  /** Records a decided O-slot, replacing any value accepted there. */
   decide(seq: SequenceNumber, list: OrderList): void {
     if (seq <= this.#decidedSeq) return;
     const overwritten = seq <= this.#acceptedSeq && this.#slots.get(seq)?.list !== list;
@@ -83,7 +87,7 @@ export class OrderLog {
     this.#refold();
   }
 
-  /** What is accepted or decided above the decided prefix. */
+  /** The accepted or decided O-values above the decided prefix. */
   get pending(): Iterable<OrderList> {
     return [...this.#slots.values()].map(({ list }) => list);
   }

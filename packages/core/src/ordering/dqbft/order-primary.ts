@@ -15,13 +15,15 @@ export interface OrderPrimaryOptions {
   readonly timer: TimerId;
   readonly instances: InstanceTable;
   readonly headers: Headers;
-  /** Whether slots of this D-instance are ordered only when they are decided. */
+  /** Whether a D-instance is slow, so that its slots are ordered only when they are decided. */
   readonly isSlow: (instance: ReplicaId) => boolean;
   readonly assignments: Assignments;
   readonly log: OrderLog;
 }
 
-/** The O-primary's part (dqbft.md 4.2), at whichever replica it is. */
+/**
+ * The role of the O-primary (dqbft.md 4.2). Every replica has this object, but only the O-primary proposes.
+ */
 export class OrderPrimary {
   readonly #options: OrderPrimaryOptions;
   readonly #queue: OrderQueue;
@@ -36,7 +38,8 @@ export class OrderPrimary {
       { n: faults.n, entriesMax: parameters.orderEntriesMax, ...parameters },
       {
         next: (instance) => log.next(instance),
-        // Our own batch is ordered while it is being certified: one request to the signer, one sync and one frame for both.
+        // The O-primary orders its own batch while it is being certified, so that both proposals share one
+        // request to the signer, one disk sync and one frame.
         header: (instance, seq) =>
           headers.get(instance, seq) ??
           (instance === context.self ? instances.of(instance).draft?.(seq) : null),
@@ -48,16 +51,17 @@ export class OrderPrimary {
     );
   }
 
-  /** The time for collecting is over. */
+  /** Called when the batching delay has passed. */
   expire(): void {
     this.#pacer.expire();
   }
 
-  /** Proposes one O-value, if it is time. What it proposed is accepted at once. */
+  /** Proposes one O-value if the pacer allows, and records it as accepted. Returns its entries, or null. */
   propose(): OrderList | null {
     const { context, instances, log } = this.#options;
     const { order } = instances;
-    // What a new view proposes again comes first: the forecast rests on it (dqbft.md 6).
+    // The proposals that a new view repeats must be accepted first, as `log.next` depends on them (dqbft.md
+    // 6).
     if (!order.mayPropose || log.accepted < order.nextSlot - 1) return null;
     const available = this.#queue.available();
     const idle = order.decided >= order.nextSlot - 1;

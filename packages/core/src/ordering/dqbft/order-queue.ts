@@ -30,11 +30,11 @@ export interface Disseminators {
   certificate(instance: ReplicaId, seq: SequenceNumber): Evidence | null;
   /** Every slot up to this one is decided here. */
   decided(instance: ReplicaId): SequenceNumber;
-  /** Whether it decides far later than the others (dqbft.md H35). */
+  /** Whether the D-instance decides much later than the others (dqbft.md H35). */
   isSlow(instance: ReplicaId): boolean;
 }
 
-/** The O-primary's queue (dqbft.md 4.2): round robin over the D-instances, the own one not privileged. */
+/** The O-primary's queue (dqbft.md 4.2): round robin over the D-instances, with no priority for its own. */
 export class OrderQueue {
   readonly #limits: OrderQueueLimits;
   readonly #disseminators: Disseminators;
@@ -89,8 +89,9 @@ export class OrderQueue {
   }
 
   /**
-   * A proven dissemination is exempt from `qOpt`, and a header is enough outside probation while fewer than `qOpt` of this
-   * instance's references wait for theirs. Being more pessimistic than required is always allowed.
+   * The evidence for a reference, or null if the slot may not be ordered yet. A header suffices outside
+   * probation, for slots at most `qOpt` ahead of the D-instance's decided prefix. Otherwise a certificate of
+   * dissemination is needed. Being more pessimistic than required is always allowed.
    */
   #evidence(instance: ReplicaId, seq: SequenceNumber): Evidence | null {
     const header = this.#disseminators.header(instance, seq);

@@ -9,7 +9,9 @@ const ASSIGN = 2;
 const SIGNATURE_BYTES = 64;
 const ENTRY_BYTES_MIN = 9;
 
-/** One slot of one D-instance. The O-instance binds the place, never the value (dqbft.md 2). */
+/**
+ * A reference to one slot of one D-instance. The O-instance orders the slot, never its value (dqbft.md 2).
+ */
 export interface Reference {
   readonly type: "reference";
   readonly instance: InstanceId;
@@ -26,15 +28,15 @@ export type Entry = Reference | Assign;
 
 /** The O-value's limits: a pure function of the bytes, checked by the gate and enforced by execution (dqbft.md 2, H21). */
 export interface OrderLimits {
-  /** `B_O`. */
+  /** Maximum entries in one O-value: `B_O`. */
   readonly entriesMax: number;
-  /** `b`. */
+  /** Maximum references to one D-instance in one O-value: `b`. */
   readonly referencesPerInstanceMax: number;
-  /** D-instances. */
+  /** Number of D-instances. */
   readonly n: number;
 }
 
-/** The reading of an O-value. Bytes that do not parse are the empty list. */
+/** A decoded O-value. Malformed bytes decode to the empty list. */
 export class OrderList {
   readonly entries: readonly Entry[];
   readonly wellFormed: boolean;
@@ -81,7 +83,7 @@ export function withinLimits(list: OrderList, limits: OrderLimits): boolean {
   });
 }
 
-/** What no O-value names twice: a slot, or a client that moves. */
+/** The key that must be unique within an O-value: a reference's slot, or an assignment's client. */
 function identityOf(entry: Entry): string {
   return entry.type === "reference" ? `${entry.instance}:${entry.seq}` : entry.request.client;
 }

@@ -28,7 +28,10 @@ export function decodePart(part: Uint8Array, n: number): OrdererPart {
   return { executed, cut };
 }
 
-/** How far an instance, 0 to n, is in an anchor: n is the O-instance. Null if the anchor does not open. */
+/**
+ * The low watermark of an instance according to an anchor; instance n is the O-instance. Null if the anchor
+ * is invalid.
+ */
 export function lowIn(anchor: Anchor, instance: InstanceId, n: number, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => {
     const { executed, cut } = decodePart(part, n);

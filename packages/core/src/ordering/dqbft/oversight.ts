@@ -22,7 +22,10 @@ import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 import type { Sequencer } from "./sequencer.ts";
 
-/** O-slots that may pass without a reference to what is disseminated: `F_O` of dqbft.md 11, and half of it until help comes. */
+/**
+ * O-slots that may pass without a reference to a disseminated slot: `F_O` of dqbft.md 11. After half as many,
+ * the O-primary is sent the certificate.
+ */
 const ORDER_TWIN = 64;
 /** Windows of own-view slots that may pass without a client's command: `F_D`. */
 const PROPOSAL_TWIN_WINDOWS = 4;
@@ -40,7 +43,10 @@ export interface OversightOptions {
   readonly timer: TimerId;
 }
 
-/** What each primary owes, and who is to blame if it does not come: the blame table of dqbft.md 8 for all instances. */
+/**
+ * Starts and stops the stopwatches for the duties of every instance's primary, following the blame table of
+ * dqbft.md 8.
+ */
 export class Oversight {
   readonly #options: OversightOptions;
   readonly #blame: Blame;
@@ -87,12 +93,12 @@ export class Oversight {
     this.#blame.expire();
   }
 
-  /** What was seen of the instance since the start, for people. */
+  /** The statistics of the instance's watch, for status reports. */
   account(instance: InstanceId): WatchAccount {
     return this.#watch(instance).account;
   }
 
-  /** The primary of this view of an instance has done what no correct one does. */
+  /** Records that the primary of this view of an instance has violated the protocol. */
   accuse(instance: InstanceId, view: View): void {
     this.#watch(instance).accuse(view);
   }
@@ -112,7 +118,8 @@ export class Oversight {
     this.#watch(instance).reinstated();
   }
 
-  // dqbft.md 8, first row: in own views only, where commands may be proposed (H25).
+  // Starts timing a request (dqbft.md 8, first row), but only in a view of the coordinator, as a substitute
+  // proposes no commands (H25).
   expect(request: Request, coordinator: ReplicaId): void {
     const before = this.#expectations.expect(request, coordinator);
     if (before !== null) this.#watch(before).stop(Row.Proposal, request.client);
@@ -136,7 +143,10 @@ export class Oversight {
     }
   }
 
-  /** A batch has had its turn in the order. What it did not serve is to be proposed once more. */
+  /**
+   * Called after a batch was delivered. Requests of its clients that are still expected must be proposed
+   * again.
+   */
   onExecuted(coordinator: ReplicaId, value: Value, executed: SequenceNumber): void {
     if (!this.#expectations.any(coordinator) || !this.#isHome(coordinator)) return;
     for (const { client } of requestsOf(value, this.#options.context.hash)) {
@@ -146,17 +156,20 @@ export class Oversight {
     }
   }
 
-  /** A client's wish is on its way into the order. */
+  /** Starts timing the O-primary for a client's reassignment request. */
   onAssignment(client: Digest): void {
     this.#watch(this.#options.instances.orderInstance).start(Row.Assign, client);
   }
 
-  /** It has executed, or a newer one. */
+  /** Stops timing a client's reassignment request, after that request or a newer one has executed. */
   settleAssignment(client: Digest): void {
     this.#watch(this.#options.instances.orderInstance).stop(Row.Assign, client);
   }
 
-  /** An O-value is accepted, in which these clients' wishes are. Others have their turn: the time begins anew. */
+  /**
+   * Called when an O-value is accepted. `served` lists the clients that it reassigns. If there are any, the
+   * stopwatches of the remaining reassignment requests restart.
+   */
   onOrdering(served: readonly Digest[]): void {
     const watch = this.#watch(this.#options.instances.orderInstance);
     watch.count(Row.Order);
@@ -165,7 +178,7 @@ export class Oversight {
     watch.restart(Row.Assign);
   }
 
-  /** An instance has entered a view: what is owed there begins anew. */
+  /** Restarts the waits of an instance that has entered a view. */
   onEntered(instance: InstanceId): void {
     const { instances, assignments } = this.#options;
     const watch = this.#watch(instance);
@@ -180,7 +193,7 @@ export class Oversight {
     for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
   }
 
-  /** After an event of this instance, or a slot of the O-log that names it: other things may be waited for now. */
+  /** Updates an instance's stopwatches, after an event of the instance or an O-slot that refers to it. */
   look(instance: InstanceId): void {
     this.#watch(instance).follow();
     if (instance === this.#options.instances.orderInstance) return this.#lookAtOrder();
@@ -220,8 +233,9 @@ export class Oversight {
   }
 
   /**
-   * A slot is decided and not ordered for some time. If the proof is here that it is disseminated, the O-primary owes its
-   * reference (H30: the same bytes at every step). Not asked at once: where votes are no proof, it has to be fetched.
+   * Starts timing the O-primary for a slot that has been decided but unordered for some time, if this replica
+   * holds the slot's certificate (H30: the same bytes at every step). This is not done at the decision
+   * itself, because in protocols whose votes are no proof the certificate has to be fetched.
    */
   awaitOrder(instance: ReplicaId): void {
     const { log, instances, context } = this.#options;
@@ -266,7 +280,7 @@ export class Oversight {
     this.#watch(coordinator).start(Row.Proposal, client, PROPOSAL_TWIN_WINDOWS * disseminationWindow);
   }
 
-  /** Help first: half the time is over, so the accused gets what it may lack. */
+  /** Called at half of a timeout: sends the primary the data that it may lack, before it is blamed. */
   #help(instance: InstanceId, row: Row, key: Key): void {
     const { context, gapFilling, instances, log, assignments, port } = this.#options;
     if (row === Row.Proposal) {

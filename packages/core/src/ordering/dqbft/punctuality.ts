@@ -1,17 +1,18 @@
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 
-/** How many times the median is "far above" it. */
+/** A D-instance is slow if its latency exceeds the median by this factor. */
 const FACTOR = 8;
-/** Of the newest sample in the running average. */
+/** Weight of the newest sample in the moving average. */
 const WEIGHT = 1 / 8;
 
 /**
- * Which D-instances decide so much later than the others that their headers should not be ordered, only what they have decided
- * (dqbft.md 4.2, H35). Without a clock: how late is how much all D-instances decided between a header and its decision.
+ * Detects D-instances that decide much later than the others, so that their slots are ordered only when
+ * decided (dqbft.md 4.2, H35). No clock is used: a slot's latency is the number of slots that all D-instances
+ * decide between its header and its decision.
  */
 export class Punctuality {
   readonly #n: number;
-  /** When the headers were seen, of slots not decided here. At most a window of each D-instance. */
+  /** The value of `#now` at the arrival of each undecided header. At most one window per D-instance. */
   readonly #seenAt: (Map<SequenceNumber, number> | null)[];
   readonly #average: Float64Array;
   /** D-slots decided here, all D-instances together. */
@@ -45,7 +46,7 @@ export class Punctuality {
     if (this.#now >= this.#reviewAt) this.#review();
   }
 
-  /** Its view has ended, or slots up to `low` are history. */
+  /** Forgets the headers up to `low`, or by default all headers of the D-instance. */
   forget(instance: ReplicaId, low: SequenceNumber = Number.POSITIVE_INFINITY): void {
     const seen = this.#seenAt[instance];
     for (const seq of seen?.keys() ?? []) if (seq <= low) seen?.delete(seq);
@@ -65,7 +66,7 @@ export class Punctuality {
     this.#threshold = Math.max(this.#least, FACTOR * median);
   }
 
-  /** Fewer decisions than this say nothing. */
+  /** The lower bound of the threshold. Smaller latencies are not significant. */
   get #least(): number {
     return FACTOR * this.#n;
   }

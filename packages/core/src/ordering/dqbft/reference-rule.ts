@@ -3,9 +3,9 @@ import { present } from "../../kernel/invariant.ts";
 import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
 
 /**
- * How many references of each D-instance the execution rule would take from a run of O-slots: `s == cut[j] + 1`, at most
- * `b` in one slot, the rest skipped (dqbft.md 4.4, H7, H21). Execution itself, and the prediction that the O-primary
- * proposes by (`simNext` of dqbft.md 3), are both this rule.
+ * The execution rule for references: a reference counts if `s == cut[j] + 1` and it is among the first `b` of
+ * its D-instance in the O-slot; all others are skipped (dqbft.md 4.4, H7, H21). Execution and the O-primary's
+ * prediction (`simNext` of dqbft.md 3) both use this class.
  */
 export class ReferenceRule {
   readonly #limits: OrderLimits;
@@ -50,7 +50,7 @@ export class ReferenceRule {
     return room && reference.seq === this.next(reference.instance);
   }
 
-  /** Takes it. */
+  /** Advances the cut to an admitted reference. */
   take(reference: Reference): void {
     this.#cut[reference.instance] = reference.seq;
   }

@@ -16,48 +16,54 @@ export interface ReinstatementOptions {
   readonly jobs: Jobs;
   readonly hash: Hash;
   readonly instances: Pick<InstanceTable, "of">;
-  /** Of our own wish to come back. */
+  /** The timer for repeating this replica's own `Rejoin`. */
   readonly rejoinTimer: TimerId;
-  /** Of what we grant to replica j: this plus j. */
+  /** Base id of the back-off timers for grants: the timer for replica j is this id plus j. */
   readonly grantTimer: TimerId;
   readonly delay: Micros;
   /** Last slot of the global order that is executed here, and the newest stable checkpoint known. */
   readonly executed: () => SequenceNumber;
   readonly stable: () => SequenceNumber;
-  /** Who has no identity leads no view. */
+  /** Tells whether this replica's identity is admitted. Until it is, the replica cannot be a primary. */
   readonly members: Pick<Members, "ownSince" | "configuration">;
-  /** The D-instance goes to a view of its home: its timers are short again. */
+  /** Called when a D-instance moves to a view of its home, to reset its timeouts. */
   readonly granted: (instance: ReplicaId) => void;
 }
 
 /**
- * A replica that is back gets its D-instance back (DQBFT 3.2.5, dqbft.md 6): it says so, the others look whether it is well, and
- * when enough of them that one is correct agree on a view, all go there at once.
+ * Returns a D-instance to its home (DQBFT 3.2.5, dqbft.md 6). The home broadcasts `Rejoin`. Each peer sends a
+ * `Challenge`, and signs a `Reinstate` if the `Health` answer shows that the home has caught up. With f + 1
+ * `Reinstate` messages for one view, every replica moves directly to that view.
  *
- * Deviation: a replica that answers is well. The votes that dqbft.md 6 looks for too are seen by collectors alone where
- * agreement is linear; who answers and does not vote costs one view change per period of the back-off (H16).
+ * Deviation: a replica that answers counts as healthy. dqbft.md 6 also looks for its votes, but in linear
+ * protocols only collectors see votes. A replica that answers and does not vote costs one view change per
+ * back-off period (H16).
  *
- * Deviation: nobody gives back a D-instance that is between views, which dqbft.md 6 allows. Where its home cannot open a view (its
- * subsystem is a new one, which may not vote before the instance has entered a view) nor the next can, each return to the home
- * would cut the way short to those who can: the time between returns doubles as that of view changes does.
+ * Deviation: a D-instance is not returned during a view change, although dqbft.md 6 allows that. The home may
+ * be unable to open a view (a new subsystem may not vote before the instance has entered a view), and so may
+ * the next primary. Each return to the home would then interrupt the search for a working primary, because
+ * the time between returns doubles just as the view change timeout does.
  */
 export class Reinstatement {
   readonly #options: ReinstatementOptions;
   readonly #rejoining: BackOff;
-  /** Made with the first grant to each replica. */
+  /** The back-off for grants to each replica, allocated on the first grant. */
   readonly #grants: (BackOff | null)[];
   #nonce = 0;
   /** Replicas that have asked for their D-instance, while it was between views. */
   readonly #wishes = new Set<ReplicaId>();
-  /** By replica: the challenge that it has to answer. */
+  /** The nonce of the open challenge to each replica. */
   readonly #challenges = new Map<ReplicaId, number>();
-  /** By D-instance, and by who signed it: the newest view that a replica would give it back in. */
+  /** The newest `Reinstate` vote, by D-instance and signer. */
   readonly #votes = new Map<ReplicaId, Map<ReplicaId, Reinstate>>();
   /** D-instances that were given back, and have entered no view since. */
   readonly #unopened = new Set<ReplicaId>();
   /** By D-instance: the view that we have signed or are about to sign. */
   readonly #signed = new Map<ReplicaId, View>();
-  /** By D-instance: the newest view that enough others have said, passed on once. We may not be there yet, or never go. */
+  /**
+   * For each D-instance, the newest view whose f + 1 votes were relayed. The instance may never enter that
+   * view.
+   */
   readonly #passed = new Map<ReplicaId, View>();
 
   constructor(options: ReinstatementOptions) {
@@ -75,13 +81,16 @@ export class Reinstatement {
     this.#hear(instance);
   }
 
-  /** A home that was given its D-instance back and opened no view waits anew, from when a substitute has opened one (H16). */
+  /**
+   * Restarts the back-off of a reinstated home that failed to open its view, once a substitute has opened one
+   * (H16).
+   */
   #lookWhoOpened(instance: ReplicaId): void {
     if (this.#isBetweenViews(instance) || !this.#unopened.delete(instance)) return;
     if (this.#isAway(instance)) this.#grants[instance]?.start();
   }
 
-  /** One of our timers has expired. Whether it was ours. */
+  /** Handles the expiry of the rejoin timer or of a grant timer. */
   expire(timer: TimerId): void {
     const { rejoinTimer, grantTimer } = this.#options;
     if (timer !== rejoinTimer) return this.#grants[timer - grantTimer]?.expire();
@@ -94,7 +103,10 @@ export class Reinstatement {
     this.#hear(from);
   }
 
-  /** A wish is heard once the instance has entered a view: its home may be ready long before. */
+  /**
+   * Handles a pending `Rejoin` by challenging the home. The request is deferred until the instance has
+   * entered a view.
+   */
   #hear(instance: ReplicaId): void {
     if (!this.#wishes.has(instance) || this.#isBetweenViews(instance)) return;
     this.#wishes.delete(instance);
@@ -116,7 +128,7 @@ export class Reinstatement {
     this.#sign(from, this.#next(from));
   }
 
-  /** A signed word for a replica, from whoever passed it on. */
+  /** Handles a signed vote for a reinstatement, received from its signer or from a relay. */
   onReinstate(reinstate: Reinstate): void {
     const { instance, view, signer } = reinstate;
     const { n } = this.#options.faults;
@@ -128,7 +140,9 @@ export class Reinstatement {
     this.#count(instance, view, votes);
   }
 
-  /** Nobody leaves alone: the others are shown why, and the views between are skipped. */
+  /**
+   * With f + 1 votes for a view, relays the votes so that the peers follow, and moves directly to that view.
+   */
   #count(instance: ReplicaId, view: View, votes: ReadonlyMap<ReplicaId, Reinstate>): void {
     const { self, faults, instances, granted, port, hash } = this.#options;
     const equal = [...votes.values()].filter((vote) => vote.view === view);
@@ -155,15 +169,17 @@ export class Reinstatement {
     });
   }
 
-  /** The replica asked again: perhaps our word was lost. */
+  /**
+   * Broadcasts this replica's vote again. The home has repeated its request, so the vote may have been lost.
+   */
   #sayAgain(instance: ReplicaId, view: View): void {
     const own = this.#votes.get(instance)?.get(this.#options.self);
     if (own?.view === view) this.#options.port.broadcast(own);
   }
 
   /**
-   * Asks for our D-instance, now and again, while a substitute has it. Our own word counts: where n = 2f + 1 and f are silent,
-   * the others are too few.
+   * Periodically requests this replica's D-instance while a substitute leads it. The replica also votes for
+   * itself, because with n = 2f + 1 and f silent replicas its peers alone are too few.
    */
   #rejoin(): void {
     const { self, port } = this.#options;
@@ -198,12 +214,12 @@ export class Reinstatement {
     return this.#options.instances.of(instance).view % this.#options.faults.n !== 0;
   }
 
-  /** The newest view that it is in or that we have told the others of. */
+  /** The higher of the instance's current view and the newest view whose votes were relayed. */
   #known(instance: ReplicaId): View {
     return Math.max(this.#options.instances.of(instance).view, this.#passed.get(instance) ?? 0);
   }
 
-  /** The next view of its home above its present one. */
+  /** The next view in which the instance's home is the primary. */
   #next(instance: ReplicaId): View {
     const { n } = this.#options.faults;
     return (Math.floor(this.#options.instances.of(instance).view / n) + 1) * n;

@@ -13,7 +13,10 @@ export interface RelaysOptions {
   readonly n: number;
   readonly port: Port;
   readonly timer: TimerId;
-  /** How long a slot has to be decided and ordered before its header is passed on; and then between two times. */
+  /**
+   * Time that a slot has to be decided and ordered before its header is relayed, and the interval between
+   * relays.
+   */
   readonly delay: Micros;
   /** Replicas that each replica passes a header on to: `r`. */
   readonly fanout: number;
@@ -28,27 +31,30 @@ export interface RelaysOptions {
 
 /** Headers that one tick passes on, the lowest slots of each D-instance first. */
 const RELAYS_PER_TICK = 64;
-/** Relays of one peer that are looked into between two ticks: each header may come twice, and its ticks are not ours. */
+/**
+ * Maximum relays of one peer that are verified per tick. The factor allows for each header arriving twice and
+ * for ticks that are not aligned between replicas.
+ */
 const ADMITTED_PER_TICK: number = 4 * RELAYS_PER_TICK;
 
 /**
- * Passes headers of D-proposals on (DQBFT 3.2.4, 3.2.5 case 2; dqbft.md 7): to a few replicas, so that all come to know what only
- * some were shown; and to the O-primary, again and again until it orders them. A header shows what there is; its batch is pulled
- * from who passed it on.
+ * Relays the headers of D-proposals (DQBFT 3.2.4, 3.2.5 case 2; dqbft.md 7). A header goes once to a few
+ * peers, so that all replicas learn of a proposal that only some received, and repeatedly to the O-primary
+ * until it is ordered. The receiver pulls the batch from the relaying peer.
  *
- * Deviation: only for slots that are late, so that nothing is passed on where nobody is at fault. It never matters for
- * correctness: evidence is embedded in O-proposals, and what is missing is pulled (dqbft.md 7).
+ * Deviation: only the headers of late slots are relayed, so there are no relays without faults. Correctness
+ * never depends on relays: evidence is embedded in O-proposals, and missing data is pulled (dqbft.md 7).
  */
 export class Relays {
   readonly #options: RelaysOptions;
   #timing = false;
-  /** By D-instance: the highest slot known when the present tick began, so that what came later is not late yet. */
+  /** For each D-instance, the highest slot known at the last tick. Later slots are not late yet. */
   readonly #rule: SequenceNumber[];
   /** By D-instance: headers up to this slot were passed on to a few. */
   readonly #flooded: SequenceNumber[];
   /** By D-instance: batches up to this slot were asked for since the last tick. */
   readonly #asked = new Map<ReplicaId, SequenceNumber>();
-  /** By peer: relays since the last tick that were worth a look. */
+  /** Number of relays with new headers from each peer since the last tick. */
   readonly #admitted = new Map<ReplicaId, number>();
   /** By D-instance: its next slot to be ordered, if that was decided at the last tick; else 0. */
   readonly #waiting: SequenceNumber[];
@@ -60,7 +66,7 @@ export class Relays {
     this.#waiting = [...this.#rule];
   }
 
-  /** A header is here, or a decision: it should come to be decided and ordered. */
+  /** Arms the timer after a header or a decision, to check later that the slot is decided and ordered. */
   onSlot(): void {
     this.#time();
   }
@@ -71,7 +77,7 @@ export class Relays {
     this.#rule[instance] = 0;
   }
 
-  /** Whether a relay is worth the check of its signatures: it may tell something new, and its peer sends no more than one should. */
+  /** Whether a relay should be verified: its header may be new, and its sender is within the rate limit. */
   admits(from: ReplicaId, relay: HeaderRelay): boolean {
     const { n, port } = this.#options;
     if (relay.instance < n && !this.#isNews(relay)) return false;
@@ -87,7 +93,7 @@ export class Relays {
     return header.seq > Math.max(known, this.#asked.get(instance) ?? 0);
   }
 
-  /** A peer passes on a header: what it belongs to may be had from there. */
+  /** Handles a relayed header by pulling its batch from the sender. */
   onRelay(from: ReplicaId, relay: HeaderRelay): void {
     if (!this.#isNews(relay)) return;
     const { instances, answersPulls } = this.#options;

@@ -10,7 +10,7 @@ export interface SequencerOptions {
   readonly limits: OrderLimits;
   /** `K`, in O-slots. */
   readonly checkpointPeriod: number;
-  /** `W_D`: half of it in D-slots of one instance makes a checkpoint due too (dqbft.md H5). */
+  /** `W_D`. A checkpoint is also due when one D-instance has executed half this many slots (dqbft.md H5). */
   readonly disseminationWindow: number;
   readonly superior: Pick<OrdererSuperior, "execute" | "assign" | "checkpoint">;
 }
@@ -22,7 +22,7 @@ export interface SequencerOptions {
 export class Sequencer {
   readonly #options: SequencerOptions;
   readonly #ordered = new Map<SequenceNumber, OrderList>();
-  /** By D-instance; made with the first slot of each. */
+  /** The decided batches that have not executed, by D-instance. Each map is allocated on first use. */
   readonly #disseminated: (Map<SequenceNumber, Value> | null)[];
   #rule: ReferenceRule;
   /** Last O-slot executed to its end. */
@@ -111,7 +111,7 @@ export class Sequencer {
     if (reference.instance >= this.#options.limits.n) return true;
     const expected = reference.seq === this.#rule.next(reference.instance);
     const value = expected ? this.#of(reference.instance).get(reference.seq) : undefined;
-    // Look before `admits` counts the reference: a blocked one is asked about again.
+    // Checked before `admits`, which counts the reference, because a blocked reference is retried.
     if (expected && value === undefined && this.#rule.hasRoom(reference.instance)) return false;
     if (!this.#rule.admits(reference)) return true; // Skipped, the same everywhere: H7, H12, H21.
     invariant(value !== undefined, "an admitted reference is decided here");

@@ -1,7 +1,9 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Value } from "../../wire/value.ts";
 
-/** What this replica proposed in its own D-instance and that is not decided: at most a window of values (dqbft.md 4.1, H25). */
+/**
+ * This replica's undecided proposals in its own D-instance: at most a window of values (dqbft.md 4.1, H25).
+ */
 export class Submissions {
   readonly #values = new Map<SequenceNumber, Value>();
 
@@ -9,19 +11,25 @@ export class Submissions {
     this.#values.set(seq, value);
   }
 
-  /** A slot is decided. What we had proposed there, if it is something else that is decided. */
+  /** Records a decision. Returns this replica's proposal for the slot if a different value was decided. */
   decided(seq: SequenceNumber, value: Value): Value | null {
     const submitted = this.#values.get(seq);
     this.#values.delete(seq);
     return submitted === undefined || submitted.digest === value.digest ? null : submitted;
   }
 
-  /** A view was entered whose NewView covers slots up to `maximum`: what we had proposed above is gone. */
+  /**
+   * Removes and returns the proposals above `maximum`, the last slot that a NewView covers. These proposals
+   * are lost.
+   */
   dropAbove(maximum: SequenceNumber): readonly Value[] {
     return this.#drop((seq) => seq > maximum);
   }
 
-  /** A state was transferred that covers slots up to `low`: whether ours are among them, only the client table knows. */
+  /**
+   * Removes and returns the proposals that a transferred state covers. Only the client table shows whether
+   * they executed.
+   */
   dropUpTo(low: SequenceNumber): readonly Value[] {
     return this.#drop((seq) => seq <= low);
   }

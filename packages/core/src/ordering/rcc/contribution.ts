@@ -9,17 +9,17 @@ import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
 
-/** In the place where a batch has the number of its requests: no batch has so many. */
+/** Marks a filler. It takes the place of a batch's request count, which is never this large. */
 const MARK = 0xffff_ffff;
 
-/** Rounds that one filler covers at most: nobody can use up the numbers of rounds. */
+/** Maximum rounds that one filler covers, so that a faulty primary cannot exhaust the round numbers. */
 export const FILLED_ROUNDS_MAX = 1024;
 
 /** A value without commands, for one or more rounds (rcc.md 2). It may move clients to other coordinators, in the first of them. */
 export class Filler {
   readonly rounds: number;
   readonly moves: readonly AssignRequest[];
-  /** Whether the bytes are what a correct primary proposes. Others stand for one round without anything. */
+  /** Whether the bytes are a valid filler. A malformed filler counts as one empty round. */
   readonly wellFormed: boolean;
 
   constructor(rounds: number, moves: readonly AssignRequest[], wellFormed: boolean) {
@@ -47,7 +47,7 @@ export function fillerOf(value: Value): Filler | null {
   return filler;
 }
 
-/** Whether there is anything to execute in it. */
+/** Whether a value has anything to execute: it is a batch or has moves of clients. */
 export function matters(value: Value): boolean {
   const filler = fillerOf(value);
   return filler === null ? value.bytes.length > 0 : filler.moves.length > 0;

@@ -15,7 +15,7 @@ import type { OrdererContext } from "../orderer.ts";
 import { judgeContribution } from "./contribution.ts";
 import { lowIn } from "./part.ts";
 
-/** What an instance told us, until no instance is on the stack. */
+/** A callback of an instance, queued until the call into the instance has returned. */
 export type Notice =
   | { readonly type: "proposed"; readonly instance: ReplicaId; readonly proposal: Proposal }
   | {
@@ -28,7 +28,10 @@ export type Notice =
   | { readonly type: "entered"; readonly instance: ReplicaId; readonly standing: Standing }
   | { readonly type: "left"; readonly instance: ReplicaId };
 
-/** The n instances, one at home with each replica. What they report is kept until somebody asks, when none of them is on the stack. */
+/**
+ * The n instances, one per replica. Their callbacks are queued as notices, which are processed after the call
+ * into the instance has returned.
+ */
 export class Instances {
   readonly all: readonly Agreement[];
   readonly #context: OrdererContext;
@@ -74,12 +77,14 @@ export class Instances {
     return present(this.#addresses[instance], "an instance of this cluster");
   }
 
-  /** Whether it is in a view of its home, or on its way to one: else a substitute fills its rounds. */
+  /**
+   * Whether the instance is in, or changing to, a view of its home. Otherwise a substitute fills its rounds.
+   */
   isHome(instance: ReplicaId): boolean {
     return this.of(instance).view % this.#context.faults.n === 0;
   }
 
-  /** Whether they have reported anything since it was last taken. */
+  /** Whether any notices are queued. */
   get hasNotices(): boolean {
     return this.#notices.length > 0;
   }

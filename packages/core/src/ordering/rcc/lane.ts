@@ -11,12 +11,12 @@ interface Known {
   readonly decided: boolean;
 }
 
-/** Up to where slots are known without a gap. */
+/** The end of a gapless prefix of slots. */
 interface Front {
-  /** The first slot that is not, and the round that it covers first. */
+  /** The first slot after the prefix, and the first round that this slot covers. */
   seq: SequenceNumber;
   round: Round;
-  /** The last round before it in which there is anything to execute; 0 if there is none. */
+  /** The last round of the prefix that has anything to execute; 0 if there is none. */
   goal: Round;
 }
 
@@ -39,13 +39,13 @@ export class Lane {
     return this.#round;
   }
 
-  /** The value that has its turn in that round, once it is decided. */
+  /** The value of the next slot to execute; null until that slot is decided. */
   get next(): Value | null {
     const known = this.#slots.get(this.#seq);
     return known?.decided === true ? known.value : null;
   }
 
-  /** Up to where slots are proposed, or decided; and up to where all are decided. */
+  /** The end of the prefix of proposed or decided slots. {@link decided} counts only decided slots. */
   get accepted(): Readonly<Front> {
     return this.#accepted;
   }
@@ -54,7 +54,7 @@ export class Lane {
     return this.#decided;
   }
 
-  /** The instance's present view proposes this. */
+  /** Records a proposal of the instance's current view. */
   accept(seq: SequenceNumber, value: Value): void {
     const known = this.#slots.get(seq);
     if (seq < this.#seq || known?.decided === true || known?.value.digest === value.digest) return;
@@ -67,14 +67,14 @@ export class Lane {
     this.#extend(this.#decided, true);
   }
 
-  /** The instance has entered a view: what was proposed before and is not decided may never be. */
+  /** Discards the undecided proposals when the instance enters a view. */
   reopen(): void {
     for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);
     this.#rewind(this.#accepted);
     this.#extend(this.#accepted, false);
   }
 
-  /** The next slot has had its turn. */
+  /** Advances past the next slot, which is being executed. */
   pass(): void {
     this.#round += roundsOf(present(this.#slots.get(this.#seq), "a slot that is decided").value);
     this.#slots.delete(this.#seq);

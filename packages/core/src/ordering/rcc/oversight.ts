@@ -28,18 +28,18 @@ export interface OversightOptions {
   readonly timer: TimerId;
 }
 
-/** What each primary owes, and who is to blame if it does not come (rcc.md 5). */
+/** Starts and stops the stopwatches for the duties of every instance's primary (rcc.md 5). */
 export class Oversight {
   readonly blame: Blame;
   readonly #options: OversightOptions;
   readonly #watches: readonly Watch[];
-  /** By coordinator; made when something is first expected of it. */
+  /** The awaited requests of each coordinator, allocated on first use. */
   readonly #awaited: (AwaitedRequests | null)[];
-  /** Of whom a client's requests are expected. */
+  /** The coordinator that is expected to propose each client's requests. */
   readonly #coordinators = new Map<Digest, ReplicaId>();
-  /** By instance: the round that it has to have reached when its time is over; 0 if it has reached all. */
+  /** For each instance, the round that it must decide before its timeout; 0 if it is not behind. */
   readonly #due: Round[];
-  /** Up to which round all instances have been looked at. */
+  /** The value of `decidedGoal` when all instances were last checked. */
   #seen: Round = 0;
 
   constructor(options: OversightOptions) {
@@ -61,7 +61,7 @@ export class Oversight {
     this.#due = instances.all.map(() => 0);
   }
 
-  /** What was seen of the instance since the start, for people. */
+  /** The statistics of the instance's watch, for status reports. */
   account(instance: InstanceId): WatchAccount {
     return this.#watch(instance).account;
   }
@@ -96,7 +96,7 @@ export class Oversight {
     this.#awaited[instance]?.onExecuted(requestsOf(value, this.#options.context.hash));
   }
 
-  /** An instance has entered a view: what is owed there begins anew. */
+  /** Restarts the waits of an instance that has entered a view. */
   onEntered(instance: ReplicaId): void {
     const watch = this.#watch(instance);
     watch.follow();
@@ -105,7 +105,7 @@ export class Oversight {
     this.look(instance);
   }
 
-  /** After an event of this instance: other things may be waited for now. */
+  /** Updates an instance's stopwatches after an event of the instance. */
   look(instance: ReplicaId): void {
     const { instances, context } = this.#options;
     const watch = this.#watch(instance);
@@ -119,7 +119,7 @@ export class Oversight {
     this.#await(instance);
   }
 
-  /** More may be decided: other instances may have to follow. */
+  /** If a later round was decided, starts timing the instances that have not reached it. */
   lookAhead(): void {
     const { decidedGoal } = this.#options.rounds;
     if (decidedGoal === this.#seen) return;
@@ -140,7 +140,10 @@ export class Oversight {
     if (next > 0) watch.start(Row.Fill);
   }
 
-  /** Half the time is over. */
+  /**
+   * Called at half of a timeout: forwards a client's requests to the primary, or pulls undecided slots from
+   * peers.
+   */
   #help(instance: ReplicaId, row: Row, key: Key): void {
     const { context, instances } = this.#options;
     if (row === Row.Proposal) {

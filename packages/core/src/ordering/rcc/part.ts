@@ -30,7 +30,7 @@ export function decodePart(part: Uint8Array, n: number): RccPart {
   return { executed, cut: cut ?? [], rounds: rounds ?? [] };
 }
 
-/** How far an instance is in an anchor. Null if the anchor does not open. */
+/** The low watermark of an instance according to an anchor; null if the anchor is invalid. */
 export function lowIn(anchor: Anchor, instance: InstanceId, n: number, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => decodePart(part, n).cut[instance] ?? null);
 }

@@ -22,17 +22,20 @@ export interface ProposingOptions {
   readonly rounds: Rounds;
 }
 
-/** What this replica proposes: batches in its own instance, and fillers where others would wait for nothing (rcc.md 3). */
+/**
+ * Makes this replica's proposals: batches in its own instance, and fillers for rounds that would otherwise
+ * block execution (rcc.md 3).
+ */
 export class Proposing {
   readonly submissions: Submissions = new Submissions();
   readonly #options: ProposingOptions;
-  /** Clients' wishes for other coordinators that this replica is to propose. */
+  /** The clients' reassignment requests that this replica must propose. */
   readonly #moves = new Assignments();
   /** Slot of the last batch that we have proposed. */
   #lastBatch: SequenceNumber = 0;
-  /** Instances of others whose primary this replica is, in its view. */
+  /** Other replicas' instances in which this replica is currently the substitute primary. */
   readonly #substituted = new Set<ReplicaId>();
-  /** Instances in foreign views: their homes serve no new commands. */
+  /** Instances whose current view belongs to a substitute. Their homes serve no new commands. */
   readonly #away = new Set<ReplicaId>();
 
   constructor(options: ProposingOptions) {
@@ -60,15 +63,18 @@ export class Proposing {
   }
 
   /**
-   * Fills our own instance up to the round that others have come to, or moves clients. The last of these rounds is left to the
-   * commands that wait here, if any do. Whether anything was proposed.
+   * Proposes fillers in this replica's instance, to reach the round of the other instances or to move
+   * clients. If commands are waiting, the last round is left for them. Returns whether a filler was proposed.
    */
   fillOwn(waiting: boolean): boolean {
     const { self } = this.#options.context;
     return !this.#away.has(self) && this.#fill(self, { left: waiting ? 1 : 0, pause: 0 });
   }
 
-  /** The same for absent homes, and some rounds more: they contribute nothing for a while, and nobody waits for that. */
+  /**
+   * Proposes fillers as a substitute. They cover extra rounds in advance, so that execution does not wait for
+   * the instance in every round. Returns whether a filler was proposed.
+   */
   fillOthers(): boolean {
     let filled = false;
     for (const instance of this.#substituted) {
@@ -79,7 +85,10 @@ export class Proposing {
     return filled;
   }
 
-  /** A client wants another coordinator: that one proposes it, or the next one that is at home. */
+  /**
+   * Routes a reassignment request to the requested coordinator, or to the next replica that leads its own
+   * instance.
+   */
   move(request: AssignRequest): void {
     const { self, faults } = this.#options.context;
     const ring = Array.from({ length: faults.n }, (_, step) => (request.coordinator + step) % faults.n);
@@ -88,12 +97,15 @@ export class Proposing {
     else this.keep(request);
   }
 
-  /** Another replica leaves it to us. It stays here: replicas that differ on who is at home would send it to and fro. */
+  /**
+   * Keeps a reassignment request for a local proposal. The request is not forwarded again, because replicas
+   * with different views could send it back and forth.
+   */
   keep(request: AssignRequest): void {
     if (this.#options.context.superior.wants(request)) this.#moves.offer(request);
   }
 
-  /** It is executed. */
+  /** Forgets a reassignment request that has executed. */
   moved(request: AssignRequest): void {
     this.#moves.settle(request);
   }
@@ -108,7 +120,7 @@ export class Proposing {
     else this.#substituted.delete(instance);
   }
 
-  /** Our own instance has entered a view: what we had proposed there above its maximum is gone. */
+  /** Called when this replica's instance enters a view. Proposals above the view's maximum are dropped. */
   onOwnEntered({ maximum }: Standing): void {
     const { superior } = this.#options.context;
     for (const value of this.submissions.dropAbove(maximum)) superior.dropped(value);
@@ -117,7 +129,7 @@ export class Proposing {
     for (const request of this.#moves.unproposed) this.move(request);
   }
 
-  /** Up to the round that others have come to, but for so many of them that are `left`; and for a `pause` after it. */
+  /** Proposes fillers up to the goal round, less `left` rounds. Each filler covers `pause` extra rounds. */
   #fill(instance: ReplicaId, { left, pause }: { readonly left: number; readonly pause: number }): boolean {
     const { rounds, context } = this.#options;
     const { self, hash } = context;

@@ -109,7 +109,10 @@ class Rcc implements Orderer {
     return this.#rounds.executed;
   }
 
-  /** The log holds all that we had proposed, so a primary goes on in its view. */
+  /**
+   * Recovers from the saved state and the log. The log holds all of this replica's proposals, so a primary
+   * continues in its view.
+   */
   start({ part, anchor, records }: Saved): void {
     if (part !== null) this.#restore(decodePart(part, this.#n), anchor);
     for (const record of records) this.#instances.of(record.instance).recover(record);
@@ -127,7 +130,7 @@ class Rcc implements Orderer {
     }
   }
 
-  /** Others need not wait for batches that this replica does not have. */
+  /** Proposes the available batches, then a filler so that the other instances do not wait for this one. */
   propose(batches: Batches): void {
     const { self } = this.#context;
     while (this.#proposing.maySubmit) {
@@ -156,7 +159,7 @@ class Rcc implements Orderer {
       const address = this.#instances.address(instance);
       return contradictionChecks(message, (header) => this.#protocol.checks(address, header));
     }
-    // Authentic by their channel: they prove nothing to anybody else.
+    // The channel authenticates these messages. They need no signature because they are never relayed.
     return [Rejoin, Challenge, Health].some((kind) => message instanceof kind) ? [] : null;
   }
 
@@ -234,7 +237,10 @@ class Rcc implements Orderer {
     else if (message instanceof AssignRequest && message.valid === true) this.#proposing.keep(message);
   }
 
-  /** Acts on what the instances reported, once none of them is on the stack. `touched`: whose event it was, if it was of one. */
+  /**
+   * Processes the instances' notices until no more progress is possible. Must not run inside a call of an
+   * instance. `touched` is the instance that handled the event, if any.
+   */
   #settle(touched: InstanceId | null): void {
     for (;;) {
       const notices = this.#instances.takeNotices();
@@ -246,7 +252,7 @@ class Rcc implements Orderer {
     if (touched !== null) this.#look(touched);
   }
 
-  /** The same after an event that may concern all of them. */
+  /** Like `#settle`, after an event that may have affected every instance. */
   #settleAll(): void {
     this.#settle(null);
     for (const instance of this.#instances.all.keys()) this.#look(instance);

@@ -18,12 +18,15 @@ export interface RoundsOptions {
   };
 }
 
-/** Slots of one instance after which a checkpoint is due: so few that it can go on at full speed until that is stable (rcc.md 6). */
+/**
+ * Slots of one instance after which a checkpoint is due. A quarter of the window leaves the instance room to
+ * continue at full speed until the checkpoint is stable (rcc.md 6).
+ */
 export function slotsPerCheckpoint(window: number): number {
   return Math.max(1, Math.floor(window / 4));
 }
 
-/** A value that has its turn, and the slot in which it was decided. */
+/** An instance's contribution to the round that executes next, and the slot in which it was decided. */
 interface Turn {
   readonly instance: ReplicaId;
   readonly slot: SequenceNumber;
@@ -34,7 +37,7 @@ interface Turn {
 export class Rounds {
   readonly #options: RoundsOptions;
   readonly #lanes: readonly Lane[];
-  /** Rounds in which an instance had a slot: those that all fillers skip have no number in the global order. */
+  /** Number of executed rounds. A round that every instance skips with an earlier filler is not counted. */
   #executed: SequenceNumber = 0;
   #goal: Round = 0;
   #decidedGoal: Round = 0;
@@ -63,7 +66,7 @@ export class Rounds {
     return this.#goal;
   }
 
-  /** The same of what is decided. */
+  /** Like {@link goal}, but counting only decided slots. */
   get decidedGoal(): Round {
     return this.#decidedGoal;
   }
@@ -94,7 +97,7 @@ export class Rounds {
     }
   }
 
-  /** Only right after a round's end. */
+  /** Encodes RCC's part of the replicated state. Call only directly after the end of a round. */
   snapshot(): Uint8Array {
     return encodePart({
       executed: this.#executed,
@@ -112,7 +115,10 @@ export class Rounds {
     this.#blocked = null;
   }
 
-  /** What the next round consists of; null, and who is missing is noted, if a part of it is not decided here. */
+  /**
+   * The contributions to the next round. If one is undecided, records its instance in `#blocked` and returns
+   * null.
+   */
   #collect(): readonly Turn[] | null {
     this.#blocked = null;
     let round = Number.POSITIVE_INFINITY;

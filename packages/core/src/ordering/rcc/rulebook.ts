@@ -17,11 +17,14 @@ const FILLER_TAG = 0xffff_ffff;
 const HEADER_BYTES = 12;
 const MOVE_BYTES = 104;
 
-/** What is executed: round by round what all instances have decided, shuffled by their digests (rcc.md 3 and 4). */
+/**
+ * The rulebook of RCC: each round executes the decided values of all instances, shuffled by their digests
+ * (rcc.md 3 and 4).
+ */
 export class RoundRules extends ListedRules {
   readonly #context: RulebookContext;
   readonly #values = new Map<Digest, Uint8Array>();
-  /** Of every instance: its next slot, and the round that it covers first. */
+  /** For each instance, its next slot and the first round that this slot covers. */
   readonly #next: { seq: SequenceNumber; round: number }[];
   /** The present round's number in the order. */
   #seq: SequenceNumber = 0;
@@ -32,7 +35,7 @@ export class RoundRules extends ListedRules {
     this.#next = Array.from({ length: context.faults.n }, () => ({ seq: 1, round: 1 }));
   }
 
-  /** Remembers what digests stand for. */
+  /** Records the bytes of each proposed value by digest. */
   sent(message: Message): null {
     const value = message instanceof Proposal ? message.value : null;
     if (value !== null) this.#values.set(value.digest, value.bytes);

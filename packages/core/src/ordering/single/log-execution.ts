@@ -7,17 +7,22 @@ import { encodePart } from "./single-part.ts";
 export interface LogExecutionOptions extends Pick<OrdererContext, "self" | "superior" | "observer"> {
   readonly instance: InstanceId;
   readonly checkpointPeriod: number;
-  /** Who proposed what is executed in this slot; `submitted` is what this replica did. */
+  /**
+   * The proposer of the value in this slot. `submitted` is this replica's own proposal for the slot, if any.
+   */
   readonly coordinatorOf: (seq: SequenceNumber, value: Value, submitted: Value | undefined) => ReplicaId;
   readonly onExecuted: (seq: SequenceNumber, value: Value) => void;
 }
 
-/** Executes the slots of one log in their order, and gives back what this replica proposed there in vain. */
+/**
+ * Executes the slots of one log in order, and reports this replica's proposals that lost their slot as
+ * dropped.
+ */
 export class LogExecution {
   readonly #options: LogExecutionOptions;
   /** Decided slots that wait for earlier ones. */
   readonly #decided = new Map<SequenceNumber, Value>();
-  /** What this replica proposed and has not executed: a view change may drop it. */
+  /** This replica's proposals that have not executed. A view change may drop them. */
   readonly #submitted = new Map<SequenceNumber, Value>();
   #executed: SequenceNumber = 0;
   #checkpoint: SequenceNumber = 0;
@@ -30,7 +35,7 @@ export class LogExecution {
     return this.#executed;
   }
 
-  /** Whether everything that this replica proposed has executed or was given back. */
+  /** Whether all proposals of this replica have executed or were dropped. */
   get isIdle(): boolean {
     return this.#submitted.size === 0;
   }
@@ -58,7 +63,7 @@ export class LogExecution {
     this.#decided.set(seq, value);
   }
 
-  /** Gives back what this replica proposed at such slots. */
+  /** Reports this replica's proposals in the slots that `isLost` selects as dropped. */
   drop(isLost: (seq: SequenceNumber) => boolean): void {
     for (const [seq, value] of this.#submitted) {
       if (!isLost(seq)) continue;
@@ -67,7 +72,7 @@ export class LogExecution {
     }
   }
 
-  /** Executes all that has its turn. */
+  /** Executes decided slots until the first gap. */
   proceed(): void {
     for (;;) {
       const value = this.#decided.get(this.#executed + 1);

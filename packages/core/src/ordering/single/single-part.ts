@@ -17,7 +17,7 @@ export function decodePart(part: Uint8Array): SequenceNumber {
   return executed;
 }
 
-/** How far the instance is in an anchor; null if that does not open. */
+/** The instance's low watermark according to an anchor; null if the anchor is invalid. */
 export function lowIn(anchor: Anchor, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, decodePart);
 }

@@ -51,13 +51,13 @@ const BLAME_TIMER: TimerId = 1;
 /** `F_D` of dqbft.md 11, in windows. */
 const TWIN_WINDOWS = 4;
 
-/** What the instance told us, until it is not on the stack. */
+/** A callback of the instance, queued until the call into the instance has returned. */
 type Notice =
   | { readonly type: "proposed"; readonly value: Value }
   | { readonly type: "contradicted"; readonly proof: Contradiction }
   | { readonly type: "entered"; readonly standing: Standing };
 
-/** One instance orders everything: the base protocol as its own paper has it. Only its primary submits. */
+/** One instance orders all batches, as in the agreement protocol's own paper. Only its primary proposes. */
 class Single implements Orderer {
   readonly routing: Routing;
   readonly #context: OrdererContext;
@@ -101,7 +101,7 @@ class Single implements Orderer {
       ...context,
       instance: INSTANCE,
       checkpointPeriod: parameters.checkpointPeriod,
-      // Replicas may execute a slot in different views: then their shares meet at a collector of a later rank.
+      // Replicas may execute a slot in different views. Their shares then meet at a fallback collector.
       coordinatorOf: () => this.#agreement.primary,
       onExecuted: (_seq, value) => this.#awaited.onExecuted(requestsOf(value, context.hash)),
     });
@@ -222,7 +222,10 @@ class Single implements Orderer {
     };
   }
 
-  /** Acts on what the instance reported, once it is not on the stack. */
+  /**
+   * Processes the queued notices and executes decided slots. Called after each call into the instance has
+   * returned.
+   */
   #settle(): void {
     for (const notice of this.#notices.splice(0)) this.#onNotice(notice);
     this.#execution.proceed();
@@ -246,13 +249,16 @@ class Single implements Orderer {
       return this.#awaited.onProposed(requestsOf(notice.value, this.#context.hash));
     }
     if (notice.type === "contradicted") return this.#blame.convict(notice.proof);
-    // What was proposed up to the maximum is proposed again, or something else there: its turn will tell.
+    // Proposals above the new view's maximum are lost. The slots up to it are checked when they execute.
     this.#execution.drop((seq) => seq > notice.standing.maximum);
     this.#awaited.restart();
     this.#context.superior.moved();
   }
 
-  /** Half the time is over: the primary gets what it may lack, and others are asked whether they know more. */
+  /**
+   * Called at half of a timeout: pulls undecided slots from peers, or forwards a client's requests to the
+   * primary.
+   */
   #help(row: Row, key: Key): void {
     if (row === Row.Decision) return this.#agreement.pursue(this.#agreement.known);
     const client = String(key);

@@ -4,24 +4,33 @@ import { ITEMS_MAX, Row } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 
 /**
- * Requests that a coordinator has to propose: the first row of the blame table (dqbft.md 8), with one stopwatch per client. A
- * later request of the client does as well, for then the earlier one can execute no more.
+ * Times the requests that a coordinator must propose, with one stopwatch per client: the first row of the
+ * blame table (dqbft.md 8). A later request of the same client also ends the wait, because the earlier one
+ * can then no longer execute.
  */
 export class AwaitedRequests {
   readonly #watch: Watch;
   readonly #twin: number;
   /** The latest timestamp expected of each client. */
   readonly #expected = new Map<Digest, number>();
-  /** The latest timestamp of each client in the proposals of this view that have not executed: within the window. */
+  /**
+   * The latest timestamp of each client in this view's proposals that have not executed. Bounded by the
+   * window.
+   */
   readonly #proposed = new Map<Digest, number>();
 
-  /** `twin` is the count twin: further slots without the request (H23). */
+  /**
+   * `twin` is the count twin: the number of proposals without the request after which the wait expires (H23).
+   */
   constructor(watch: Watch, twin: number) {
     this.#watch = watch;
     this.#twin = twin;
   }
 
-  /** What finds no room is expected when its client sends it again. */
+  /**
+   * Starts waiting for a request. At the limit of clients, the request is ignored until its client resends
+   * it.
+   */
   expect(client: Digest, timestamp: number): void {
     const before = this.#expected.get(client);
     if (before === undefined && this.#expected.size >= ITEMS_MAX) return;
@@ -29,12 +38,12 @@ export class AwaitedRequests {
     this.#look(client);
   }
 
-  /** Whether anything of this client is waited for. */
+  /** Whether a request of this client is awaited. */
   expects(client: Digest): boolean {
     return this.#expected.has(client);
   }
 
-  /** Nothing of the client up to the timestamp is waited for any more. */
+  /** Stops waiting for the client's requests up to the timestamp. */
   served(client: Digest, timestamp: number): void {
     const expected = this.#expected.get(client);
     if (expected === undefined) return;
@@ -43,19 +52,19 @@ export class AwaitedRequests {
     this.#watch.stop(Row.Proposal, client);
   }
 
-  /** A proposal of the present view contains these. */
+  /** Records the requests of a proposal in the current view. */
   onProposed(requests: readonly Request[]): void {
     this.#watch.count(Row.Proposal);
     for (const { client, timestamp } of requests) {
       if (timestamp <= (this.#proposed.get(client) ?? 0)) continue;
       this.#proposed.set(client, timestamp);
       if (!this.#expected.has(client)) continue;
-      this.#watch.stop(Row.Proposal, client); // Progress: what is still missing begins anew.
+      this.#watch.stop(Row.Proposal, client); // Progress restarts the stopwatch for later requests.
       this.#look(client);
     }
   }
 
-  /** A batch with these has had its turn. What it did not serve is to be proposed once more. */
+  /** Records the requests of a delivered batch. Any that are still expected must be proposed again. */
   onExecuted(requests: readonly Request[]): void {
     for (const { client, timestamp } of requests) {
       if ((this.#proposed.get(client) ?? 0) > timestamp) continue;
@@ -64,7 +73,10 @@ export class AwaitedRequests {
     }
   }
 
-  /** A view was entered: what earlier ones proposed may be gone. */
+  /**
+   * Called on entering a view. Proposals of earlier views may be lost, so all expected requests are timed
+   * again.
+   */
   restart(): void {
     this.#proposed.clear();
     for (const client of this.#expected.keys()) this.#look(client);

@@ -10,27 +10,27 @@ import { type Complaint, complaintChecks } from "../../wire/suspicion.ts";
 import { Row } from "./stopwatches.ts";
 import { Watch, type WatchContext, type WatchOptions } from "./watch.ts";
 
-/** Ticks in one suspicion delay: how exactly time is told. */
+/** Ticks in one suspicion delay, which sets the resolution of all timeouts. */
 export const TICKS_PER_DELAY = 8;
 
 export interface BlameOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  /** The orderer's own, as are its jobs: complaints travel under its address. */
+  /** The orderer's own port and jobs. Complaints are sent under the orderer's address. */
   readonly port: Port;
   readonly jobs: Jobs;
-  /** The one timer of all watches, of the port's address. */
+  /** The timer on `port` that all watches share. */
   readonly timer: TimerId;
   readonly parameters: Pick<Parameters, "suspicionDelay" | "graceDelay">;
-  /** Whether this replica is behind: then it accuses nobody (dqbft.md 8, who may complain). */
+  /** Whether this replica is behind, in which case it accuses nobody (dqbft.md 8, who may complain). */
   readonly behind: () => boolean;
-  /** Who is most likely down: views whose primaries they are need not be tried one by one. */
+  /** Replicas presumed down. A view change skips the views in which they are the primary. */
   readonly unheard: ReadonlySet<ReplicaId>;
 }
 
 /**
- * Who is to blame when nothing goes on (dqbft.md 8): one watch per instance, one coarse clock for all of them that stands
- * still while nothing is waited for and nobody complains.
+ * Detects faulty primaries (dqbft.md 8). Holds one `Watch` per instance and drives all of them with one
+ * coarse timer, which stops while no watch is busy.
  */
 export class Blame {
   readonly #options: BlameOptions;
@@ -55,7 +55,7 @@ export class Blame {
     };
   }
 
-  /** Watches over one more instance. */
+  /** Creates the watch for an instance. */
   watch(options: WatchOptions): Watch {
     invariant(!this.#watches.has(options.instance), "one watch per instance");
     const watch = new Watch(options, this.#context);
@@ -63,12 +63,15 @@ export class Blame {
     return watch;
   }
 
-  /** What must hold for a complaint to be authentic; null if it is about none of our instances. Call it when all are watched. */
+  /**
+   * The checks that authenticate a complaint; null for an unknown instance. Call only after all watches
+   * exist.
+   */
   checks(complaint: Complaint): readonly Check[] | null {
     return complaintChecks(complaint, { n: this.#options.faults.n, instances: this.#watches.size });
   }
 
-  /** A proof that was checked: its instance changes its view. */
+  /** Handles a verified proof of equivocation, which makes its instance change the view. */
   convict(proof: Contradiction): void {
     this.#watches.get(proof.instance)?.convict(proof);
   }

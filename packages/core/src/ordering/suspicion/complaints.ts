@@ -3,20 +3,20 @@ import type { Complaint } from "../../wire/suspicion.ts";
 
 interface Held {
   readonly complaint: Complaint;
-  /** Ticks that it is still believed. */
+  /** Ticks until the complaint expires. */
   left: number;
 }
 
 /** Live complaints about one instance, the latest of each replica: soft state that fades unless it is repeated (H24). */
 export class Complaints {
-  /** Made with the first. */
+  /** Allocated on the first complaint. */
   #held: Map<ReplicaId, Held> | null = null;
 
   get any(): boolean {
     return this.#held !== null && this.#held.size > 0;
   }
 
-  /** Believed for so many ticks from now on, unless this replica has complained about a later view. */
+  /** Stores a complaint for `ticks` ticks, unless its signer has already complained about a later view. */
   hold(complaint: Complaint, ticks: number): void {
     this.#held ??= new Map();
     const held = this.#held.get(complaint.signer);
@@ -24,7 +24,7 @@ export class Complaints {
     this.#held.set(complaint.signer, { complaint, left: ticks });
   }
 
-  /** Those about this view or a later one. */
+  /** The complaints about this view or a later one. */
   from(view: View): Complaint[] {
     const complaints: Complaint[] = [];
     for (const { complaint } of this.#held?.values() ?? [])
@@ -32,7 +32,7 @@ export class Complaints {
     return complaints;
   }
 
-  /** Views below this one are past: complaints about them are void. */
+  /** Discards the complaints about views below this one. */
   voidBelow(view: View): void {
     for (const [signer, { complaint }] of this.#held ?? [])
       if (complaint.view < view) this.#held?.delete(signer);

@@ -1,12 +1,12 @@
 import { multiplierAfter } from "../../kernel/doublings.ts";
 import type { SequenceNumber } from "../../kernel/ids.ts";
 
-/** By how much the timers of one instance are multiplied (dqbft.md 8). */
+/** The back-off multiplier for the timeouts of one instance (dqbft.md 8). */
 export class Patience {
   readonly #n: number;
   readonly #period: number;
   #changes = 0;
-  /** Where the last complaint was, or the last step down. */
+  /** The decided slot at the last complaint, or at the last reduction of the multiplier. */
   #mark: SequenceNumber = 0;
 
   /** After `period` decided slots without complaint one view change is forgiven. */
@@ -24,12 +24,12 @@ export class Patience {
     this.#changes += 1;
   }
 
-  /** The instance is back where it belongs. */
+  /** Resets the multiplier when the instance returns to its home. */
   reset(): void {
     this.#changes = 0;
   }
 
-  /** Slots up to this one are decided, while somebody complains or nobody does. */
+  /** Records that slots up to `decided` are decided. `complaint` says whether any complaint is live. */
   progress(decided: SequenceNumber, complaint: boolean): void {
     if (complaint || this.#changes === 0) {
       this.#mark = decided;

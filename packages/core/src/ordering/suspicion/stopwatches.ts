@@ -1,63 +1,70 @@
 /** Stages of a primary's work, one row of the blame table each (dqbft.md 8). */
 export const Row = {
-  /** A command that the coordinator holds, until it proposes it: `T_D`. */
+  /** From holding a client's command until its coordinator proposes it: `T_D`. */
   Proposal: 0,
-  /** A known slot, until it is decided: `T_C` and `T_OC`. */
+  /** From learning of a slot until it is decided: `T_C` and `T_OC`. */
   Decision: 1,
-  /** Disseminated, with proof that the O-primary holds, until it is proposed for the order: `T_O`. */
+  /** From the proven dissemination of a slot until the O-primary proposes a reference to it: `T_O`. */
   Order: 2,
-  /** A slot that is ordered, until it is disseminated: `T_fill`. */
+  /** From the ordering of a slot until it is disseminated: `T_fill`. */
   Fill: 3,
-  /** References by headers of a view that has ended, until they stop: `grace`. */
+  /** The time for which references may still use headers of a view that has ended: `grace`. */
   Stale: 4,
-  /** A client's wish that the O-primary holds, until it is proposed for the order. */
+  /** From holding a client's reassignment request until the O-primary proposes it. */
   Assign: 5,
 } as const;
 export type Row = (typeof Row)[keyof typeof Row];
 
-/** What of a row is waited for: a slot, a client, an instance; the layer above says. */
+/** Identifies a wait within a row: a slot, a client or an instance, as the caller chooses. */
 export type Key = number | string;
 
-/** Items of one row that are timed at once. The oldest are; those that find no room are timed when they come again. */
+/** Maximum number of concurrent waits in one row. Further waits are ignored until they are started again. */
 export const ITEMS_MAX = 4096;
 
 interface Item {
-  /** Null: this wait is over. */
+  /** Null once the wait is over. */
   key: Key | null;
   /** The row's clock when the wait began. */
   startedAt: number;
   /** The row's count when the wait began. */
   countedAt: number;
-  /** How much may be counted meanwhile, before the multiplier. */
+  /**
+   * The count twin: the number of counted slots after which the wait expires, before the multiplier is
+   * applied.
+   */
   twin: number;
   helped: boolean;
 }
 
-/** What a row's waits come to. */
+/** The result of checking a row's waits. */
 export interface Overdue {
-  /** Some item has waited for the full time, or its twin has run out. */
+  /** Whether a wait has reached its timeout or its limit of counted slots. */
   readonly expired: boolean;
-  /** Items that have now waited for half the time. Each is named once. */
+  /** The waits that have passed half of either limit. Each wait is reported once. */
   readonly halfway: readonly Key[];
 }
 
-/** The stopwatches of one row: one clock that can pause, and what the clock showed when each wait began. */
+/**
+ * The stopwatches of one row: a single clock that can pause, and the clock's value at the start of each wait.
+ */
 export class Stopwatches {
-  /** The only wait, used again for the next one: most rows never have two, and a map is made anew each time that it is empty. */
+  /**
+   * A reusable item for the common case of a single wait. A map would reallocate each time it becomes empty.
+   */
   #only: Item | null = null;
-  /** Made when there are two at once, and used from then on. */
+  /** Allocated when two waits first overlap, and used from then on. */
   #items: Map<Key, Item> | null = null;
   #clock = 0;
   #count = 0;
   paused = false;
 
-  /** Whether anything waits, and time passes for it. */
+  /** Whether the row has a wait and is not paused. */
   get running(): boolean {
     if (this.paused) return false;
     return this.#items === null ? this.#single !== null : this.#items.size > 0;
   }
 
-  /** Begins a wait, unless it has begun. `twin` is how much may be counted meanwhile. */
+  /** Starts a wait, unless it is running already. The wait also expires after `twin` counted slots. */
   start(key: Key, twin: number): void {
     const single = this.#single;
     if (this.#items === null && single !== null) {
@@ -115,12 +122,18 @@ export class Stopwatches {
     if (!this.paused) this.#clock += 1;
   }
 
-  /** So many slots have passed that might have held what is waited for. Counted during pauses too: they can be provoked (H23). */
+  /**
+   * Counts slots that could have contained an awaited item. Slots also count during a pause, because a faulty
+   * primary can provoke pauses (H23).
+   */
   count(slots: number): void {
     this.#count += slots;
   }
 
-  /** Looks at all waits, of so many ticks times the multiplier. A wait has begun within a tick: so it takes one more. */
+  /**
+   * Checks all waits against a timeout of `ticks * multiplier`. A wait starts partway through a tick, so it
+   * expires only when the timeout is exceeded.
+   */
   look(ticks: number, multiplier: number): Overdue {
     const length = ticks * multiplier;
     const halfway: Key[] = [];

@@ -10,7 +10,7 @@ import { Complaints } from "./complaints.ts";
 import { Patience } from "./patience.ts";
 import { type Key, Row, Stopwatches } from "./stopwatches.ts";
 
-/** What blame must know of an instance, and what it does to it. */
+/** The part of an agreement instance that a watch uses. */
 export type Watched = Pick<Agreement, "view" | "primary" | "active" | "decided" | "known" | "suspect">;
 
 export interface WatchOptions {
@@ -18,7 +18,10 @@ export interface WatchOptions {
   readonly agreement: Watched;
   /** Decided slots without complaint after which doubled timers are halved: `W_D`, `K` for the O-instance. */
   readonly period: number;
-  /** Half the time is over: send the accused what it may lack. Must not call the watch back. */
+  /**
+   * Called at half of the timeout, to send the primary data that it may lack. Must not call back into the
+   * watch.
+   */
   readonly help: (row: Row, key: Key) => void;
 }
 
@@ -28,59 +31,65 @@ export interface WatchContext {
   readonly faults: FaultModel;
   readonly port: Port;
   readonly jobs: Jobs;
-  /** Who is most likely down. */
+  /** Replicas presumed down. */
   readonly unheard: ReadonlySet<ReplicaId>;
   /** Length of each row's wait, in ticks. */
   readonly ticks: (row: Row) => number;
-  /** Keeps the tick timer running while anything needs it. */
+  /** Arms the tick timer if any watch is busy. */
   readonly arm: () => void;
 }
 
-/** What a watch has seen since the start, for people. */
+/** The statistics of a watch since the start, for status reports. */
 export interface WatchAccount {
-  /** Views entered, but for the first one of all. */
+  /** Number of views entered, excluding view 0. */
   readonly viewChanges: number;
-  /** Of those, views of the instance's home. */
+  /** Number of view changes that made the instance's home the primary. */
   readonly reinstatements: number;
   /** Views that this replica has complained about. */
   readonly complaints: number;
-  /** Whose complaints about the present view are live. */
+  /** The replicas with a live complaint about the current view or a later one. */
   readonly complainers: readonly ReplicaId[];
 }
 
 const ROWS: readonly Row[] = Object.values(Row);
 
 /**
- * Blame for one instance (dqbft.md 8): stopwatches for what its primary owes, and complaints about it. A complaint names a
- * view. As many as hold a correct replica's, and this replica leaves that view and shows the others why (H24).
+ * The failure detector for one instance (dqbft.md 8). Stopwatches time the duties of the primary. When one
+ * expires, this replica signs and broadcasts a complaint about the view. With complaints of f + 1 replicas,
+ * it relays them and leaves the view (H24).
  *
- * Nothing here calls the instance but {@link follow}, {@link receive} and the ticks of {@link Blame}:
- * not to be called from the instance's own notices. The others may be.
+ * {@link follow}, {@link receive}, {@link convict} and {@link tick} use the instance, so they must not be
+ * called from the instance's own callbacks. The other methods may be.
  */
 export class Watch {
   readonly #options: WatchOptions;
   readonly #context: WatchContext;
-  /** Made when something of the row is first waited for: of most instances, nothing of most rows ever is. */
+  /**
+   * The stopwatches of each row, allocated on first use because most rows of most instances are never used.
+   */
   readonly #rows: (Stopwatches | null)[] = ROWS.map(() => null);
   readonly #complaints = new Complaints();
   readonly #patience: Patience;
-  /** View and state when last looked at. */
+  /** The instance's view and `active` flag at the last {@link follow}. */
   #view: View = 0;
   #active = true;
   /** The undecided slot that the decision row waits for; 0 if none. */
   #awaited = 0;
-  /** A view whose primary did what no correct one does. */
+  /** The latest view whose primary was seen to violate the protocol; -1 if none. */
   #accused: View = -1;
   /** A view about which the next tick complains; -1 if none. */
   #slow: View = -1;
-  /** What made this replica leave a view, for those who stayed. */
+  /**
+   * The proof of equivocation that made this replica leave a view, resent for replicas that are still in that
+   * view.
+   */
   #proof: Contradiction | null = null;
   /** Our own complaint, or the view for which it is being signed. */
   #own: Complaint | null = null;
   #signing: View = -1;
-  /** Ticks until it is said again. */
+  /** Ticks until the complaint is broadcast again. */
   #repeatIn = 0;
-  /** The latest view whose complaints this replica has shown to all. */
+  /** The latest view whose complaints this replica has relayed. */
   #shown: View = -1;
   readonly #counts = { viewChanges: 0, reinstatements: 0, complaints: 0 };
 
@@ -100,7 +109,10 @@ export class Watch {
     return { ...this.#counts, complainers };
   }
 
-  /** Whether time has to pass here: something waits, somebody has complained, or others may have to follow. */
+  /**
+   * Whether the watch needs ticks: a wait is running, a complaint is live or due, or a view change is under
+   * way.
+   */
   get busy(): boolean {
     if (this.#complaints.any || !this.#active) return true;
     if (this.#slow === this.#view) return true;
@@ -108,20 +120,20 @@ export class Watch {
   }
 
   /**
-   * Something of this row is waited for from now on, unless it is already. `twin` is its count twin: how much
-   * {@link count} may count meanwhile, before the multiplier (H23).
+   * Starts a wait, unless it is running already. `twin` is its count twin: the wait also expires once {@link
+   * count} has counted that many slots, times the multiplier (H23).
    */
   start(row: Row, key: Key = 0, twin: number = Number.POSITIVE_INFINITY): void {
     this.#row(row).start(key, twin);
     this.#context.arm();
   }
 
-  /** It is there, or not waited for any more. */
+  /** Ends a wait. */
   stop(row: Row, key: Key = 0): void {
     this.#rows[row]?.stop(key);
   }
 
-  /** Nothing of this row is waited for any more. */
+  /** Ends all waits of the row. */
   stopAll(row: Row): void {
     this.#rows[row]?.stopAll();
   }
@@ -131,7 +143,7 @@ export class Watch {
     this.#rows[row]?.restart();
   }
 
-  /** No time passes for this row, while its elapsed time stays: the window is full (H23). */
+  /** Stops the row's clock and keeps its elapsed time. Used while the window is full (H23). */
   pause(row: Row): void {
     this.#row(row).paused = true;
   }
@@ -141,12 +153,18 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** So many slots have passed that might have held what the row waits for: feeds the count twins, pauses or not. */
+  /**
+   * Counts slots that could have contained an awaited item towards the count twins, even while the row is
+   * paused.
+   */
   count(row: Row, slots = 1): void {
     this.#rows[row]?.count(slots);
   }
 
-  /** The primary of this view has done what no correct one does: no stopwatch needed. Void in other views. */
+  /**
+   * Records that the primary of this view violated the protocol. If that view is current, the next tick
+   * complains without waiting for a timeout.
+   */
   accuse(view: View): void {
     this.#accused = Math.max(this.#accused, view);
     this.#context.arm();
@@ -160,8 +178,9 @@ export class Watch {
   }
 
   /**
-   * The primary of the present view has signed two proposals for one slot, as everybody can check: this replica leaves the view at once,
-   * and so do all to whom it shows them (paper 4.2). Void in other views: a primary could end those that nobody has entered.
+   * Handles proof that the current primary signed two proposals for one slot. This replica relays the proof
+   * and leaves the view at once, as does every receiver (paper 4.2). Proofs for other views are ignored,
+   * because a primary could otherwise end views that no replica has entered.
    */
   convict(proof: Contradiction): void {
     const { agreement } = this.#options;
@@ -173,12 +192,15 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** The instance is back in a view of its home: its timers are short again. */
+  /** Resets the timeouts when the instance returns to a view of its home. */
   reinstated(): void {
     this.#patience.reset();
   }
 
-  /** To be called after every event of the instance: looks where it is. */
+  /**
+   * Updates the watch from the instance's view and progress. Must be called after every event of the
+   * instance.
+   */
   follow(): void {
     const { view, active, decided, known } = this.#options.agreement;
     if (view !== this.#view || active !== this.#active) this.#move(view, active);
@@ -190,7 +212,7 @@ export class Watch {
     if (awaited > 0) this.start(Row.Decision, awaited);
   }
 
-  /** An authentic complaint about this instance, from whoever passed it on. */
+  /** Handles an authenticated complaint about this instance, received from its signer or from a relay. */
   receive(complaint: Complaint): void {
     const { agreement, period } = this.#options;
     if (complaint.view < agreement.view || agreement.decided - complaint.decided > period) return;
@@ -199,7 +221,7 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** For {@link Blame}: one tick has passed. Time that this replica spent behind the others says nothing. */
+  /** Called by {@link Blame} on every tick. The stopwatches do not run while this replica is behind. */
   tick(behind: boolean): void {
     this.follow();
     this.#complaints.tick();
@@ -221,8 +243,9 @@ export class Watch {
   }
 
   /**
-   * Says again what others would forget by then; the first time, once it is signed. Who has left a view and is on its way says so
-   * of that view: those who stayed may lack just this one, as what made it leave reached them while they were away.
+   * Signs a new complaint, or repeats the current one before it expires at the peers. During a view change
+   * the replica keeps complaining about the view that it left: peers that were disconnected may still be in
+   * that view and need this complaint to reach f + 1.
    */
   #complain(): void {
     const { agreement, period } = this.#options;
@@ -234,16 +257,16 @@ export class Watch {
     if (this.#repeatIn <= 0) this.#say(own);
   }
 
-  /** The view that is not to be: the present one, or the one that this replica has left while it changes views. */
+  /** The view to abandon: the current view or, during a view change, the view before the target. */
   get #failed(): View {
     const { view, active } = this.#options.agreement;
     return active ? view : view - 1;
   }
 
   /**
-   * That view, or the last of those after it whose primaries are all down: so a view change skips these together, once
-   * `f + 1` replicas find them down, and not one after the other, each for a whole time-out. Who hears nothing of more than f is
-   * itself cut off, and judges nobody.
+   * The view to complain about: `#failed`, or the last of the directly following views whose primaries are
+   * all down. Once `f + 1` replicas agree, one view change skips these views instead of timing out in each. A
+   * replica that misses more than f peers is itself disconnected, and skips no views.
    */
   get #lastFailed(): View {
     const { active, primary } = this.#options.agreement;
@@ -281,8 +304,8 @@ export class Watch {
   }
 
   /**
-   * Shows the others why, so that nobody leaves alone, and leaves (H24). Who complains about a later view has left this one: it
-   * counts, but the lowest view complained about is the one that is left.
+   * Leaves the view once f + 1 replicas complain, and first relays their complaints so that the peers follow
+   * (H24). Complaints about later views also count, but the replica moves only past the lowest view named.
    */
   #act(): void {
     const { agreement } = this.#options;
@@ -300,7 +323,7 @@ export class Watch {
     this.follow();
   }
 
-  /** The stages begin anew, in full, in a view that is entered; while it changes view nothing is timed here. */
+  /** Records a new view or state of the instance. Entering a view restarts all stopwatches. */
   #move(view: View, active: boolean): void {
     this.#complaints.voidBelow(view);
     this.#view = view;
@@ -317,7 +340,7 @@ export class Watch {
     if (view % this.#context.faults.n === 0) this.#counts.reinstatements += 1;
   }
 
-  /** How long a complaint is believed, in ticks: one timer length, and the tick under way. */
+  /** Lifetime of a complaint in ticks: one timeout plus the current tick. */
   get #lifetime(): number {
     return this.#context.ticks(Row.Decision) * this.multiplier + 1;
   }

@@ -37,7 +37,10 @@ export class TreeSnapshot implements Snapshot {
     return proofOf(this.#nodes, this.#root, key);
   }
 
-  /** Null if a place has no node. Goes down level by level, so that the disk reads the branches of one level side by side. */
+  /**
+   * The nodes at these positions; null if a position has no node. Descends level by level, so that the
+   * branches of one level are read from the disk in parallel.
+   */
   #find(places: readonly NodePlace[]): readonly Node[] | null {
     const nodes: Node[] = places.map(() => this.#root);
     const isAbove = (node: Node, at: number): node is Branch =>
@@ -55,7 +58,7 @@ export class TreeSnapshot implements Snapshot {
   }
 }
 
-/** Whether these are more than one answer may have. The last node may go beyond the limit. */
+/** Whether the nodes exceed the size limit of one answer. The last node does not count towards the limit. */
 function exceedsLimit(nodes: readonly Node[]): boolean {
   let bytes = 0;
   for (const node of nodes.slice(0, -1)) bytes += node instanceof Branch ? BRANCH_BYTES_MAX : node.length;
