@@ -1,24 +1,17 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Compaction, type CompactionOptions, compactStore } from "./compaction.ts";
 import { logKey, retirementKey } from "./layout.ts";
 import { Store } from "./store.ts";
 import { encodeUnit, unitOf } from "./unit.ts";
 
-const hooks = vi.hoisted(() => ({ beforeRename: (): void => undefined, afterRename: (): void => undefined }));
-vi.mock("node:fs", async (original) => {
-  const fs = await original<typeof import("node:fs")>();
-  const renameSync = (from: string, to: string): void => {
-    hooks.beforeRename();
-    fs.renameSync(from, to);
-    hooks.afterRename();
-  };
-  return { ...fs, renameSync };
-});
+const hooks = { beforeRename: (): void => undefined, afterRename: (): void => undefined };
+const { renameSync } = fs;
 
 const IDENTITY = { cluster: "c".repeat(32), replica: 0, keptKinds: [9] };
 const NODES = 600;
@@ -31,10 +24,19 @@ let dir: string;
 beforeEach(() => {
   parent = mkdtempSync(join(tmpdir(), "compaction-"));
   dir = join(parent, "store");
+  // Unit tests share loaded modules, so `vi.mock` would not reach a store that an earlier file has imported.
+  fs.renameSync = (from, to) => {
+    hooks.beforeRename();
+    renameSync(from, to);
+    hooks.afterRename();
+  };
+  syncBuiltinESMExports();
 });
 
 afterEach(() => {
   hooks.beforeRename = hooks.afterRename = () => undefined;
+  fs.renameSync = renameSync;
+  syncBuiltinESMExports();
   rmSync(parent, { recursive: true });
 });
 

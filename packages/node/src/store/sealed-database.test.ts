@@ -1,7 +1,7 @@
 import { fdatasync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 
 vi.mock("node:fs", async (original) => {
   const fs = await original<typeof import("node:fs")>();
@@ -11,6 +11,8 @@ vi.mock("node:fs", async (original) => {
 // Loaded anew: another test's module has the functions that are not replaced.
 vi.resetModules();
 const { SealedDatabase } = await import("./sealed-database.ts");
+// Later test files must not get the modules that hold the replaced functions.
+afterAll(() => void vi.resetModules());
 
 const GIB = 2 ** 30;
 const platform = process.platform;
