@@ -7,6 +7,7 @@ import { CheckpointProof, CheckpointSig, type Message, MessageKind } from "@dest
 import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { expect, test, vi } from "vitest";
 import { Cluster, commandOf, type Letter } from "../cluster.ts";
+import { TESTED_PROTOCOLS } from "../test-scope.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -140,7 +141,7 @@ const bytesOf = (answers: readonly StatePages[]): number =>
 /** The fewest replicas of which one may fail. */
 const smallest = ({ faults }: Protocol): number => (faults(4).kind === "hybrid" ? 3 : 4);
 
-test.each(CATALOGUE)(
+test.each(TESTED_PROTOCOLS)(
   "$name: a replica that was away beyond all logs fetches the state under load",
   (protocol) => {
     // Chained HotStuff waits for the late replica whenever that leads: it takes longer to get so far.
@@ -154,8 +155,8 @@ test.each(CATALOGUE)(
   },
 );
 
-test.each(CATALOGUE)(
-  "$name: so does one whose disk is gone, and what it holds then survives a crash",
+test.each(TESTED_PROTOCOLS)(
+  "$name: a replica whose disk is gone fetches the state, which then survives a crash",
   (protocol) => {
     const scene = new Scene(protocol.name, smallest(protocol)).outrun();
     scene.load(5 * SECOND);
