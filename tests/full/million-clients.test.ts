@@ -47,7 +47,7 @@ class Stage {
     this.#executor = new Executor({
       ...{ self: 0, n: 3, partitioned: false, replies: "plain", hash: digestOf },
       ...{ parameters, clients, members, service },
-      admission: { type: "anyone", clientsMax: parameters.clientsMax },
+      clientPolicy: { type: "anyone", clientsMax: parameters.clientsMax },
     });
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Client, connect } from "@destiny/client/client";
 import type { ConnectOptions } from "@destiny/client/connect-options";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
@@ -86,7 +86,7 @@ export class TestCluster {
       const seed = new Uint8Array(32);
       new DataView(seed.buffer).setUint32(0, number);
       new DataView(seed.buffer).setUint32(4, tried);
-      if (homeOf(toDigest(openEd25519().publicKeyFromSeed(seed)), this.n) === home) return seed;
+      if (defaultCoordinatorOf(toDigest(openEd25519().publicKeyFromSeed(seed)), this.n) === home) return seed;
     }
   }
 

@@ -1,4 +1,4 @@
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -79,9 +79,9 @@ test("keeps no more under way than the pipeline, and all arrive in order", async
   const fakes = await replicas();
   const waiting: (() => void)[] = [];
   let most = 0;
-  const home = fakes[HOME];
-  if (home === undefined) throw new Error("no home");
-  home.script = (message, send) => {
+  const defaultCoordinator = fakes[HOME];
+  if (defaultCoordinator === undefined) throw new Error("no defaultCoordinator");
+  defaultCoordinator.script = (message, send) => {
     if (message.type === "hello") send({ type: "welcome", replica: HOME, coordinator: HOME });
     if (message.type !== "submit") return;
     waiting.push(() => send(cluster.proven(message.request)));
@@ -98,7 +98,7 @@ test("keeps no more under way than the pipeline, and all arrive in order", async
   await Promise.all(submissions);
   expect(done).toEqual([...done].sort((a, b) => a - b));
   expect(most).toBe(4);
-  const timestamps = requestsAt(home).map(({ timestamp }) => timestamp);
+  const timestamps = requestsAt(defaultCoordinator).map(({ timestamp }) => timestamp);
   expect(timestamps).toHaveLength(40);
   expect(timestamps).toEqual([...new Set(timestamps)].sort((a, b) => a - b));
 });
@@ -151,15 +151,15 @@ test("closing rejects all that is open and all that comes", async () => {
 
 test("a broken link is opened again, and the request sent again", async () => {
   const fakes = await replicas();
-  const home = fakes[HOME];
-  if (home === undefined) throw new Error("no home");
+  const defaultCoordinator = fakes[HOME];
+  if (defaultCoordinator === undefined) throw new Error("no defaultCoordinator");
   let cuts = 0;
   const script = honest(HOME, () => {
     cuts += 1;
-    if (cuts === 1) home.cut();
+    if (cuts === 1) defaultCoordinator.cut();
     return cuts > 1;
   });
-  home.script = script;
+  defaultCoordinator.script = script;
   for (const id of [0, 2]) {
     const fake = fakes[id];
     if (fake !== undefined) fake.script = honest(id, () => false);
@@ -170,7 +170,7 @@ test("a broken link is opened again, and the request sent again", async () => {
   expect(client.coordinator).toBe(HOME);
 });
 
-test("a dead coordinator is replaced: the client wishes for the next and is served by it", async () => {
+test("a dead coordinator is replaced: the client asks for the next and is served by it", async () => {
   const fakes = await replicas();
   const client = await connectTo(fakes);
   await client.submit(Uint8Array.of(1));
@@ -194,11 +194,11 @@ test.each([
   ["garbage", Uint8Array.of(3, 0, 0, 0, 1, 99, 1)],
   ["a frame above the limit", Uint8Array.of(255, 255, 255, 255)],
   ["an empty frame", Uint8Array.of(0, 0, 0, 0)],
-])("a home that sends %s is gone round", async (_what, bytes) => {
+])("a coordinator that sends %s is gone round", async (_what, bytes) => {
   const fakes = await replicas();
-  const home = fakes[HOME];
-  if (home === undefined) throw new Error("no home");
-  home.script = (_message, send) => send(bytes);
+  const defaultCoordinator = fakes[HOME];
+  if (defaultCoordinator === undefined) throw new Error("no defaultCoordinator");
+  defaultCoordinator.script = (_message, send) => send(bytes);
   for (const id of [0, 2]) {
     const fake = fakes[id];
     if (fake !== undefined) fake.script = welcoming(id, 2);
@@ -210,18 +210,18 @@ test.each([
 test("who is not whom the description names is not talked to", async () => {
   const fakes = await replicas();
   const [other] = fakes;
-  const home = fakes[HOME];
-  if (other === undefined || home === undefined) throw new Error("no replicas");
+  const defaultCoordinator = fakes[HOME];
+  if (other === undefined || defaultCoordinator === undefined) throw new Error("no replicas");
   const addresses = fakes.map(({ address }) => ({ ...address, fingerprint: other.address.fingerprint }));
   const description = cluster.description(
-    addresses.map((address) => ({ ...address, clientPort: home.address.clientPort })),
+    addresses.map((address) => ({ ...address, clientPort: defaultCoordinator.address.clientPort })),
   );
   const error: unknown = await connect({ cluster: description, proofs, connectMillis: 1_500 }).catch(
     (each) => each,
   );
   expect(error).toBeInstanceOf(ConnectError);
   expect(String(error)).toContain("certificate is not the one");
-  expect(home.received).toEqual([]);
+  expect(defaultCoordinator.received).toEqual([]);
 });
 
 test("a replica that takes another's name, or answers before its welcome, is not believed", async () => {
@@ -293,12 +293,12 @@ function welcoming(id: number, coordinator: number): Script {
 }
 
 /** A seed whose client the replica coordinates from the start. */
-function seedOf(home: number, skipped = 0): Uint8Array {
+function seedOf(defaultCoordinator: number, skipped = 0): Uint8Array {
   let left = skipped;
   for (let byte = 0; ; byte += 1) {
     const candidate = new Uint8Array(32).fill(byte);
     const { publicKey } = openEd25519().keyFromSeed(candidate);
-    if (homeOf(toDigest(publicKey), N) !== home) continue;
+    if (defaultCoordinatorOf(toDigest(publicKey), N) !== defaultCoordinator) continue;
     if (left === 0) return candidate;
     left -= 1;
   }
@@ -306,7 +306,7 @@ function seedOf(home: number, skipped = 0): Uint8Array {
 
 test("clients that share connections get each its own replies, over breaks too, and the last one ends them", async () => {
   const fakes = await replicas();
-  const home = fakes[HOME];
+  const defaultCoordinator = fakes[HOME];
   const links = new LinkPool(cluster.description(fakes.map(({ address }) => address)));
   const first = await connectTo(fakes, { links });
   const second = await connectTo(fakes, { links, seed: seedOf(HOME, 1) });
@@ -314,13 +314,13 @@ test("clients that share connections get each its own replies, over breaks too, 
   const both = (): Promise<unknown> =>
     Promise.all([first.submit(Uint8Array.of(1)), second.submit(Uint8Array.of(2))]);
   await both();
-  expect(home?.connections).toBe(1);
-  expect(requestsAt(home).map(({ client }) => client)).toEqual([first.id, second.id]);
+  expect(defaultCoordinator?.connections).toBe(1);
+  expect(requestsAt(defaultCoordinator).map(({ client }) => client)).toEqual([first.id, second.id]);
 
-  home?.cut();
+  defaultCoordinator?.cut();
   await both();
   await first.close();
   await second.submit(Uint8Array.of(3));
   await second.close();
-  await expect.poll(() => home?.connections).toBe(0);
+  await expect.poll(() => defaultCoordinator?.connections).toBe(0);
 });

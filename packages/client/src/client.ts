@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
@@ -138,7 +138,8 @@ export class Client {
     const session = {
       faults: cluster.faults,
       plainReplies: cluster.replyScheme.kind === "plain",
-      firstReplica: typeof coordinator === "number" ? coordinator : homeOf(signer.client, cluster.faults.n),
+      firstReplica:
+        typeof coordinator === "number" ? coordinator : defaultCoordinatorOf(signer.client, cluster.faults.n),
       leavesSlow: options.leavesSlow,
       pipeline: options.pipeline,
       queueMax: options.queueMax,

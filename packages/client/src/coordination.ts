@@ -17,9 +17,9 @@ export class Coordination {
   /** For each replica, the coordinators that it last reported as away. */
   readonly #away = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
   #coordinator: ReplicaId | null = null;
-  #wish: AssignRequest | null = null;
+  #reassignment: AssignRequest | null = null;
   #hops = 0;
-  #wishes = 0;
+  #attempts = 0;
   /** Whether the pending assignment request leaves a coordinator that still works. */
   #leavesServing = false;
   /** Replicas that say that clients may choose their coordinator. */
@@ -35,8 +35,8 @@ export class Coordination {
   }
 
   /** The pending assignment request, kept for resending until a reply arrives. */
-  get wish(): AssignRequest | null {
-    return this.#wish;
+  get reassignment(): AssignRequest | null {
+    return this.#reassignment;
   }
 
   /**
@@ -47,7 +47,7 @@ export class Coordination {
    */
   hint(from: ReplicaId, named: ReplicaId): boolean {
     this.#hints.set(from, named);
-    if (named === this.#coordinator || this.#wish !== null || this.#hops >= HOPS_MAX) return false;
+    if (named === this.#coordinator || this.#reassignment !== null || this.#hops >= HOPS_MAX) return false;
     const sure = this.#coordinator === null || from === this.#coordinator;
     if (!sure && this.#agreeing(named) < this.#faults.oneCorrect) return false;
     if (this.#coordinator !== null) this.#hops += 1;
@@ -107,34 +107,34 @@ export class Coordination {
    * Whether n assignment requests were made since the last reply. If so, the cluster may have seen higher
    * nonces from this client.
    */
-  get wishedInVain(): boolean {
-    return this.#wishes >= this.#faults.n;
+  get askedAllInVain(): boolean {
+    return this.#attempts >= this.#faults.n;
   }
 
   /** Records an assignment request and adopts the coordinator that the request names. */
-  wishFor(wish: AssignRequest): void {
-    this.#wish = wish;
-    this.#coordinator = wish.coordinator;
-    this.#wishes += 1;
+  requestReassignment(reassignment: AssignRequest): void {
+    this.#reassignment = reassignment;
+    this.#coordinator = reassignment.coordinator;
+    this.#attempts += 1;
     this.#leavesServing = false;
     this.#hints.clear();
   }
 
   /**
-   * Like {@link wishFor}, when leaving a coordinator that still works. Replies to earlier requests then do
+   * Like {@link requestReassignment}, when leaving a coordinator that still works. Replies to earlier requests then do
    * not confirm the assignment.
    */
-  moveBy(wish: AssignRequest): void {
-    this.wishFor(wish);
+  moveBy(reassignment: AssignRequest): void {
+    this.requestReassignment(reassignment);
     this.#leavesServing = true;
   }
 
   /** Resets the failover state, because the request with this timestamp was answered. */
   served(timestamp: number): void {
-    const isLate = this.#leavesServing && this.#wish !== null && timestamp < this.#wish.nonce;
-    if (!isLate) this.#wish = null;
+    const isLate = this.#leavesServing && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
+    if (!isLate) this.#reassignment = null;
     this.#hops = 0;
-    this.#wishes = 0;
+    this.#attempts = 0;
     this.#away.clear();
   }
 

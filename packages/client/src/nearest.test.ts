@@ -1,4 +1,4 @@
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -29,7 +29,7 @@ async function replicasAt(
     fake.script = (message, send) => {
       if (message.type !== "hello") return;
       const { client } = message;
-      const coordinator = homeOf(client, fakes.length);
+      const coordinator = defaultCoordinatorOf(client, fakes.length);
       const notice = { client, latest: 0, assigns: true, crowded: crowded.includes(id) };
       send(encodeFrame(encodeNotice(notice)));
       setTimeout(() => send({ type: "welcome", replica: id, coordinator }), millis[id]);

@@ -1,6 +1,6 @@
 import { randomBytes, randomInt } from "node:crypto";
 import { DIGEST_BYTES, type Digest, type Micros, type ReplicaId } from "@destiny/core/kernel/ids";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -29,7 +29,7 @@ export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
   const { publicKeyFromSeed } = openEd25519();
   for (;;) {
     const seed = Uint8Array.from(randomBytes(SEED_BYTES));
-    if (homeOf(toDigest(publicKeyFromSeed(seed)), n) === coordinator) return seed;
+    if (defaultCoordinatorOf(toDigest(publicKeyFromSeed(seed)), n) === coordinator) return seed;
   }
 }
 

@@ -12,13 +12,13 @@ function begin({ choice = true } = {}): SessionStage {
   return stage;
 }
 
-/** Sends one request after the other; the coordinator takes its time for each. Gives who was wished for meanwhile. */
+/** Sends one request after the other; the coordinator takes its time for each. Gives who was asked for meanwhile. */
 function serve(
   stage: SessionStage,
   requests: number,
   millis: (coordinator: ReplicaId) => number,
 ): ReplicaId[] {
-  const wished = new Map<number, ReplicaId>();
+  const requested = new Map<number, ReplicaId>();
   for (let i = 0; i < requests; i += 1) {
     const ticket = stage.submit(1);
     const sent = stage.takeSent();
@@ -30,11 +30,11 @@ function serve(
     stage.pass(millis(from));
     stage.reply(from, stage.cluster.proven(request));
     expect(stage.outcome(ticket)?.ok).toBe(true);
-    for (const { assign } of stage.wishesIn([...sent, ...stage.takeSent()])) {
-      wished.set(assign.nonce, assign.coordinator);
+    for (const { assign } of stage.reassignmentsIn([...sent, ...stage.takeSent()])) {
+      requested.set(assign.nonce, assign.coordinator);
     }
   }
-  return [...wished.values()];
+  return [...requested.values()];
 }
 
 test("a coordinator that always answers just in time is left for a faster one", () => {
@@ -50,9 +50,9 @@ test("a coordinator that is as fast as others is not left", () => {
 
 test("where all are slow, a client tries one after the other, ever more rarely, and keeps its coordinator", () => {
   const stage = begin();
-  const wished = serve(stage, 3_600, () => 1_000);
-  expect(wished.slice(0, 6)).toEqual([1, 0, 2, 0, 3, 0]);
-  expect(wished.length).toBeLessThan(20);
+  const requested = serve(stage, 3_600, () => 1_000);
+  expect(requested.slice(0, 6)).toEqual([1, 0, 2, 0, 3, 0]);
+  expect(requested.length).toBeLessThan(20);
 });
 
 test("a coordinator that is crowded is left for a faster one, though it is not slow, and kept if there is none", () => {
@@ -78,20 +78,22 @@ test("a client moves to the replica that it prefers, and what the former one sti
   const ticket = stage.submit(1);
   const request = stage.takeRequest();
   stage.session.prefer(2, stage.now);
-  const wishes = stage.wishesIn(stage.takeSent());
-  expect(wishes.map(({ to, assign }) => [to, assign.coordinator])).toEqual([0, 1, 2, 3].map((to) => [to, 2]));
+  const reassignments = stage.reassignmentsIn(stage.takeSent());
+  expect(reassignments.map(({ to, assign }) => [to, assign.coordinator])).toEqual(
+    [0, 1, 2, 3].map((to) => [to, 2]),
+  );
   stage.reply(0, stage.cluster.proven(request));
   expect(stage.outcome(ticket)?.ok).toBe(true);
-  // Replicas that have not executed the wish yet name the coordinator that we leave.
+  // Replicas that have not executed the reassignment request yet name the coordinator that we leave.
   stage.up(2, 0);
   expect(stage.session.coordinator).toBe(2);
   stage.submit(2);
   expect(stage.takeRequests().map(({ to }) => to)).toEqual([2]);
 });
 
-test("where one replica proposes everything, nobody wishes for another while it serves", () => {
+test("where one replica proposes everything, nobody asks for another while it serves", () => {
   const stage = begin({ choice: false });
   stage.session.prefer(2, stage.now);
-  expect(stage.wishesIn(stage.takeSent())).toEqual([]);
+  expect(stage.reassignmentsIn(stage.takeSent())).toEqual([]);
   expect(serve(stage, 20, () => 900)).toEqual([]);
 });

@@ -72,14 +72,14 @@ test("if the clock turns out to be behind only when a request is refused, the ne
   expect(stage.takeRequest().timestamp).toBe(in2106 + 1);
 });
 
-test("nonces of wishes come after what has passed, too", () => {
+test("nonces of reassignment requests come after what has passed, too", () => {
   const stage = new SessionStage(3, {}, () => 1000);
   stage.begin();
   for (const from of [0, 1, 2]) stage.notice(from, in2106);
   stage.submit(1);
   stage.pass(4000);
-  const [wish] = stage.wishesIn(stage.takeSent());
-  expect(wish?.assign.nonce).toBeGreaterThan(in2106);
+  const [reassignment] = stage.reassignmentsIn(stage.takeSent());
+  expect(reassignment?.assign.nonce).toBeGreaterThan(in2106);
 });
 
 test("a key that has no timestamps left says so", () => {

@@ -26,10 +26,10 @@ test("H25: a coordinator that enough replicas say is away is left at once, for o
   away(4, [0, 1]);
   expect(stage.session.coordinator).toBe(2);
   const sent = stage.takeSent();
-  expect(stage.wishesIn(sent).map(({ to, assign }) => [to, assign.coordinator])).toEqual(
+  expect(stage.reassignmentsIn(sent).map(({ to, assign }) => [to, assign.coordinator])).toEqual(
     [0, 1, 2, 3, 4].map((to) => [to, 2]),
   );
-  // What those say who have not executed the wish changes nothing.
+  // What those say who have not executed the reassignment request changes nothing.
   for (const from of [0, 1, 3]) away(from, [0, 1]);
   expect(stage.takeSent()).toEqual([]);
   expect(stage.session.coordinator).toBe(2);
@@ -54,7 +54,7 @@ test("where all are away the retry steps go on, at their own pace", () => {
   expect(stage.session.coordinator).toBe(1);
 });
 
-test("who was away once may be wished for again after a reply", () => {
+test("who was away once may be asked for again after a reply", () => {
   const { stage, request } = asked(3);
   for (const from of [0, 2]) stage.reply(from, stage.cluster.noHome(request, 0, [0, 1]));
   expect(stage.session.coordinator).toBe(2);
@@ -68,12 +68,12 @@ test("who was away once may be wished for again after a reply", () => {
   expect(stage.outcome(next)).toBeUndefined();
 });
 
-test("a client whose clock was set back wishes with later and later nonces until the cluster listens", () => {
+test("a client whose clock was set back asks for reassignment with later and later nonces until the cluster listens", () => {
   const { stage } = asked(3);
   const nonces: number[] = [];
   for (let i = 0; i < 14; i += 1) {
     stage.pass(8000);
-    nonces.push(...stage.wishesIn(stage.takeSent()).map(({ assign }) => assign.nonce));
+    nonces.push(...stage.reassignmentsIn(stage.takeSent()).map(({ assign }) => assign.nonce));
   }
   const first = nonces[0] ?? 0;
   const hour = 3_600_000 * 64;

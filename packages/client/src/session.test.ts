@@ -70,7 +70,7 @@ test("no first replica: all are dialled, and the first to answer names the coord
   expect(silent.session.coordinator).toBe(1);
 });
 
-test("retry steps: re-send, broadcast, then wish for the next coordinator, waiting twice as long each time", () => {
+test("retry steps: re-send, broadcast, then ask for the next coordinator, waiting twice as long each time", () => {
   const stage = new SessionStage(5);
   stage.begin(3);
   stage.submit(9);
@@ -87,20 +87,20 @@ test("retry steps: re-send, broadcast, then wish for the next coordinator, waiti
   expect(receivers()).toEqual([]);
   stage.pass(1);
   const third = stage.takeSent();
-  const wishes = stage.wishesIn(third);
-  expect(wishes.map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
+  const reassignments = stage.reassignmentsIn(third);
+  expect(reassignments.map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
   expect(
     third.filter(({ message }) => message.type === "submit" && message.request.digest === digest),
   ).toHaveLength(5);
   expect(stage.session.coordinator).toBe(4);
-  const assign = wishes[0]?.assign;
-  if (assign === undefined) throw new Error("no wish");
+  const assign = reassignments[0]?.assign;
+  if (assign === undefined) throw new Error("no reassignment request");
   const { coordinator, nonce, signature } = assign;
   expect(coordinator).toBe(4);
   const message = assignStatement(stage.cluster.preamble, coordinator, nonce);
   expect(openEd25519().verify({ publicKey: fromDigest(stage.client), message, signature })).toBe(true);
   stage.pass(4000);
-  const next = stage.wishesIn(stage.takeSent())[0]?.assign;
+  const next = stage.reassignmentsIn(stage.takeSent())[0]?.assign;
   expect(next?.coordinator).toBe(0);
   expect(next?.nonce).toBeGreaterThan(nonce);
   stage.pass(8000);
@@ -125,7 +125,7 @@ test("a reply begins the retry steps anew, and the new coordinator is kept", () 
   expect(stage.takeSent().map(({ to }) => to)).toEqual([1]);
 });
 
-test("wishes go round replicas that cannot be reached, and reach those that come back", () => {
+test("reassignment requests go round replicas that cannot be reached, and reach those that come back", () => {
   const stage = new SessionStage(4);
   stage.begin(0);
   stage.down(1);
@@ -202,10 +202,10 @@ test("replicas that send us in circles do not stop the retry steps", () => {
   }
   expect(stage.takeRequests().length).toBeLessThan(5);
   stage.pass(4000);
-  expect(stage.wishesIn(stage.takeSent())).not.toEqual([]);
+  expect(stage.reassignmentsIn(stage.takeSent())).not.toEqual([]);
 });
 
-test("while a wish is under way, who has not heard of it does not send us back", () => {
+test("while a reassignment request is under way, who has not heard of it does not send us back", () => {
   const stage = new SessionStage(3);
   stage.begin(0);
   stage.submit(1);
@@ -583,7 +583,7 @@ test("a cluster of one serves itself", () => {
   const ticket = stage.submit(1);
   const request = stage.takeRequest();
   stage.pass(20_000);
-  expect(stage.wishesIn(stage.takeSent())).toEqual([]);
+  expect(stage.reassignmentsIn(stage.takeSent())).toEqual([]);
   stage.reply(0, stage.cluster.proven(request));
   expect(stage.outcome(ticket)?.ok).toBe(true);
 });

@@ -328,8 +328,8 @@ export class Session {
     if (next !== undefined) {
       // Nonces come from the clock, which may have been set back since the last assignment request that the
       // cluster executed.
-      if (this.#coordination.wishedInVain) this.#signer.timestamps.leap();
-      this.#coordination.wishFor(this.#signer.assign(next));
+      if (this.#coordination.askedAllInVain) this.#signer.timestamps.leap();
+      this.#coordination.requestReassignment(this.#signer.assign(next));
     }
     this.#broadcast();
   }
@@ -340,8 +340,9 @@ export class Session {
    */
   #sendAllTo(replica: ReplicaId): void {
     if (!this.#links.isUp(replica)) return;
-    const { wish } = this.#coordination;
-    if (wish !== null) this.#port.send(replica, encodeClientMessage({ type: "assign", assign: wish }));
+    const { reassignment } = this.#coordination;
+    if (reassignment !== null)
+      this.#port.send(replica, encodeClientMessage({ type: "assign", assign: reassignment }));
     for (const { message } of this.#submissions.signed()) {
       if (message !== null) this.#port.send(replica, message);
     }
@@ -380,7 +381,7 @@ export class Session {
 
   /** The coordinator, if the link to it is the only one that is needed now; else null. */
   #onlyLink(now: Micros): ReplicaId | null {
-    const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.wish !== null;
+    const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
     if (this.#options.plainReplies || this.#choice.isChoosing(now)) return null;
     return asksAll && this.#submissions.underWay ? null : this.coordinator;
   }

@@ -96,18 +96,21 @@ describe.each(PROTOCOLS)("%s", (name) => {
     },
   );
 
-  test("rcc.md 7: who gets a client's wish from a replica proposes it, whoever may be at home", () => {
+  test("rcc.md 7: who gets a client's reassignment request from a replica proposes it, whoever may be at home", () => {
     const cluster = start(name, 4);
     const client = cluster.client(0);
     cluster.crash(2);
     client.reassign(2);
     cluster.run(SECOND / 10);
-    const isWish = ({ message }: Letter): boolean => message.kind === MessageKind.AssignRequest;
-    const { message } = present(cluster.sent.find(isWish), "a wish that is passed on");
+    const isReassignment = ({ message }: Letter): boolean => message.kind === MessageKind.AssignRequest;
+    const { message } = present(
+      cluster.sent.find(isReassignment),
+      "a reassignment request that is passed on",
+    );
     cluster.sent.length = 0;
     cluster.simulation.world.network.send({ from: 3, to: 1, instance: COMPOSITION, content: message });
     cluster.run(60 * SECOND);
-    expect(cluster.sent.filter((letter) => isWish(letter) && letter.from === 1)).toEqual([]);
+    expect(cluster.sent.filter((letter) => isReassignment(letter) && letter.from === 1)).toEqual([]);
     for (const replica of [0, 1, 3]) expect(cluster.replica(replica).coordinatorOf(client.key)).toBe(2);
   });
 });

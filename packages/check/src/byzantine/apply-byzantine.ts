@@ -10,30 +10,30 @@ import { type Claim, viewNamedBy } from "@destiny/core/wire/claim";
 import type { MessageRole, MessageTable } from "@destiny/core/wire/message-table";
 import { type Message, MessageKind, NOTHING, Proposal, Vote } from "@destiny/core/wire/messages";
 import { SbftShare } from "@destiny/core/wire/sbft";
+import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { Tally } from "../run/tally.ts";
-import type { Stage } from "../stage/stage.ts";
 import type { Behaviour, Powers } from "./behaviour.ts";
 import { BEHAVIOURS } from "./catalogue.ts";
 import { changed, copied } from "./mutation.ts";
 
 /** Makes replicas Byzantine, each from the time that its decision says, for the rest of the run. */
-export function applyByzantine(stage: Stage, decisions: readonly Decision[], tally: Tally): void {
+export function applyByzantine(harness: Harness, decisions: readonly Decision[], tally: Tally): void {
   for (const decision of decisions) {
     if (decision.kind !== "byzantine") continue;
-    stage.world.engine.after(decision.from, () => makeByzantine(stage, decision, tally));
+    harness.world.engine.after(decision.from, () => makeByzantine(harness, decision, tally));
   }
 }
 
-function makeByzantine(stage: Stage, decision: Decision & { kind: "byzantine" }, tally: Tally): void {
+function makeByzantine(harness: Harness, decision: Decision & { kind: "byzantine" }, tally: Tally): void {
   const { replica } = decision;
   const factory = present(BEHAVIOURS[decision.behaviour], "a behaviour of the catalogue");
-  const behaviour = factory(powersOf(stage, decision));
+  const behaviour = factory(powersOf(harness, decision));
   tally.fault(`byzantine: ${decision.behaviour}`);
-  stage.interferences.push((host, effect) => (host.self === replica ? interfere(behaviour, effect) : null));
+  harness.interferences.push((host, effect) => (host.self === replica ? interfere(behaviour, effect) : null));
   const { overhears } = behaviour;
   if (overhears === undefined) return;
-  stage.world.network.watch((parcel) => {
+  harness.world.network.watch((parcel) => {
     if (parcel.to === replica) overhears.call(behaviour, parcel);
   });
 }
@@ -48,15 +48,15 @@ function kindsWithRole(messages: MessageTable, roles: readonly MessageRole[]): r
   return kinds.filter((kind) => roles.some((role) => messages[kind]?.roles?.includes(role)));
 }
 
-function powersOf(stage: Stage, { replica: self, seed }: Decision & { kind: "byzantine" }): Powers {
-  const { world, faults, parameters } = stage;
+function powersOf(harness: Harness, { replica: self, seed }: Decision & { kind: "byzantine" }): Powers {
+  const { world, faults, parameters } = harness;
   const { n } = faults;
   const host = world.host(self);
   return {
     self,
     n,
     random: new Random(seed),
-    kinds: (...roles) => kindsWithRole(stage.messages, roles),
+    kinds: (...roles) => kindsWithRole(harness.messages, roles),
     suspicionMicros: parameters.suspicionDelay,
     send(to, instance, message, delay = 0) {
       world.engine.after(delay, () => {
@@ -65,7 +65,7 @@ function powersOf(stage: Stage, { replica: self, seed }: Decision & { kind: "byz
         if (host.alive && content !== null) world.network.send({ from: self, to, instance, content });
       });
     },
-    resigned: (instance, message) => resigned(stage, self, { instance, message }),
+    resigned: (instance, message) => resigned(harness, self, { instance, message }),
     every(period, call) {
       const again = (): void => {
         if (host.alive) call();
@@ -78,18 +78,18 @@ function powersOf(stage: Stage, { replica: self, seed }: Decision & { kind: "byz
 
 /** Whatever its own checks ask of its own signature, it can ask its own subsystem for. */
 function resigned(
-  stage: Stage,
+  harness: Harness,
   self: number,
   { instance, message }: { readonly instance: InstanceId; readonly message: Message },
 ): Message {
   let signed = withOwnShares(instance, message, (claim) => {
-    const result = certify(stage, self, claim);
+    const result = certify(harness, self, claim);
     return result.type === "certified" ? result.share : NOTHING;
   });
-  const checks = stage.replica(self).checks(instance, message) ?? [];
+  const checks = harness.replica(self).checks(instance, message) ?? [];
   for (const check of checks) {
     if (check.type !== "identity" || check.signer !== self) continue;
-    const result = certify(stage, self, check.claim);
+    const result = certify(harness, self, check.claim);
     if (result.type !== "certified") continue;
     const field = "signature" in message ? "signature" : "certificate";
     const fresh = {
@@ -123,9 +123,9 @@ function shareIn(
 }
 
 /** By its own subsystem, or the former where the claim is about what was before; or by a copy, where they refuse. */
-function certify(stage: Stage, self: ReplicaId, claim: Claim): JobResult {
-  const { world, clones, formers } = stage;
-  const former = isOfBefore(stage, self, claim) ? formers.get(self) : undefined;
+function certify(harness: Harness, self: ReplicaId, claim: Claim): JobResult {
+  const { world, clones, formers } = harness;
+  const former = isOfBefore(harness, self, claim) ? formers.get(self) : undefined;
   const result = world.trust.certify(self, former ?? world.host(self).subsystem, claim);
   const clone = clones.get(self);
   return result.type === "certified" || clone === undefined
@@ -134,10 +134,10 @@ function certify(stage: Stage, self: ReplicaId, claim: Claim): JobResult {
 }
 
 /** Whether the view that the claim names is of a configuration without the replica's present subsystem. */
-function isOfBefore(stage: Stage, self: ReplicaId, claim: Claim): boolean {
+function isOfBefore(harness: Harness, self: ReplicaId, claim: Claim): boolean {
   const view = viewNamedBy(claim);
-  const { admittedWith } = stage.status(self);
-  return view !== null && (admittedWith === null || configurationOf(view, stage.faults.n) < admittedWith);
+  const { admittedWith } = harness.status(self);
+  return view !== null && (admittedWith === null || configurationOf(view, harness.faults.n) < admittedWith);
 }
 
 /** The same message with shares of its sender's own over what it says now; as it is if its shares are checked one by one. */

@@ -4,8 +4,8 @@ import { Random } from "@destiny/core/kernel/random";
 import type { Message } from "@destiny/core/wire/messages";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import type { DiskImage } from "@destiny/simulator/disk/disk";
+import type { Harness } from "../harness/harness.ts";
 import { shuffled } from "../plan/plan.ts";
-import type { Stage } from "../stage/stage.ts";
 
 export interface TwinOptions {
   readonly former: ThreshSign;
@@ -18,16 +18,16 @@ export interface TwinOptions {
  * A Byzantine host runs its former trusted subsystem beside the new one (hybster.md 10.1): a second replica goes on where the first
  * one was, and hears and tells some of the others only. So it may not even know that it was replaced.
  */
-export function runTwin(stage: Stage, self: ReplicaId, { former, image, seed }: TwinOptions): void {
+export function runTwin(harness: Harness, self: ReplicaId, { former, image, seed }: TwinOptions): void {
   const random = new Random(seed);
-  const { world, faults, plan } = stage;
+  const { world, faults, plan } = harness;
   const { n } = faults;
   const others = shuffled(n, random).filter((replica) => replica !== self);
   const friends = new Set(others.slice(0, 1 + random.below(n - 1)));
   const isByzantine = random.chance(0.5);
-  const twin = stage.twin(self, former, {
+  const twin = harness.twin(self, former, {
     perform: (host, effect) => {
-      const effects = isByzantine ? stage.interfered(host, effect) : [effect];
+      const effects = isByzantine ? harness.interfered(host, effect) : [effect];
       return effects.flatMap((each) => toFriends(each, friends));
     },
     leave: () => {},

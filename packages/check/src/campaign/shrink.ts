@@ -49,12 +49,12 @@ function shrinkCluster(search: Search): void {
   while (smallerClusters(search.plan).some((plan) => accept(search, plan)));
 }
 
-/** Every decision that is left, and then the stage, a step simpler as often as possible. */
+/** Every decision that is left, and then the setup, a step simpler as often as possible. */
 function simplify(search: Search): void {
   for (let index = 0; index < search.plan.decisions.length; index += 1) {
     while (simplerAt(search.plan, index).some((plan) => accept(search, plan)));
   }
-  while (simplerStages(search.plan).some((plan) => accept(search, plan)));
+  while (simplerSetups(search.plan).some((plan) => accept(search, plan)));
 }
 
 function simplerAt(plan: Plan, index: number): readonly Plan[] {
@@ -65,14 +65,14 @@ function simplerAt(plan: Plan, index: number): readonly Plan[] {
 }
 
 /** Shorter trouble, and machines and links as they should be. */
-function simplerStages(plan: Plan): readonly Plan[] {
-  const stages: Plan[] = [];
+function simplerSetups(plan: Plan): readonly Plan[] {
+  const setups: Plan[] = [];
   const troubleMicros = Math.ceil(plan.troubleMicros / 2);
-  if (troubleMicros < plan.troubleMicros) stages.push({ ...plan, troubleMicros });
-  if (plan.overTheWire) stages.push({ ...plan, overTheWire: false });
+  if (troubleMicros < plan.troubleMicros) setups.push({ ...plan, troubleMicros });
+  if (plan.overTheWire) setups.push({ ...plan, overTheWire: false });
   const { max } = plan.latency;
-  if (max > 2_000) stages.push({ ...plan, latency: { min: 500, max: Math.ceil(max / 2) } });
-  return stages;
+  if (max > 2_000) setups.push({ ...plan, latency: { min: 500, max: Math.ceil(max / 2) } });
+  return setups;
 }
 
 /** Leaves out those of a kind that do not matter. */

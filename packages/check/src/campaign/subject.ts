@@ -1,9 +1,9 @@
 import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
+import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
 import { drawPlan } from "../plan/draw.ts";
 import type { Plan } from "../plan/plan.ts";
-import { ROGUE_NAMES } from "../rogues/catalogue.ts";
 import { type RunResult, run } from "../run/run.ts";
 
 /** What a campaign is about: a protocol, which may be a broken one, and a size of cluster. */
@@ -15,7 +15,7 @@ export interface Subject {
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
-  readonly rogues?: readonly string[];
+  readonly clientBehaviours?: readonly string[];
   /** Whether replicas may stop for good or lose their disks; they may if absent. */
   readonly permanent?: boolean;
 }
@@ -43,9 +43,9 @@ const TWICE_IN = 20;
 
 export function planOf(subject: Subject, seed: number): Plan {
   const { protocol, n, slow = 0, permanent = true } = subject;
-  const { behaviours = BEHAVIOUR_NAMES, rogues = ROGUE_NAMES } = subject;
+  const { behaviours = BEHAVIOUR_NAMES, clientBehaviours = CLIENT_BEHAVIOUR_NAMES } = subject;
   const { kind } = protocol.faults(n, slow);
-  return drawPlan({ protocol: protocol.name, kind, n, slow, seed, behaviours, rogues, permanent });
+  return drawPlan({ protocol: protocol.name, kind, n, slow, seed, behaviours, clientBehaviours, permanent });
 }
 
 export function playSeed(subject: Subject, seed: number): SeedResult {

@@ -1,4 +1,4 @@
-import { ROGUE_NAMES } from "../rogues/catalogue.ts";
+import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
 import type { CampaignResult } from "./campaign.ts";
 
 /** Below so many seeds chance alone may leave something out. */
@@ -18,7 +18,7 @@ const FAULTS = [
   "pause",
   "stall",
   "skew",
-  ...ROGUE_NAMES.map((behaviour) => `client: ${behaviour}`),
+  ...CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`),
 ];
 
 /** What a campaign ought to have seen and has not. */

@@ -1,36 +1,36 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
-import type { Decision, RogueDecision } from "../plan/decisions.ts";
+import { CLIENT_BEHAVIOURS } from "../byzantine-clients/catalogue.ts";
+import type { Harness } from "../harness/harness.ts";
+import type { ByzantineClientDecision, Decision } from "../plan/decisions.ts";
 import { encodeKeyed } from "../plan/operations.ts";
-import { ROGUES } from "../rogues/catalogue.ts";
 import type { Tally } from "../run/tally.ts";
-import type { Stage } from "../stage/stage.ts";
 
 /** Lets Byzantine clients take part, each from the time that its decision says. */
-export function applyRogueClients(stage: Stage, decisions: readonly Decision[], tally: Tally): void {
+export function applyByzantineClients(harness: Harness, decisions: readonly Decision[], tally: Tally): void {
   for (const decision of decisions) {
     if (decision.kind === "rogue")
-      stage.world.engine.after(decision.from, () => join(stage, decision, tally));
+      harness.world.engine.after(decision.from, () => join(harness, decision, tally));
   }
 }
 
-function join(stage: Stage, { home, behaviour, seed }: RogueDecision, tally: Tally): void {
-  const { world, clients, faults } = stage;
+function join(harness: Harness, { home, behaviour, seed }: ByzantineClientDecision, tally: Tally): void {
+  const { world, clients, faults } = harness;
   const { n } = faults;
-  const rogue = stage.addRogue(home);
+  const attacker = harness.addByzantineClient(home);
   tally.fault(`client: ${behaviour}`);
   present(
-    ROGUES[behaviour],
+    CLIENT_BEHAVIOURS[behaviour],
     "a behaviour of the catalogue",
   )({
-    rogue,
+    attacker,
     n,
     random: new Random(seed),
     others: clients.map(({ key }) => key),
     overhear(listener) {
       world.network.watch(({ from, to, content }) => {
-        const isOther = from >= n && to < n && stage.clientAt(from) !== rogue.key;
+        const isOther = from >= n && to < n && harness.clientAt(from) !== attacker.key;
         if (isOther) listener(content as ClientMessage);
       });
     },
@@ -38,11 +38,11 @@ function join(stage: Stage, { home, behaviour, seed }: RogueDecision, tally: Tal
 }
 
 /** Lets clients submit what the plan says, when it says so. */
-export function applyWorkload(stage: Stage, decisions: readonly Decision[]): void {
+export function applyWorkload(harness: Harness, decisions: readonly Decision[]): void {
   for (const decision of decisions) {
     if (decision.kind !== "command") continue;
-    const client = stage.clients[decision.client];
+    const client = harness.clients[decision.client];
     const operations = decision.operations.map(encodeKeyed);
-    stage.world.engine.after(decision.at, () => void client?.submit(operations));
+    harness.world.engine.after(decision.at, () => void client?.submit(operations));
   }
 }

@@ -1,51 +1,51 @@
 import { Random } from "@destiny/core/kernel/random";
 import { mutated } from "../byzantine/mutation.ts";
+import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { Tally } from "../run/tally.ts";
-import type { Stage } from "../stage/stage.ts";
 
 /** Carries out what makes replicas remember wrongly: rollbacks, copies of trusted subsystems, logs that rot. */
-export function applyMemoryFaults(stage: Stage, decisions: readonly Decision[], tally: Tally): void {
-  const { engine } = stage.world;
+export function applyMemoryFaults(harness: Harness, decisions: readonly Decision[], tally: Tally): void {
+  const { engine } = harness.world;
   for (const decision of decisions) {
-    if (decision.kind === "rollback") engine.after(decision.from, () => rollback(stage, decision, tally));
+    if (decision.kind === "rollback") engine.after(decision.from, () => rollback(harness, decision, tally));
     else if (decision.kind === "clone")
-      engine.after(decision.at, () => clone(stage, decision.replica, tally));
-    else if (decision.kind === "rot") engine.after(decision.at, () => rot(stage, decision, tally));
+      engine.after(decision.at, () => clone(harness, decision.replica, tally));
+    else if (decision.kind === "rot") engine.after(decision.at, () => rot(harness, decision, tally));
   }
 }
 
 /** What it remembers now is all that it remembers later. */
-function rollback(stage: Stage, decision: Decision & { kind: "rollback" }, tally: Tally): void {
+function rollback(harness: Harness, decision: Decision & { kind: "rollback" }, tally: Tally): void {
   const { replica, what, from, at } = decision;
-  const { engine } = stage.world;
-  const { subsystem, disk } = stage.world.host(replica);
+  const { engine } = harness.world;
+  const { subsystem, disk } = harness.world.host(replica);
   const state = subsystem.exportState();
   const image = disk.image();
   engine.after(at - from, () => {
-    stage.crash(replica);
+    harness.crash(replica);
     if (what !== "disk") subsystem.importState(state);
     if (what !== "subsystem") disk.putBack(image);
     tally.fault(`rollback of ${what}`);
-    stage.restart(replica);
+    harness.restart(replica);
   });
 }
 
-function clone(stage: Stage, replica: number, tally: Tally): void {
-  const { trust } = stage.world;
+function clone(harness: Harness, replica: number, tally: Tally): void {
+  const { trust } = harness.world;
   const copy = trust.createSubsystem(replica);
-  copy.importState(stage.world.host(replica).subsystem.exportState());
-  stage.clones.set(replica, copy);
+  copy.importState(harness.world.host(replica).subsystem.exportState());
+  harness.clones.set(replica, copy);
   tally.fault("clone");
 }
 
-function rot(stage: Stage, decision: Decision & { kind: "rot" }, tally: Tally): void {
+function rot(harness: Harness, decision: Decision & { kind: "rot" }, tally: Tally): void {
   const { replica, rate, pages, seed, downMicros } = decision;
   const random = new Random(seed);
-  stage.crash(replica);
+  harness.crash(replica);
   // Its memory of key tables may be among what rots; others must not be checked by it.
-  stage.world.trust.estrange?.(replica);
-  stage.world.host(replica).disk.corrupt({
+  harness.world.trust.estrange?.(replica);
+  harness.world.host(replica).disk.corrupt({
     record(record) {
       if (!random.chance(rate)) return record;
       const message = mutated(record.instance, record.message, random);
@@ -62,5 +62,5 @@ function rot(stage: Stage, decision: Decision & { kind: "rot" }, tally: Tally): 
       return copy;
     },
   });
-  stage.world.engine.after(downMicros, () => stage.restart(replica));
+  harness.world.engine.after(downMicros, () => harness.restart(replica));
 }

@@ -3,6 +3,7 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Fate, Parcel } from "@destiny/simulator/network/network";
+import type { Harness } from "../harness/harness.ts";
 import type {
   ChanceDecision,
   NetworkDecision,
@@ -10,7 +11,6 @@ import type {
   ThinLinkDecision,
 } from "../plan/decisions.ts";
 import type { Tally } from "../run/tally.ts";
-import type { Stage } from "../stage/stage.ts";
 
 /** Parcels that a replaying network remembers, and how much later it lets them arrive again at most. */
 const REMEMBERED = 256;
@@ -29,10 +29,14 @@ interface Draft {
 type Effect = (parcel: Parcel, draft: Draft) => void;
 
 /** Carries out a plan's decisions about the network, until the trouble ends. */
-export function applyNetworkFaults(stage: Stage, decisions: readonly NetworkDecision[], tally: Tally): void {
+export function applyNetworkFaults(
+  harness: Harness,
+  decisions: readonly NetworkDecision[],
+  tally: Tally,
+): void {
   if (decisions.length === 0) return;
-  const { engine, network } = stage.world;
-  const active = decisions.map((decision) => ({ decision, effect: effectOf(stage, decision, tally) }));
+  const { engine, network } = harness.world;
+  const active = decisions.map((decision) => ({ decision, effect: effectOf(harness, decision, tally) }));
   network.meddle((parcel) => {
     const { now } = engine;
     let draft: Draft | null = null;
@@ -56,18 +60,18 @@ function fateOf({ delay, copies, overtakes }: Draft): Fate | null {
   return { delays, overtakes };
 }
 
-function effectOf(stage: Stage, decision: NetworkDecision, tally: Tally): Effect {
+function effectOf(harness: Harness, decision: NetworkDecision, tally: Tally): Effect {
   switch (decision.kind) {
     case "slow-link":
       return ({ from, to }, draft) => {
         if (from === decision.link[0] && to === decision.link[1]) draft.delay += decision.micros;
       };
     case "thin-link":
-      return thinLink(stage, decision, tally);
+      return thinLink(harness, decision, tally);
     case "partition":
-      return partition(stage, decision, tally);
+      return partition(harness, decision, tally);
     default:
-      return decision.kind === "replay" ? replay(stage, decision, tally) : byChance(decision, tally);
+      return decision.kind === "replay" ? replay(harness, decision, tally) : byChance(decision, tally);
   }
 }
 
@@ -88,7 +92,7 @@ function byChance(decision: ChanceDecision, tally: Tally): Effect {
 
 /** Parcels wait for those before them in the pipe; what would wait too long is dropped, as a full queue would. */
 function thinLink(
-  { world, faults }: Stage,
+  { world, faults }: Harness,
   { links, bytesPerSecond }: ThinLinkDecision,
   tally: Tally,
 ): Effect {
@@ -118,7 +122,11 @@ function sizeOf({ instance, content }: Parcel): number {
   }
 }
 
-function partition({ world }: Stage, { from, blocked, flapMicros }: PartitionDecision, tally: Tally): Effect {
+function partition(
+  { world }: Harness,
+  { from, blocked, flapMicros }: PartitionDecision,
+  tally: Tally,
+): Effect {
   const links = new Set(blocked.map(([source, target]) => source * 0x1_0000 + target));
   return (parcel, draft) => {
     const phase = flapMicros > 0 ? Math.floor((world.engine.now - from) / flapMicros) % 2 : 0;
@@ -128,7 +136,7 @@ function partition({ world }: Stage, { from, blocked, flapMicros }: PartitionDec
   };
 }
 
-function replay(stage: Stage, decision: ChanceDecision, tally: Tally): Effect {
+function replay(harness: Harness, decision: ChanceDecision, tally: Tally): Effect {
   const random = new Random(decision.seed);
   const remembered: Parcel[] = [];
   return (parcel) => {
@@ -137,6 +145,6 @@ function replay(stage: Stage, decision: ChanceDecision, tally: Tally): Effect {
     const again = remembered[random.below(REMEMBERED)];
     if (again === undefined) return;
     tally.fault("replay");
-    stage.world.network.replay(again, random.below(REPLAY_MICROS));
+    harness.world.network.replay(again, random.below(REPLAY_MICROS));
   };
 }

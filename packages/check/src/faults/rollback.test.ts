@@ -10,7 +10,7 @@ const SEEDS = 12;
 
 test("outside the fault model: a trusted subsystem that is rolled back under a Byzantine host is caught at it", () => {
   const protocol = present(findProtocol("single-linear-hybster"), "a protocol");
-  const subject = { protocol, n: 3, behaviours: [], rogues: [], permanent: false };
+  const subject = { protocol, n: 3, behaviours: [], clientBehaviours: [], permanent: false };
   const caught = Array.from({ length: SEEDS }, (_, seed) => {
     const plan = planOf(subject, seed);
     const decisions: Decision[] = [

@@ -3,9 +3,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { Forward } from "@destiny/core/wire/forward";
 import { expect, test, vi } from "vitest";
 import { planOf, type Subject } from "../campaign/subject.ts";
+import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { type RunResult, run } from "../run/run.ts";
-import type { Stage } from "../stage/stage.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -15,15 +15,15 @@ function play(
   name: string,
   n: number,
   faults: readonly Decision[],
-  meddle?: (stage: Stage) => void,
+  meddle?: (harness: Harness) => void,
 ): RunResult[] {
   const protocol = present(findProtocol(name), "a protocol");
   const subject: Subject = { protocol, n };
   return Array.from({ length: SEEDS }, (_, seed) => {
     const plan = planOf(subject, seed);
     const commands = plan.decisions.filter(({ kind }) => kind === "command");
-    const watchers = (stage: Stage): [] => {
-      meddle?.(stage);
+    const watchers = (harness: Harness): [] => {
+      meddle?.(harness);
       return [];
     };
     return run({ plan: { ...plan, decisions: [...commands, ...faults] }, protocol, watchers });
@@ -57,9 +57,9 @@ test("a Byzantine host that goes on with the former subsystem too harms nobody",
   expect(kept).toBe(SEEDS);
 });
 
-test("L10: a replica whose wish to be admitted nobody hears is told of", () => {
-  const [outcome] = play("single-linear-hybster", 3, [lost(2, 500_000)], (stage) => {
-    stage.interferences.push((_host, effect) =>
+test("L10: a replica whose request to be admitted nobody hears is told of", () => {
+  const [outcome] = play("single-linear-hybster", 3, [lost(2, 500_000)], (harness) => {
+    harness.interferences.push((_host, effect) =>
       effect.type === "broadcast" && effect.message instanceof Forward ? [] : null,
     );
   });

@@ -2,7 +2,7 @@ import type { Effect, Job } from "@destiny/core/effects/effects";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
-import type { Cause, Observer } from "../stage/observer.ts";
+import type { Cause, Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
 /** How often in a row something said before may be the answer to something said before. Campaigns have seen 4. */

@@ -13,7 +13,7 @@ import {
 } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import type { Majorities } from "./arithmetic.ts";
 import { demand } from "./violation.ts";
 import type { Ballot, VoteLedger } from "./vote-ledger.ts";

@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { checkpointOf } from "@destiny/core/wire/checkpoint-claim";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { hex } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 

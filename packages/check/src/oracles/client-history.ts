@@ -1,10 +1,10 @@
 import { present } from "@destiny/core/kernel/invariant";
+import type { Harness } from "../harness/harness.ts";
+import type { ClientCall } from "../harness/session-client.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
 import { readOperation, Tag } from "../plan/operations.ts";
 import { evictsClients } from "../plan/plan.ts";
-import type { ClientCall } from "../stage/session-client.ts";
-import type { Stage } from "../stage/stage.ts";
 import { viewOf } from "./read-bytes.ts";
 import { type ModelAnswer, type SequentialModel, sameResults } from "./sequential-model.ts";
 import { demand } from "./violation.ts";
@@ -20,14 +20,14 @@ interface Placed {
 /**
  * S4, S11 and S12, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
  * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
- * then a search that knows nothing of it. Rogue clients have keys of their own, and no part in this.
+ * then a search that knows nothing of it. Byzantine clients have keys of their own, and no part in this.
  */
-export function checkClients(stage: Stage, model: SequentialModel): void {
+export function checkClients(harness: Harness, model: SequentialModel): void {
   const placed: Placed[] = [];
-  for (const [number, { key, calls }] of stage.clients.entries()) {
+  for (const [number, { key, calls }] of harness.clients.entries()) {
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
-      const mayFail = evictsClients(stage.plan);
+      const mayFail = evictsClients(harness.plan);
       demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.

@@ -2,7 +2,7 @@ import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel
 import { type Certificate, type Message, MessageKind, type Vote } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import type { Majorities } from "./arithmetic.ts";
 import { type CertificatesOptions, shownBy } from "./certificates.ts";
 import { demand } from "./violation.ts";

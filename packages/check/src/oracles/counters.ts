@@ -3,7 +3,7 @@ import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel
 import { type Claim, type CountedClaim, isCounted } from "@destiny/core/wire/claim";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { demand, Violation } from "./violation.ts";
 import { readSlotMessage } from "./vote-ledger.ts";
 

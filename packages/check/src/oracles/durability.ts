@@ -1,6 +1,6 @@
 import type { Effect } from "@destiny/core/effects/effects";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
 /** How far a replica's disk is. */

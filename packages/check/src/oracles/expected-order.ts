@@ -3,7 +3,7 @@ import type { Rulebook } from "@destiny/core/ordering/orderer";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import type { LogEntry } from "./global-log.ts";
 import { type ListedEntry, readOrderList } from "./order-list.ts";
 import { hex } from "./read-bytes.ts";

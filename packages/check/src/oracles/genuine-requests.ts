@@ -4,7 +4,7 @@ import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 
 export interface GenuineRequestsOptions {
   readonly n: number;
@@ -20,7 +20,7 @@ export interface GenuineRequestsOptions {
 export class GenuineRequests implements Observer {
   readonly #options: GenuineRequestsOptions;
   readonly #requests = new Set<Digest>();
-  readonly #wishes = new Set<string>();
+  readonly #reassignments = new Set<string>();
   /** What hosts have signed: by replica and digest. */
   readonly #byHosts = new Set<string>();
 
@@ -37,7 +37,7 @@ export class GenuineRequests implements Observer {
     // Others may say it after the client; it is the client who begins.
     if (said.client !== clientAt(from) || !isSigned(said)) return;
     if (message.type === "submit") this.#requests.add(message.request.digest);
-    else this.#wishes.add(nameOf(message.assign));
+    else this.#reassignments.add(nameOf(message.assign));
   }
 
   signed({ replica, claim }: Signed): void {
@@ -49,13 +49,13 @@ export class GenuineRequests implements Observer {
     return this.#requests.has(digest) || this.#byHosts.has(`${host} ${digest}`);
   }
 
-  hasWish(wish: Wish): boolean {
-    return this.#wishes.has(nameOf(wish));
+  hasReassignment(reassignment: Reassignment): boolean {
+    return this.#reassignments.has(nameOf(reassignment));
   }
 }
 
-type Wish = Pick<AssignRequest, "client" | "coordinator" | "nonce">;
+type Reassignment = Pick<AssignRequest, "client" | "coordinator" | "nonce">;
 
-function nameOf({ client, coordinator, nonce }: Wish): string {
+function nameOf({ client, coordinator, nonce }: Reassignment): string {
   return `${coordinator} ${nonce} ${client}`;
 }

@@ -2,7 +2,7 @@ import type { Digest, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Value } from "@destiny/core/wire/value";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
 /** One step of the one order, as the first correct replica executed it. */

@@ -17,7 +17,7 @@ function openModel(genuine = true): SequentialModel {
     faulty: new Set([FAULTY]),
     partitioned: () => false,
     isGenuine,
-    isWished: isGenuine,
+    isRequested: isGenuine,
   });
 }
 
@@ -94,18 +94,18 @@ test("S11: a reply must be what one machine would answer, at the place where it 
 });
 
 test("where each client has its coordinator, nobody else's batches count", () => {
-  const home = (ALICE.charCodeAt(29) * 256 + ALICE.charCodeAt(30)) % 3;
+  const coordinator = (ALICE.charCodeAt(29) * 256 + ALICE.charCodeAt(30)) % 3;
   const options = {
     n: 3,
     faulty: new Set<number>(),
     partitioned: () => true,
     isGenuine: () => true,
-    isWished: () => true,
+    isRequested: () => true,
   };
   const model = new SequentialModel(options);
-  model.grow({ type: "batch", ...first, coordinator: (home + 1) % 3 });
+  model.grow({ type: "batch", ...first, coordinator: (coordinator + 1) % 3 });
   expect(model.executed).toBe(0);
-  model.grow({ type: "assign", client: ALICE, coordinator: (home + 1) % 3, nonce: 1, valid: true });
-  model.grow({ type: "batch", ...first, coordinator: (home + 1) % 3 });
+  model.grow({ type: "assign", client: ALICE, coordinator: (coordinator + 1) % 3, nonce: 1, valid: true });
+  model.grow({ type: "batch", ...first, coordinator: (coordinator + 1) % 3 });
   expect(model.executed).toBe(1);
 });

@@ -1,6 +1,6 @@
 import { digest, signed, slot, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";
-import { Memberships, type Wish } from "./memberships.ts";
+import { type AdmissionRequest, Memberships } from "./memberships.ts";
 import { VoteLedger } from "./vote-ledger.ts";
 
 const N = 3;
@@ -8,7 +8,7 @@ const HOST = 2;
 /** First view of configuration 1: views of each are a multiple of n. */
 const NEXT = 2 ** 32 - 1;
 const A = digest("a");
-const WISH: Wish = { replica: HOST, predecessor: 1, epoch: 2, valid: true };
+const REQUEST: AdmissionRequest = { replica: HOST, predecessor: 1, epoch: 2, valid: true };
 
 function open(newest = 9): Memberships {
   const hostKeys = [0, 1, HOST].map((replica) => digest(`host ${replica}`));
@@ -17,7 +17,7 @@ function open(newest = 9): Memberships {
 
 test("an identity speaks in the views of configurations that have it, and no other does there", () => {
   const members = open();
-  expect(members.execute(HOST, WISH, 5)).toBe(true);
+  expect(members.execute(HOST, REQUEST, 5)).toBe(true);
   expect([members.configurationOf(NEXT - 1), members.configurationOf(NEXT)]).toEqual([0, 1]);
   expect([members.speaks(HOST, 1, 7), members.speaks(HOST, 2, 7)]).toEqual([true, false]);
   expect([members.speaks(HOST, 1, NEXT), members.speaks(HOST, 2, NEXT)]).toEqual([false, true]);
@@ -28,13 +28,13 @@ test("admitted is only who is in order: by the own host, in the place of the pre
   const members = open();
   expect(members.hostOf(digest("host 2"))).toBe(HOST);
   for (const wrong of [{ replica: 1 }, { predecessor: 2 }, { epoch: 1 }, { valid: false }]) {
-    expect(members.execute(HOST, { ...WISH, ...wrong }, 5)).toBe(false);
+    expect(members.execute(HOST, { ...REQUEST, ...wrong }, 5)).toBe(false);
   }
-  expect(members.execute(HOST, WISH, 5)).toBe(true);
-  const second = { ...WISH, predecessor: 2, epoch: 3 };
+  expect(members.execute(HOST, REQUEST, 5)).toBe(true);
+  const second = { ...REQUEST, predecessor: 2, epoch: 3 };
   expect(members.execute(HOST, second, 12)).toBe(false);
   expect(members.execute(HOST, second, 13)).toBe(true);
-  const third = { ...WISH, predecessor: 3, epoch: 4 };
+  const third = { ...REQUEST, predecessor: 3, epoch: 4 };
   expect(members.execute(HOST, third, 28)).toBe(false);
   expect(members.execute(HOST, { ...third, epoch: 1 }, 29)).toBe(false);
   expect(members.execute(HOST, third, 29)).toBe(true);
@@ -42,7 +42,7 @@ test("admitted is only who is in order: by the own host, in the place of the pre
 });
 
 test("S3: a subsystem that its replica never had is admitted", () => {
-  expect(trippedBy(() => open(1).execute(HOST, WISH, 5))).toBe("S3 certificate soundness");
+  expect(trippedBy(() => open(1).execute(HOST, REQUEST, 5))).toBe("S3 certificate soundness");
 });
 
 test("S2: votes count in views of configurations that have the identity, early ones once it is admitted", () => {
@@ -57,7 +57,7 @@ test("S2: votes count in views of configurations that have the identity, early o
   vote(1, NEXT);
   vote(2, NEXT);
   expect(votes.certified(0, 5)).toBeNull();
-  members.execute(HOST, WISH, 4);
+  members.execute(HOST, REQUEST, 4);
   expect(votes.certified(0, 5)).toBe(A);
   expect(votes.voters({ instance: 0, view: NEXT, seq: 5, digest: A, extension: 0 })).toBe(2);
 });

@@ -15,7 +15,7 @@ interface Identity {
 }
 
 /** What a request asks for: that a new subsystem takes the place of the one of an epoch. */
-export interface Wish {
+export interface AdmissionRequest {
   readonly replica: ReplicaId;
   readonly predecessor: number;
   readonly epoch: number;
@@ -76,25 +76,28 @@ export class Memberships {
   }
 
   /** The log admits a subsystem, if everything is in order. Whether it did. `host` has signed the request. */
-  execute(host: ReplicaId, wish: Wish, seq: SequenceNumber): boolean {
+  execute(host: ReplicaId, request: AdmissionRequest, seq: SequenceNumber): boolean {
     const identities = this.#identities[host];
     const present = identities?.at(-1);
-    if (identities === undefined || present === undefined || !isInOrder(host, wish, identities)) return false;
+    if (identities === undefined || present === undefined || !isInOrder(host, request, identities))
+      return false;
     const admissions = identities.length - 1;
     if (present.seq !== null && seq < present.seq + BACK_OFF * 2 ** (admissions - 1)) return false;
     demand(
-      wish.epoch <= this.#options.newest(host),
+      request.epoch <= this.#options.newest(host),
       "S3 certificate soundness",
-      () => `a subsystem of replica ${host} is admitted that it never had: epoch ${wish.epoch}`,
+      () => `a subsystem of replica ${host} is admitted that it never had: epoch ${request.epoch}`,
     );
     this.configuration += 1;
-    identities.push({ epoch: wish.epoch, configuration: this.configuration, seq });
+    identities.push({ epoch: request.epoch, configuration: this.configuration, seq });
     for (const call of this.#changed) call();
     return true;
   }
 }
 
-function isInOrder(host: ReplicaId, wish: Wish, identities: readonly Identity[]): boolean {
-  const isNew = identities.every(({ epoch }) => epoch !== wish.epoch);
-  return wish.valid && wish.replica === host && wish.predecessor === identities.at(-1)?.epoch && isNew;
+function isInOrder(host: ReplicaId, request: AdmissionRequest, identities: readonly Identity[]): boolean {
+  const isNew = identities.every(({ epoch }) => epoch !== request.epoch);
+  return (
+    request.valid && request.replica === host && request.predecessor === identities.at(-1)?.epoch && isNew
+  );
 }

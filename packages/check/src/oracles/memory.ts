@@ -2,7 +2,7 @@ import type { Effect } from "@destiny/core/effects/effects";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { Parameters } from "@destiny/core/parameters";
-import type { Cause, Observer } from "../stage/observer.ts";
+import type { Cause, Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
 /** What a replica says of what it holds. */

@@ -5,9 +5,9 @@ import type { AssignRequest } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
 import { assignStatement, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Harness } from "../harness/harness.ts";
+import type { Observer } from "../harness/observer.ts";
 import { rottenIn } from "../plan/decisions.ts";
-import type { Observer } from "../stage/observer.ts";
-import type { Stage } from "../stage/stage.ts";
 import { Amplification } from "./amplification.ts";
 import { Certificates } from "./certificates.ts";
 import { CheckpointRoots } from "./checkpoint-roots.ts";
@@ -36,27 +36,27 @@ export interface Oracles {
   readonly members: Memberships;
 }
 
-export function setUpOracles(stage: Stage): Oracles {
-  const { faulty, faults, parameters, ordering, world } = stage;
+export function setUpOracles(harness: Harness): Oracles {
+  const { faulty, faults, parameters, ordering, world } = harness;
   const { n } = faults;
-  const liars = faults.kind === "hybrid" ? withoutRotten(stage) : faulty;
-  const { quorum, fast, vouched, stable } = stage.majorities;
-  const partitioned = (): boolean => stage.partitioned;
-  const genuine = genuineOf(stage);
-  const members = membershipsOf(stage);
+  const liars = faults.kind === "hybrid" ? withoutRotten(harness) : faulty;
+  const { quorum, fast, vouched, stable } = harness.majorities;
+  const partitioned = (): boolean => harness.partitioned;
+  const genuine = genuineOf(harness);
+  const members = membershipsOf(harness);
   const model = new SequentialModel({
     n,
     faulty,
     partitioned,
     isGenuine: (request) => genuine.has(request),
-    isWished: (wish) => genuine.hasWish(wish),
+    isRequested: (reassignment) => genuine.hasReassignment(reassignment),
     clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
     members,
   });
   const votes = new VoteLedger(n, quorum, members, faults.kind === "hybrid");
   const certified = { n, faulty, votes, quorum, vouched, stable };
   const collected = new CollectedProofs({ ...certified, fast });
-  const order = expectedOrder(stage, votes, collected);
+  const order = expectedOrder(harness, votes, collected);
   const grown = (entry: LogEntry, replica: ReplicaId): void => {
     order.grow(entry, replica);
     model.grow(entry);
@@ -66,7 +66,7 @@ export function setUpOracles(stage: Stage): Oracles {
     n,
     faulty,
     trusted: faults.kind === "hybrid",
-    position: (replica) => stage.status(replica),
+    position: (replica) => harness.status(replica),
   });
   const slots = Math.max(parameters.orderWindow, parameters.disseminationWindow);
   const amplification = new Amplification({ n, faulty, slots });
@@ -82,20 +82,20 @@ export function setUpOracles(stage: Stage): Oracles {
     new Certificates(certified),
     new SignedProofs(certified),
     collected,
-    new Counters({ faulty, durable: (...slot) => stage.durableProposals(...slot) }),
+    new Counters({ faulty, durable: (...slot) => harness.durableProposals(...slot) }),
     new Durability((replica) => world.host(replica).disk),
     amplification,
-    new Memory({ n, faulty, parameters, ordering, holdings: (replica) => stage.holdings(replica) }),
+    new Memory({ n, faulty, parameters, ordering, holdings: (replica) => harness.holdings(replica) }),
   ];
   return { log, model, votes, views, amplification, members, observers };
 }
 
 function expectedOrder(
-  stage: Stage,
+  harness: Harness,
   votes: VoteLedger,
   collected: CollectedProofs,
 ): ExpectedOrder | ProtocolRules {
-  const { faults, parameters, ordering } = stage;
+  const { faults, parameters, ordering } = harness;
   const certified: RulebookContext["certified"] = (instance, seq, replica) => {
     collected.executed(replica, instance, seq);
     return votes.certifiedTo(replica, instance, seq);
@@ -104,37 +104,37 @@ function expectedOrder(
   if (rulebook !== undefined) return new ProtocolRules(rulebook);
   return new ExpectedOrder({
     n: faults.n,
-    partitioned: () => stage.partitioned,
+    partitioned: () => harness.partitioned,
     certified,
     entriesMax: parameters.orderEntriesMax,
     referencesMax: parameters.referencesPerInstanceMax,
   });
 }
 
-function genuineOf(stage: Stage): GenuineRequests {
+function genuineOf(harness: Harness): GenuineRequests {
   return new GenuineRequests({
-    n: stage.faults.n,
-    clientAt: (address) => stage.clientAt(address),
-    isSigned: (message) => isSigned(stage, message),
-    hostKeys: stage.hostKeys,
+    n: harness.faults.n,
+    clientAt: (address) => harness.clientAt(address),
+    isSigned: (message) => isSigned(harness, message),
+    hostKeys: harness.hostKeys,
   });
 }
 
-function membershipsOf(stage: Stage): Memberships {
-  const { hostKeys, faults } = stage;
-  return new Memberships({ n: faults.n, hostKeys, newest: (replica) => 1 + stage.lost(replica) });
+function membershipsOf(harness: Harness): Memberships {
+  const { hostKeys, faults } = harness;
+  return new Memberships({ n: faults.n, hostKeys, newest: (replica) => 1 + harness.lost(replica) });
 }
 
 /**
  * Faulty replicas whose executions prove nothing. Where every record of the log has a certificate that the disk cannot make up,
  * rot is noticed: a replica may lose what rotted, and must not execute anything else.
  */
-function withoutRotten({ faulty, plan }: Stage): ReadonlySet<ReplicaId> {
+function withoutRotten({ faulty, plan }: Harness): ReadonlySet<ReplicaId> {
   const rotten = rottenIn(plan.decisions);
   return new Set([...faulty].filter((replica) => !rotten.has(replica)));
 }
 
-function isSigned({ world }: Stage, message: Request | AssignRequest): boolean {
+function isSigned({ world }: Harness, message: Request | AssignRequest): boolean {
   const { trust } = world;
   const statement =
     message instanceof Request

@@ -4,10 +4,10 @@ import { requestsOf } from "@destiny/core/wire/batch";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Observer } from "../harness/observer.ts";
 import { readOperation, Tag } from "../plan/operations.ts";
-import type { Observer } from "../stage/observer.ts";
 import type { LogEntry } from "./global-log.ts";
-import type { Memberships, Wish } from "./memberships.ts";
+import type { AdmissionRequest, Memberships } from "./memberships.ts";
 import { u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 
@@ -38,7 +38,7 @@ export interface SequentialModelOptions {
   readonly partitioned: () => boolean;
   /** Whether a client really made this request. */
   readonly isGenuine: (request: Request) => boolean;
-  readonly isWished: (wish: { client: Digest; coordinator: ReplicaId; nonce: number }) => boolean;
+  readonly isRequested: (reassignment: { client: Digest; coordinator: ReplicaId; nonce: number }) => boolean;
   /** Who is admitted again; nobody if absent. */
   readonly members?: Memberships;
   /** Clients beyond this number are evicted; none are if absent. */
@@ -120,9 +120,10 @@ export class SequentialModel implements Observer {
   #assign(entry: LogEntry & { type: "assign" }): void {
     const client = this.#client(entry.client);
     demand(
-      !entry.valid || this.#options.isWished(entry),
+      !entry.valid || this.#options.isRequested(entry),
       "S6 client signature",
-      () => `a client moves to coordinator ${entry.coordinator} (nonce ${entry.nonce}) and never wished so`,
+      () =>
+        `a client moves to coordinator ${entry.coordinator} (nonce ${entry.nonce}) and never asked for that`,
     );
     if (!entry.valid || entry.coordinator >= this.#options.n || entry.nonce <= client.nonce) return;
     if (!this.#isInRange(entry.nonce)) return;
@@ -137,9 +138,9 @@ export class SequentialModel implements Observer {
     const { timestamp } = request;
     if (timestamp <= client.last || !this.#isInRange(timestamp)) return;
     const host = this.#options.members?.hostOf(request.client) ?? null;
-    const wish = host === null ? null : readWish(request);
+    const admission = host === null ? null : readAdmission(request);
     // Any coordinator may propose an admission.
-    if (wish === null && this.#options.partitioned() && client.coordinator !== coordinator) return;
+    if (admission === null && this.#options.partitioned() && client.coordinator !== coordinator) return;
     demand(
       this.#options.isGenuine(request),
       "S6 client signature",
@@ -148,8 +149,8 @@ export class SequentialModel implements Observer {
     client.last = timestamp;
     this.#clients.set(request.client, client);
     const results =
-      host !== null && wish !== null
-        ? [this.#options.members?.execute(host, wish, seq) === true ? ADMITTED : MALFORMED]
+      host !== null && admission !== null
+        ? [this.#options.members?.execute(host, admission, seq) === true ? ADMITTED : MALFORMED]
         : request.operations.map((operation) => this.store.execute(operation));
     const position = this.#answers.size;
     this.#answers.set(`${timestamp} ${request.client}`, { position, seq, entry, results });
@@ -158,14 +159,14 @@ export class SequentialModel implements Observer {
   #client(key: Digest): ModelClient {
     const found = this.#clients.get(key);
     if (found !== undefined) return found;
-    // Bytes 29 and 30 of the key choose the home.
-    const home = (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % this.#options.n;
-    return { last: 0, coordinator: home, nonce: 0 };
+    // Bytes 29 and 30 of the key choose the default coordinator.
+    const defaultCoordinator = (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % this.#options.n;
+    return { last: 0, coordinator: defaultCoordinator, nonce: 0 };
   }
 }
 
 /** An admission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is another request. */
-function readWish(request: Request): Wish | null {
+function readAdmission(request: Request): AdmissionRequest | null {
   const [operation] = request.operations;
   const admission = admissionOf(request);
   if (admission === null || operation?.[0] !== ADMIT) return null;

@@ -12,7 +12,7 @@ import type { CommitStatement, PbftNewView, PreparedCertificate } from "@destiny
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { type CertificatesOptions, shownBy } from "./certificates.ts";
 import { hex, u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";

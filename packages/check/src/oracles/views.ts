@@ -2,7 +2,7 @@ import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
 /** What the oracle reads of a replica. */

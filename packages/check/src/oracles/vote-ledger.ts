@@ -2,7 +2,7 @@ import type { Digest, InstanceId, ReplicaId, SequenceNumber } from "@destiny/cor
 import { type Message, MessageKind, type SlotContent } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
-import type { Observer } from "../stage/observer.ts";
+import type { Observer } from "../harness/observer.ts";
 import { Memberships } from "./memberships.ts";
 import { hex, u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";

@@ -12,7 +12,7 @@ export type Decision =
   | CrashDecision
   | StandstillDecision
   | SkewDecision
-  | RogueDecision
+  | ByzantineClientDecision
   | LossDecision
   | FaultyDecision;
 
@@ -110,7 +110,7 @@ export interface SkewDecision {
 }
 
 /** A client that does as it likes, beside the others. Any number of them may be there. */
-export interface RogueDecision {
+export interface ByzantineClientDecision {
   readonly kind: "rogue";
   readonly home: ReplicaId;
   readonly behaviour: string;

@@ -15,10 +15,10 @@ const TROUBLE_MAX: Micros = 10 * SECOND;
 export function drawPlan(options: DrawOptions): Plan {
   const { protocol, kind, n, slow, seed } = options;
   const random = new Random(seed);
-  const [stage, commands, network, process, faulty, memory, rogues, losses] = [1, 2, 3, 4, 5, 6, 7, 8].map(
-    (concern) => random.fork(concern),
-  );
-  const troubleMicros = 4 * SECOND + pick(stage).below(TROUBLE_MAX - 4 * SECOND);
+  const [setup, commands, network, process, faulty, memory, clientBehaviours, losses] = [
+    1, 2, 3, 4, 5, 6, 7, 8,
+  ].map((concern) => random.fork(concern));
+  const troubleMicros = 4 * SECOND + pick(setup).below(TROUBLE_MAX - 4 * SECOND);
   const context = { ...options, maxFaulty: majorities(kind, n, slow).faulty, troubleMicros };
   const home = pick(commands);
   const homes = Array.from({ length: 1 + home.below(2 * n) }, () => home.below(n));
@@ -27,12 +27,12 @@ export function drawPlan(options: DrawOptions): Plan {
   const decisions: Decision[] = [
     ...wrong,
     ...drawLosses({ ...context, random: pick(losses) }, wrong),
-    ...drawRogues({ ...context, random: pick(rogues) }),
+    ...drawByzantineClients({ ...context, random: pick(clientBehaviours) }),
     ...drawProcess({ ...context, random: pick(process) }),
     ...drawNetwork({ ...context, random: pick(network) }),
     ...drawCommands({ ...context, random: pick(commands) }, homes.length),
   ];
-  const shape = drawShape(pick(stage));
+  const shape = drawShape(pick(setup));
   const parameters = {
     ...shape.parameters,
     ...drawClientTable(random.fork(9), homes.length),
@@ -90,14 +90,14 @@ function drawClientTable(random: Random, clients: number): Partial<Parameters> {
 
 /** Chance that a seed has Byzantine clients. */
 const ON = 0.35;
-const ROGUES_MAX = 3;
+const BYZANTINE_CLIENTS_MAX = 3;
 
-function drawRogues({ random, n, rogues, troubleMicros }: DrawContext): Decision[] {
-  if (!random.chance(ON) || rogues.length === 0) return [];
-  return Array.from({ length: 1 + random.below(ROGUES_MAX) }, () => ({
+function drawByzantineClients({ random, n, clientBehaviours, troubleMicros }: DrawContext): Decision[] {
+  if (!random.chance(ON) || clientBehaviours.length === 0) return [];
+  return Array.from({ length: 1 + random.below(BYZANTINE_CLIENTS_MAX) }, () => ({
     kind: "rogue",
     home: random.below(n),
-    behaviour: rogues[random.below(rogues.length)] ?? "",
+    behaviour: clientBehaviours[random.below(clientBehaviours.length)] ?? "",
     from: random.below(troubleMicros),
     seed: random.next(),
   }));

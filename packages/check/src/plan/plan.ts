@@ -6,7 +6,7 @@ import type { Decision } from "./decisions.ts";
 
 /**
  * One run, as data: what it does follows from the plan alone, on whatever machine. Everything that can be left out to find
- * out whether it matters is a decision; the rest is the stage on which they play.
+ * out whether it matters is a decision; the rest is the setup in which they play.
  */
 export interface Plan {
   /** Name of the protocol, for people: the runner is given the protocol itself. */
@@ -41,7 +41,7 @@ export interface DrawOptions {
   /** Behaviours to choose from for replicas that are to be Byzantine; none if empty. */
   readonly behaviours: readonly string[];
   /** Behaviours to choose from for Byzantine clients; none if empty. */
-  readonly rogues: readonly string[];
+  readonly clientBehaviours: readonly string[];
   /** Whether replicas may die for good, or lose their disk: the protocol has what it takes to go on. */
   readonly permanent: boolean;
 }

@@ -2,11 +2,11 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Harness } from "../harness/harness.ts";
+import { strangers } from "../harness/standing.ts";
 import { hex } from "../oracles/read-bytes.ts";
 import { type OracleName, Violation } from "../oracles/violation.ts";
 import { encodeKeyed } from "../plan/operations.ts";
-import type { Stage } from "../stage/stage.ts";
-import { strangers } from "../stage/standing.ts";
 
 /** How long virtual time runs between two looks at whether the cluster has recovered. */
 const LOOK_MICROS: Micros = 100_000;
@@ -16,14 +16,14 @@ const SETTLE_MICROS: Micros = 2_000_000;
 const REST_MICROS: Micros = 3_000_000;
 
 /** Ends the trouble: the network is whole, and every correct replica is up. Faulty ones stay as they are. */
-export function heal(stage: Stage): void {
-  const { world, faulty } = stage;
+export function heal(harness: Harness): void {
+  const { world, faulty } = harness;
   world.network.meddle(null);
   for (const { self, disk } of world.hosts) {
     if (faulty.has(self)) continue;
     disk.resume();
-    stage.resume(self);
-    stage.restart(self);
+    harness.resume(self);
+    harness.restart(self);
   }
 }
 
@@ -32,38 +32,40 @@ export function heal(stage: Stage): void {
  * once others are silent; and then all correct replicas come to the same state. Then there is nothing left to do, and `onRest` is
  * told so.
  */
-export function recover(stage: Stage, onRest: () => void): void {
-  const { plan, parameters, faults, world } = stage;
-  const { faulty } = stage.majorities;
+export function recover(harness: Harness, onRest: () => void): void {
+  const { plan, parameters, faults, world } = harness;
+  const { faulty } = harness.majorities;
   const { retryMicros, latency } = plan;
   const latencyMax =
     latency.max + plan.delays.diskMicros + plan.delays.certifyMicros + plan.delays.combineMicros;
   const bound = livenessBound({ parameters, n: faults.n, faulty, retryMicros, latencyMax });
-  demandAnswers(stage, bound, "L1 liveness");
-  for (const rogue of stage.rogues) rogue.stop();
-  if (!waitFor(stage, bound, () => strangers(stage).length === 0)) {
-    const out = strangers(stage).join(", ");
-    throw new Violation("L10 re-admission", `${out} will never vote again: ${describe(stage)}`);
+  demandAnswers(harness, bound, "L1 liveness");
+  for (const attacker of harness.byzantineClients) attacker.stop();
+  if (!waitFor(harness, bound, () => strangers(harness).length === 0)) {
+    const out = strangers(harness).join(", ");
+    throw new Violation("L10 re-admission", `${out} will never vote again: ${describe(harness)}`);
   }
-  const stopped = needReadmitted(stage);
-  if (stopped !== null) demandAnswers(stage, bound, "L10 re-admission");
-  for (const self of stopped ?? []) stage.restart(self);
-  if (!waitFor(stage, bound, () => new Set(correct(stage).map((self) => stateOf(stage, self))).size === 1)) {
-    throw new Violation("L2 convergence", `correct replicas differ for ever: ${describe(stage)}`);
+  const stopped = needReadmitted(harness);
+  if (stopped !== null) demandAnswers(harness, bound, "L10 re-admission");
+  for (const self of stopped ?? []) harness.restart(self);
+  if (
+    !waitFor(harness, bound, () => new Set(correct(harness).map((self) => stateOf(harness, self))).size === 1)
+  ) {
+    throw new Violation("L2 convergence", `correct replicas differ for ever: ${describe(harness)}`);
   }
   world.run(SETTLE_MICROS);
   onRest();
   world.run(REST_MICROS);
 }
 
-function demandAnswers(stage: Stage, bound: Micros, oracle: OracleName): void {
-  const open = (): number => stage.clients.reduce((sum, { outstanding }) => sum + outstanding, 0);
-  if (waitFor(stage, bound, () => open() === 0)) return;
+function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): void {
+  const open = (): number => harness.clients.reduce((sum, { outstanding }) => sum + outstanding, 0);
+  if (waitFor(harness, bound, () => open() === 0)) return;
   const seconds = (bound / 1_000_000).toFixed(0);
-  throw new Violation(oracle, `${open()} requests not answered within ${seconds} s: ${describe(stage)}`);
+  throw new Violation(oracle, `${open()} requests not answered within ${seconds} s: ${describe(harness)}`);
 }
 
-function waitFor({ world }: Stage, bound: Micros, isDone: () => boolean): boolean {
+function waitFor({ world }: Harness, bound: Micros, isDone: () => boolean): boolean {
   const end = world.engine.now + bound;
   while (!isDone()) {
     if (world.engine.now >= end) return false;
@@ -72,30 +74,31 @@ function waitFor({ world }: Stage, bound: Micros, isDone: () => boolean): boolea
   return true;
 }
 
-function correct({ faulty, faults }: Stage): ReplicaId[] {
+function correct({ faulty, faults }: Harness): ReplicaId[] {
   return Array.from({ length: faults.n }, (_, self) => self).filter((self) => !faulty.has(self));
 }
 
 /** Where a replica is, and the digest of its service's state. */
-function stateOf(stage: Stage, self: ReplicaId): string {
-  const { state } = stage.service(self);
+function stateOf(harness: Harness, self: ReplicaId): string {
+  const { state } = harness.service(self);
   try {
     const pages = Array.from({ length: state.pageCount }, (_, page) => digestOf(state.page(page)));
-    return `${stage.replica(self).status().executed} ${hex(digestOf(Buffer.from(pages.join(""), "latin1")))}`;
+    return `${harness.replica(self).status().executed} ${hex(digestOf(Buffer.from(pages.join(""), "latin1")))}`;
   } catch (error) {
     // A crash loses the nodes of a state that was fetched and not saved yet. The replica has a state again after its restart.
-    if (error instanceof DamagedStateError && !stage.world.host(self).alive) return `replica ${self} is down`;
+    if (error instanceof DamagedStateError && !harness.world.host(self).alive)
+      return `replica ${self} is down`;
     throw error;
   }
 }
 
-function describe(stage: Stage): string {
-  return correct(stage)
+function describe(harness: Harness): string {
+  return correct(harness)
     .map((self) => {
-      const { instances, admittedWith, configuration } = stage.status(self);
+      const { instances, admittedWith, configuration } = harness.status(self);
       const views = instances.map(({ view, decided, known }) => `v${view} ${decided}/${known}`).join(", ");
-      const own = stage.lost(self) === 0 ? "" : ` own ${admittedWith} of ${configuration}`;
-      return `replica ${self} at ${stateOf(stage, self)}${own} [${views}]`;
+      const own = harness.lost(self) === 0 ? "" : ` own ${admittedWith} of ${configuration}`;
+      return `replica ${self} at ${stateOf(harness, self)}${own} [${views}]`;
     })
     .join("; ");
 }
@@ -104,14 +107,14 @@ function describe(stage: Stage): string {
  * Makes those that were admitted again needed: as many others are stopped as may still be faulty, so that all who are left make up
  * a quorum only together, and every client asks for something. Null if nobody was admitted again; else who was stopped.
  */
-function needReadmitted(stage: Stage): readonly ReplicaId[] | null {
-  const { faults, faulty, clients, majorities } = stage;
+function needReadmitted(harness: Harness): readonly ReplicaId[] | null {
+  const { faults, faulty, clients, majorities } = harness;
   const { n } = faults;
   const correct = Array.from({ length: n }, (_, self) => self).filter((self) => !faulty.has(self));
-  if (correct.every((self) => stage.lost(self) === 0)) return null;
+  if (correct.every((self) => harness.lost(self) === 0)) return null;
   const count = majorities.faulty - faulty.size;
-  const stopped = correct.filter((self) => stage.lost(self) === 0).slice(0, count);
-  for (const self of stopped) stage.crash(self);
+  const stopped = correct.filter((self) => harness.lost(self) === 0).slice(0, count);
+  for (const self of stopped) harness.crash(self);
   for (const client of clients) client.submit([encodeKeyed({ type: "get", key: 0 })]);
   return stopped;
 }

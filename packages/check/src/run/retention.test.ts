@@ -5,8 +5,8 @@ import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { expect, test, vi } from "vitest";
 import { planOf } from "../campaign/subject.ts";
+import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
-import type { Stage } from "../stage/stage.ts";
 import { run } from "./run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -28,12 +28,12 @@ async function flood(name: string, seed: number): Promise<{ received: number; ke
   ];
   const received: WeakRef<object>[] = [];
   // It lives on: what its replicas hold must be found.
-  const stages: Stage[] = [];
+  const harnesses: Harness[] = [];
   const { finding } = run({
     plan: { ...plan, overTheWire: true, decisions },
     protocol,
-    watchers(stage) {
-      stages.push(stage);
+    watchers(harness) {
+      harnesses.push(harness);
       const stepping = (replica: number, cause: { type: string; from?: number; message?: object }): void => {
         if (replica !== 3 && cause.from === 3 && cause.message !== undefined) {
           received.push(new WeakRef(cause.message));
@@ -47,7 +47,7 @@ async function flood(name: string, seed: number): Promise<{ received: number; ke
   await setImmediate();
   collectGarbage();
   const kept = received.filter((reference) => reference.deref() !== undefined).length;
-  const { orderWindow } = present(stages[0], "a stage").parameters;
+  const { orderWindow } = present(harnesses[0], "a harness").parameters;
   const most = (n - 1) * orderWindow * KEPT_PER_SLOT;
   return { received: received.length, kept, most };
 }

@@ -5,18 +5,18 @@ import type { Message } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
-import { applyRogueClients, applyWorkload } from "../faults/clients.ts";
+import { applyByzantineClients, applyWorkload } from "../faults/clients.ts";
 import { applyMemoryFaults } from "../faults/memory-faults.ts";
 import { applyNetworkFaults } from "../faults/network-faults.ts";
 import { applyClockFaults, applyProcessFaults } from "../faults/process-faults.ts";
 import { applySubsystemLosses } from "../faults/subsystem-losses.ts";
+import { Harness } from "../harness/harness.ts";
+import type { Observer } from "../harness/observer.ts";
 import { checkClients } from "../oracles/client-history.ts";
 import { type Oracles, setUpOracles } from "../oracles/oracles.ts";
 import { demand, type OracleName, Violation } from "../oracles/violation.ts";
 import { type Decision, faultyIn, type NetworkDecision, untrustedIn } from "../plan/decisions.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Observer } from "../stage/observer.ts";
-import { Stage } from "../stage/stage.ts";
 import { heal, recover } from "./recovery.ts";
 import { Tally } from "./tally.ts";
 
@@ -53,50 +53,50 @@ export interface RunOptions {
   readonly plan: Plan;
   readonly protocol: Protocol;
   /** Who else is to watch; none if absent. */
-  readonly watchers?: (stage: Stage) => readonly Observer[];
+  readonly watchers?: (harness: Harness) => readonly Observer[];
 }
 
 /** Plays a plan to its end, or to the first violation. */
 export function run({ plan, protocol, watchers }: RunOptions): RunResult {
   const tally = new Tally();
-  const stage = new Stage({ plan, protocol, faulty: faultyIn(plan.decisions) });
-  const oracles = setUpOracles(stage);
+  const harness = new Harness({ plan, protocol, faulty: faultyIn(plan.decisions) });
+  const oracles = setUpOracles(harness);
   const counting: Observer = {
     sent: () => tally.add("messages"),
     transferred: () => tally.add("state transfers"),
   };
-  stage.watch([...oracles.observers, counting, ...(watchers?.(stage) ?? [])]);
-  const { finding, sighting } = findingOf(stage, () => {
-    if (plan.overTheWire) sendBytes(stage);
-    stage.start();
-    applyFaults(stage, tally);
-    stage.world.engine.run(plan.troubleMicros);
-    heal(stage);
-    recover(stage, () => oracles.amplification.rest());
-    checkClients(stage, oracles.model);
+  harness.watch([...oracles.observers, counting, ...(watchers?.(harness) ?? [])]);
+  const { finding, sighting } = findingOf(harness, () => {
+    if (plan.overTheWire) sendBytes(harness);
+    harness.start();
+    applyFaults(harness, tally);
+    harness.world.engine.run(plan.troubleMicros);
+    heal(harness);
+    recover(harness, () => oracles.amplification.rest());
+    checkClients(harness, oracles.model);
   });
-  count(stage, oracles, tally);
+  count(harness, oracles, tally);
   if (sighting !== null) tally.add("broken subsystems seen");
-  return { finding, sighting, tally, traceHash: stage.world.trace.hash };
+  return { finding, sighting, tally, traceHash: harness.world.trace.hash };
 }
 
-function applyFaults(stage: Stage, tally: Tally): void {
-  const { decisions } = stage.plan;
+function applyFaults(harness: Harness, tally: Tally): void {
+  const { decisions } = harness.plan;
   const network = decisions.filter((decision): decision is NetworkDecision =>
     NETWORK.includes(decision.kind),
   );
-  applyByzantine(stage, decisions, tally);
-  applyClockFaults(stage, decisions, tally);
-  applyProcessFaults(stage, decisions, tally);
-  applyMemoryFaults(stage, decisions, tally);
-  applySubsystemLosses(stage, decisions, tally);
-  applyRogueClients(stage, decisions, tally);
-  applyNetworkFaults(stage, network, tally);
-  applyWorkload(stage, decisions);
+  applyByzantine(harness, decisions, tally);
+  applyClockFaults(harness, decisions, tally);
+  applyProcessFaults(harness, decisions, tally);
+  applyMemoryFaults(harness, decisions, tally);
+  applySubsystemLosses(harness, decisions, tally);
+  applyByzantineClients(harness, decisions, tally);
+  applyNetworkFaults(harness, network, tally);
+  applyWorkload(harness, decisions);
 }
 
-function findingOf(stage: Stage, play: () => void): Pick<RunResult, "finding" | "sighting"> {
-  const { engine } = stage.world;
+function findingOf(harness: Harness, play: () => void): Pick<RunResult, "finding" | "sighting"> {
+  const { engine } = harness.world;
   try {
     play();
     return { finding: null, sighting: null };
@@ -107,16 +107,16 @@ function findingOf(stage: Stage, play: () => void): Pick<RunResult, "finding" | 
       return { finding: { oracle: "no crash", message: text, ...at }, sighting: null };
     }
     const seen = { oracle: error.oracle, message: error.message, ...at };
-    return isForeseen(stage, error) ? { finding: null, sighting: seen } : { finding: seen, sighting: null };
+    return isForeseen(harness, error) ? { finding: null, sighting: seen } : { finding: seen, sighting: null };
   }
 }
 
 /** Hybrid protocols rely on trusted subsystems. One that the plan breaks under its owner may only be seen at it. */
-function isForeseen({ plan, faults }: Stage, { untrusted }: Violation): boolean {
+function isForeseen({ plan, faults }: Harness, { untrusted }: Violation): boolean {
   return untrusted !== null && faults.kind === "hybrid" && untrustedIn(plan.decisions).has(untrusted);
 }
 
-function count({ world, clients }: Stage, { model, votes, views, members }: Oracles, tally: Tally): void {
+function count({ world, clients }: Harness, { model, votes, views, members }: Oracles, tally: Tally): void {
   tally.add("events", world.engine.happened);
   tally.add("executed requests", model.executed);
   tally.add("certified slots", votes.certifiedSlots);
@@ -134,7 +134,7 @@ function count({ world, clients }: Stage, { model, votes, views, members }: Orac
  * Sends what replicas send each other as bytes, so that every receiver has a message of its own: what one of them has noted in
  * it no other knows. W1: whatever a correct replica sends has bytes, and they say what it meant.
  */
-function sendBytes({ world, faults, faulty }: Stage): void {
+function sendBytes({ world, faults, faulty }: Harness): void {
   const { n } = faults;
   world.network.transcribe((parcel) => {
     if (parcel.from >= n || parcel.to >= n) return parcel;

@@ -144,8 +144,8 @@ function checkExisting(directory: string, { replicas, protocol, slow, http, orig
   const has = [all.length, runs, parameters.slowReplicas, all[0]?.http?.port] as const;
   const asked = [replicas, protocol, slow, http] as const;
   for (const [index, name] of ["--replicas", "--protocol", "--slow", "--http"].entries()) {
-    const [wish, fact] = [asked[index], has[index]];
-    if (wish === undefined || wish === fact) continue;
+    const [wanted, fact] = [asked[index], has[index]];
+    if (wanted === undefined || wanted === fact) continue;
     throw new UsageError(
       `the cluster in ${directory} was made with ${name} ${fact}: leave ${name} out, or take a new --dir`,
     );

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 
@@ -13,7 +13,7 @@ export function clientSeeds(name: string, count: number, n: number): Uint8Array[
     for (let attempt = 0; ; attempt += 1) {
       const text = JSON.stringify(["destiny client", name, index, attempt]);
       const seed = Uint8Array.from(createHash("sha256").update(text).digest());
-      if (homeOf(toDigest(publicKeyFromSeed(seed)), n) === index % n) return seed;
+      if (defaultCoordinatorOf(toDigest(publicKeyFromSeed(seed)), n) === index % n) return seed;
     }
   });
 }

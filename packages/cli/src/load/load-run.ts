@@ -23,7 +23,7 @@ export interface LoadPlan {
 
 /** How long a client waits for one request before it counts an error. */
 const DEADLINE_MILLIS = 30_000;
-/** From the wish that a generator stops to the end of its patience. */
+/** How long a generator may take to stop after it was asked to. */
 const STOP_MILLIS: number = DEADLINE_MILLIS + 5_000;
 
 /** Load from processes of its own, so that clients and the one that counts do not slow each other down. */

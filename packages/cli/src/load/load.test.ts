@@ -1,4 +1,4 @@
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { expect, test } from "vitest";
@@ -10,7 +10,7 @@ test.each([3, 5, 7])(
   "of %i replicas each coordinates as many clients as the others, give or take one",
   (n) => {
     const homes = clientSeeds("test", 2 * n + 1, n).map((seed) =>
-      homeOf(toDigest(openEd25519().publicKeyFromSeed(seed)), n),
+      defaultCoordinatorOf(toDigest(openEd25519().publicKeyFromSeed(seed)), n),
     );
     expect(homes).toEqual(Array.from({ length: 2 * n + 1 }, (_, index) => index % n));
   },

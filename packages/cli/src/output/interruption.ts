@@ -6,7 +6,7 @@ import { EXIT, Failure } from "./failure.ts";
 let shared: AbortController | undefined;
 
 /**
- * Aborted by the first Ctrl-C, or another polite wish for the end, with a {@link Failure} as its reason; the second ends this
+ * Aborted by the first Ctrl-C, or another signal to stop, with a {@link Failure} as its reason; the second ends this
  * process and its children at once.
  */
 export function interruption(): AbortSignal {

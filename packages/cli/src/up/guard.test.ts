@@ -2,13 +2,13 @@ import { HttpError } from "@destiny/node/gateway/http-error";
 import { expect, test } from "vitest";
 import { guard } from "./guard.ts";
 
-const door = { port: 8080, key: "secret" };
+const server = { port: 8080, key: "secret" };
 const host = "127.0.0.1:8080";
 
 /** The status that a request is refused with, or 200. */
 function judged(method: string, headers: Record<string, string>): number {
   try {
-    guard({ method, headers }, door);
+    guard({ method, headers }, server);
     return 200;
   } catch (error) {
     return error instanceof HttpError ? error.status : 500;

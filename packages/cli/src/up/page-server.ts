@@ -156,9 +156,9 @@ export class PageServer {
     }
   }
 
-  async #switchTraffic(wish: string): Promise<Answer> {
-    if (wish === "start") this.#traffic.start(await this.#connect());
-    else if (wish === "stop") this.#traffic.stop();
+  async #switchTraffic(action: string): Promise<Answer> {
+    if (action === "start") this.#traffic.start(await this.#connect());
+    else if (action === "stop") this.#traffic.stop();
     else throw new HttpError(404, "no-such-path", "There are /traffic/start and /traffic/stop.");
     return DONE;
   }

@@ -24,13 +24,13 @@ class Pair {
     this.ring.advance(start);
   }
 
-  claim(seq: number): void {
+  obtain(seq: number): void {
     if (!this.ring.contains(seq)) {
-      expect(() => this.ring.claim(seq)).toThrow(InvariantViolation);
+      expect(() => this.ring.obtain(seq)).toThrow(InvariantViolation);
       return;
     }
     const before = this.made;
-    const slot = this.ring.claim(seq);
+    const slot = this.ring.obtain(seq);
     expect(this.made - before).toBe(this.twin.has(seq) ? 0 : 1);
     if (this.twin.has(seq)) expect(slot).toBe(this.twin.get(seq));
     this.twin.set(seq, slot);
@@ -66,7 +66,7 @@ test("holds what a map would hold, also far beyond 32 bits", () => {
       const pair = new Pair(size, from);
       for (const { advance, by } of steps) {
         if (advance) pair.advance(Math.max(0, pair.low + (by >> 2)));
-        else pair.claim(Math.max(0, pair.low + by));
+        else pair.obtain(Math.max(0, pair.low + by));
         pair.check(size);
       }
     }),
@@ -77,7 +77,7 @@ test("holds what a map would hold, also far beyond 32 bits", () => {
 test("every slot of a full window has its place", () => {
   for (const window of [1, 8, 100, 256]) {
     const pair = new Pair(window, 12_345);
-    for (let seq = 12_345 + window; seq > 12_345; seq -= 1) pair.claim(seq);
+    for (let seq = 12_345 + window; seq > 12_345; seq -= 1) pair.obtain(seq);
     pair.check(window);
     pair.advance(12_345 + window / 2);
     pair.check(window);

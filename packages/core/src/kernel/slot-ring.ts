@@ -56,7 +56,7 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   }
 
   /** Returns the slot, and creates it if necessary. `seq` must lie between the watermarks. */
-  claim(seq: SequenceNumber): Slot {
+  obtain(seq: SequenceNumber): Slot {
     invariant(this.contains(seq), "a slot between the watermarks");
     while (seq - this.#low > this.#slots.length) this.#grow();
     const index = seq & (this.#slots.length - 1);

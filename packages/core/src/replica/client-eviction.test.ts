@@ -8,7 +8,7 @@ import { decodeReplicaMessage, encodeReplicaMessage } from "../wire/client-proto
 import { AssignRequest } from "../wire/messages.ts";
 import { RefusalCode } from "../wire/reply.ts";
 import { Request } from "../wire/request.ts";
-import { ClientTable, homeOf } from "./client-table.ts";
+import { ClientTable, defaultCoordinatorOf } from "./client-table.ts";
 import { Executor } from "./executor.ts";
 import { Membership } from "./membership.ts";
 import { ClientPart, findPart } from "./tree-parts.ts";
@@ -38,7 +38,7 @@ class Stage {
     this.part = new ClientPart(this.table, entries as Entries);
     this.executor = new Executor({
       ...{ self: 0, n: N, partitioned: false, replies: "plain", hash: digestOf },
-      admission: { type: "anyone", clientsMax },
+      clientPolicy: { type: "anyone", clientsMax },
       parameters: { featureLevel },
       service: new KeyValue(),
       clients: this.table,
@@ -59,7 +59,7 @@ class Stage {
 
   /** Whether the client's assignment to a replica other than its first coordinator executes. */
   assign(client: number, nonce: number): boolean {
-    const coordinator = (homeOf(keyOf(client), N) + 1) % N;
+    const coordinator = (defaultCoordinatorOf(keyOf(client), N) + 1) % N;
     const request = new AssignRequest({
       client: keyOf(client),
       coordinator,

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { DecodeError } from "../wire/reader.ts";
-import { ClientTable, homeOf } from "./client-table.ts";
+import { ClientTable, defaultCoordinatorOf } from "./client-table.ts";
 import type { KeptReply } from "./kept-replies.ts";
 
-const client = (first: number, home = 0): string =>
-  `${String.fromCharCode(first)}${"c".repeat(28)}${String.fromCharCode(0, home)}c`;
+const client = (first: number, coordinator = 0): string =>
+  `${String.fromCharCode(first)}${"c".repeat(28)}${String.fromCharCode(0, coordinator)}c`;
 
 function reply(timestamp: number, bytes = 10): KeptReply {
   const place = { seq: 3, entry: 1, index: 0, count: 1, path: ["p".repeat(32)] };
@@ -19,7 +19,7 @@ test("a client that was never seen has executed nothing and belongs to the repli
   expect(table.has(client(1))).toBe(false);
   expect(table.last(client(1))).toBe(0);
   expect(table.coordinator(client(1, 3))).toBe(3);
-  expect(homeOf(client(1, 8), 5)).toBe(3);
+  expect(defaultCoordinatorOf(client(1, 8), 5)).toBe(3);
 });
 
 test("the last executed timestamp and the newest replies are remembered, older ones forgotten", () => {

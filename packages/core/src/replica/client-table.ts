@@ -78,7 +78,7 @@ export class ClientTable implements PagedState {
 
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
   coordinator(client: Digest): ReplicaId {
-    return this.#find(client)?.coordinator ?? homeOf(client, this.#n);
+    return this.#find(client)?.coordinator ?? defaultCoordinatorOf(client, this.#n);
   }
 
   nonce(client: Digest): number {
@@ -117,7 +117,9 @@ export class ClientTable implements PagedState {
       }
     }
     const { evicted, floor, advised } = chooseEviction(clients, timestamps, clientsMax);
-    const moved = evicted.filter((client) => this.coordinator(client) !== homeOf(client, this.#n));
+    const moved = evicted.filter(
+      (client) => this.coordinator(client) !== defaultCoordinatorOf(client, this.#n),
+    );
     for (const client of evicted) this.#remove(client);
     this.#floor = Math.max(this.#floor, floor);
     this.#advised = Math.max(this.#advised, advised);
@@ -126,14 +128,14 @@ export class ClientTable implements PagedState {
   }
 
   #remove(client: Digest): void {
-    for (const reply of this.#claim(client).replies) this.#kept.forget(reply);
+    for (const reply of this.#recordFor(client).replies) this.#kept.forget(reply);
     this.#pages[pageOf(client)]?.delete(client);
     this.#size -= 1;
   }
 
   /** A request has executed. */
   record(client: Digest, reply: KeptReply): void {
-    const record = this.#claim(client);
+    const record = this.#recordFor(client);
     invariant(reply.timestamp > record.last, "a client's requests execute in the order of their timestamps");
     record.last = reply.timestamp;
     record.replies.push(reply);
@@ -155,7 +157,7 @@ export class ClientTable implements PagedState {
   #forgetOldest(): void {
     for (let oldest = this.#kept.takeExcess(); oldest !== null; oldest = this.#kept.takeExcess()) {
       const { client, reply } = oldest;
-      const record = this.#claim(client);
+      const record = this.#recordFor(client);
       invariant(record.replies[0] === reply, "the oldest of all replies is its client's oldest");
       record.replies.shift();
       record.bytes -= resultBytes(reply);
@@ -166,7 +168,7 @@ export class ClientTable implements PagedState {
   assign(client: Digest, coordinator: ReplicaId, nonce: number): boolean {
     if (nonce <= this.nonce(client)) return false;
     if (nonce <= this.#floor) return false;
-    const record = this.#claim(client);
+    const record = this.#recordFor(client);
     record.coordinator = coordinator;
     record.nonce = nonce;
     return true;
@@ -258,7 +260,7 @@ export class ClientTable implements PagedState {
     return this.#pages[pageOf(client)]?.get(client);
   }
 
-  #claim(client: Digest): ClientRecord {
+  #recordFor(client: Digest): ClientRecord {
     const index = pageOf(client);
     this.#dirty.add(index);
     this.#changed.add(client);
@@ -272,7 +274,7 @@ export class ClientTable implements PagedState {
 }
 
 /** Default coordinator of a client, derived from its key. Keys are close enough to uniformly distributed. */
-export function homeOf(client: Digest, n: number): ReplicaId {
+export function defaultCoordinatorOf(client: Digest, n: number): ReplicaId {
   // Uses bytes near the end of the key, because the first byte selects the page.
   return (client.charCodeAt(29) * 256 + client.charCodeAt(30)) % n;
 }

@@ -9,14 +9,15 @@ import { decodeOutcome, OutcomeCode, type ProvenReply, rootOfReply } from "../wi
 import { Request } from "../wire/request.ts";
 import { Value } from "../wire/value.ts";
 import { ClientTable } from "./client-table.ts";
-import { type Admission, Executor } from "./executor.ts";
+import { type ClientPolicy, Executor } from "./executor.ts";
 import { Membership } from "./membership.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
 const N = 3;
 /** A client whose first coordinator is this. */
-const client = (name: string, home = 0): string => name.repeat(29) + String.fromCharCode(0, home) + name;
+const client = (name: string, defaultCoordinator = 0): string =>
+  name.repeat(29) + String.fromCharCode(0, defaultCoordinator) + name;
 
 const large = new Uint8Array(LIMITS.resultBytesMax);
 const COMMAND = 0;
@@ -29,8 +30,10 @@ class Stage {
   readonly executor: Executor;
   #seq = 0;
 
-  constructor(options: { admission?: Admission; partitioned?: boolean; explainsFailures?: boolean } = {}) {
-    const { admission = { type: "anyone", clientsMax: 100 }, partitioned = true } = options;
+  constructor(
+    options: { clientPolicy?: ClientPolicy; partitioned?: boolean; explainsFailures?: boolean } = {},
+  ) {
+    const { clientPolicy = { type: "anyone", clientsMax: 100 }, partitioned = true } = options;
     const state = { pageCount: 0, takeDirty: () => [], page: () => new Uint8Array(0), load: () => {} };
     const service: Service = {
       state,
@@ -53,7 +56,7 @@ class Stage {
       self: 0,
       n: N,
       partitioned,
-      admission,
+      clientPolicy,
       hash: digestOf,
       service,
       explainsFailures: options.explainsFailures,
@@ -151,13 +154,13 @@ test("a signature that nobody looked at is our own fault: another replica might 
 });
 
 test("who is not admitted has no effect", () => {
-  const stage = new Stage({ admission: { type: "list", clients: new Set([a]) } });
+  const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) } });
   stage.run(0, request(client("b"), 1, [COMMAND, 1]), request(a, 1, [COMMAND, 2]));
   expect(stage.asked).toEqual(["apply 2"]);
 });
 
 test("where anyone may submit, newcomers have none while the client table is full", () => {
-  const stage = new Stage({ admission: { type: "anyone", clientsMax: 1 } });
+  const stage = new Stage({ clientPolicy: { type: "anyone", clientsMax: 1 } });
   stage.run(0, request(a, 1, [COMMAND, 1]));
   stage.run(0, request(client("b"), 1, [COMMAND, 2]));
   stage.run(0, request(a, 2, [COMMAND, 3]));
@@ -189,7 +192,7 @@ test("an entry without effect has nothing to prove: a no-op, an empty batch, byt
 });
 
 test("an assignment counts if it is signed, newer, to a replica that there is, and from a client that is admitted", () => {
-  const stage = new Stage({ admission: { type: "list", clients: new Set([a]) } });
+  const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) } });
   const assign = (of: string, coordinator: number, nonce: number, valid = true): boolean => {
     const made = new AssignRequest({ client: of, coordinator, nonce, signature: new Uint8Array(64) });
     made.valid = valid;

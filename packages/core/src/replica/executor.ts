@@ -20,7 +20,7 @@ import type { KeptReply } from "./kept-replies.ts";
 import type { Membership } from "./membership.ts";
 
 /** The policy for which clients may submit requests, as set in the genesis. */
-export type Admission =
+export type ClientPolicy =
   | { readonly type: "anyone"; readonly clientsMax: number }
   | { readonly type: "list"; readonly clients: ReadonlySet<Digest> };
 
@@ -36,7 +36,7 @@ export interface ExecutorOptions {
   readonly n: number;
   /** Commands count only when their client's coordinator proposed them. */
   readonly partitioned: boolean;
-  readonly admission: Admission;
+  readonly clientPolicy: ClientPolicy;
   readonly replies: ReplyStyle;
   readonly hash: Hash;
   readonly service: Service;
@@ -89,9 +89,9 @@ export class Executor {
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
-    const { admission, parameters = {} } = options;
-    const evicts = admission.type === "anyone" && hasFeature(parameters, "clientEviction");
-    this.#evictsAbove = evicts ? admission.clientsMax : null;
+    const { clientPolicy, parameters = {} } = options;
+    const evicts = clientPolicy.type === "anyone" && hasFeature(parameters, "clientEviction");
+    this.#evictsAbove = evicts ? clientPolicy.clientsMax : null;
   }
 
   get commands(): number {
@@ -100,7 +100,7 @@ export class Executor {
 
   /** Whether anyone may submit, as long as the client table has room. */
   get anyone(): boolean {
-    return this.#options.admission.type === "anyone";
+    return this.#options.clientPolicy.type === "anyone";
   }
 
   /** Null if nothing in the entry had an effect: then there is nothing to prove. */
@@ -195,9 +195,9 @@ export class Executor {
 
   /** Whether the client may submit, as the state stands. */
   admits(client: Digest): boolean {
-    const { admission, clients } = this.#options;
-    if (admission.type === "list") return admission.clients.has(client);
-    return this.#evictsAbove !== null || clients.has(client) || clients.size < admission.clientsMax;
+    const { clientPolicy, clients } = this.#options;
+    if (clientPolicy.type === "list") return clientPolicy.clients.has(client);
+    return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
   }
 
   #evict(): void {

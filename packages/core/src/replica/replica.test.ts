@@ -24,8 +24,8 @@ const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
 const N = 3;
 const SELF = 1;
-const clientOf = (name: string, home = SELF): Digest =>
-  `${name.repeat(29)}${String.fromCharCode(0, home)}${name}`;
+const clientOf = (name: string, defaultCoordinator = SELF): Digest =>
+  `${name.repeat(29)}${String.fromCharCode(0, defaultCoordinator)}${name}`;
 
 /** Executes what is submitted at once, and takes a checkpoint at every message of a peer. */
 class InstantOrderer implements Orderer {
@@ -121,7 +121,7 @@ class Stage {
       faults: FaultModel.hybrid(N),
       ordering,
       parameters: defaultParameters(N, { pipeline, featureLevel }),
-      admission: { type: "anyone", clientsMax },
+      clientPolicy: { type: "anyone", clientsMax },
       service,
       hash: digestOf,
       outbox: { push: (effect) => void this.effects.push(effect) },

@@ -1,6 +1,6 @@
+import { BatchPacer } from "../effects/batch-pacer.ts";
 import type { Effect, Job, JobResult, LogRecord } from "../effects/effects.ts";
 import { Jobs } from "../effects/jobs.ts";
-import { Pacer } from "../effects/pacer.ts";
 import { type Outbox, Port } from "../effects/port.ts";
 import type { Configuration } from "../kernel/configurations.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
@@ -34,17 +34,17 @@ import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
 import type { Hash, Value } from "../wire/value.ts";
-import { ClientDesk } from "./client-desk.ts";
+import { Checkpointer, type RestoredCheckpoint } from "./checkpointer.ts";
 import { ClientTable } from "./client-table.ts";
 import { ExecutionProofs } from "./execution-proofs.ts";
-import { type Admission, Executor, type ExecutorOptions, type ReplyStyle } from "./executor.ts";
+import { type ClientPolicy, Executor, type ExecutorOptions, type ReplyStyle } from "./executor.ts";
 import { LogRequests } from "./log-requests.ts";
 import { type Identities, Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
-import { dispatchRoot, type RootDesks, rootChecks } from "./root-messages.ts";
+import { RequestHandler } from "./request-handler.ts";
+import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
 import { Silence } from "./silence.ts";
-import { type RestoredCheckpoint, StateKeeper } from "./state-keeper.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import { type PeerProgress, StatusExchange } from "./status-exchange.ts";
 
@@ -61,7 +61,7 @@ export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures"
   readonly ordering: OrderingProtocol;
   readonly replies: ReplyStyle;
   readonly parameters: Parameters;
-  readonly admission: Admission;
+  readonly clientPolicy: ClientPolicy;
   readonly service: Service;
   readonly hash: Hash;
   readonly outbox: Outbox;
@@ -99,8 +99,8 @@ export interface ReplicaStatus {
 
 /**
  * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
- * request goes from `ClientDesk` into a batch of the `Orderer`, which delivers it to the `Executor`.
- * `ExecutionProofs` certifies the results, `ClientDesk` replies, and `StateKeeper` takes checkpoints.
+ * request goes from `RequestHandler` into a batch of the `Orderer`, which delivers it to the `Executor`.
+ * `ExecutionProofs` certifies the results, `RequestHandler` replies, and `Checkpointer` takes checkpoints.
  */
 export class Replica {
   readonly #options: ReplicaOptions;
@@ -113,13 +113,13 @@ export class Replica {
   readonly #clients: ClientTable;
   readonly #executor: Executor;
   readonly #proofs: ExecutionProofs;
-  readonly #keeper: StateKeeper;
-  readonly #desk: ClientDesk;
+  readonly #checkpointer: Checkpointer;
+  readonly #handler: RequestHandler;
   readonly #status: StatusExchange;
-  readonly #pacer: Pacer;
+  readonly #pacer: BatchPacer;
   readonly #batches: Batches;
   /** The handlers of messages that are addressed to the replica itself and not to an instance. */
-  readonly #desks: RootDesks;
+  readonly #handlers: RootHandlers;
   /** Recovered log records, buffered until `start`, when the newest anchor is known. */
   readonly #recovered: LogRecord[] = [];
   #helpTimerSet = false;
@@ -128,7 +128,7 @@ export class Replica {
   constructor(given: ReplicaOptions) {
     const { self, faults, parameters, hash, service, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
-    const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#keeper.isFetching);
+    const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#checkpointer.isFetching);
     const options = { ...given, outbox };
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
@@ -140,18 +140,18 @@ export class Replica {
     const { partitioned } = this.#orderer.routing;
     const common = { self, faults, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
     this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
-    const evicted = (moved: readonly Digest[]): void => this.#desk.onEvicted(moved);
+    const evicted = (moved: readonly Digest[]): void => this.#handler.onEvicted(moved);
     this.#executor = new Executor({ n: faults.n, partitioned, clients, members, evicted, ...options });
     this.#proofs = new ExecutionProofs({
       // A slot holds a list of references, or one round with an entry for each instance.
       entriesMax: Math.max(parameters.orderEntriesMax, faults.n),
       proven: (proof, answered) => {
         options.observer?.onProven(proof.seq, proof.entry);
-        this.#desk.onProven(proof, answered);
+        this.#handler.onProven(proof, answered);
       },
       ...common,
     });
-    this.#keeper = new StateKeeper({
+    this.#checkpointer = new Checkpointer({
       ...{ parameters, unheard: silence.unheard },
       ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, clients, members },
@@ -162,7 +162,7 @@ export class Replica {
       installed: (seq) => this.#onInstalled(seq),
       ...common,
     });
-    this.#desk = new ClientDesk({
+    this.#handler = new RequestHandler({
       self,
       orderer: this.#orderer,
       port: this.#port,
@@ -172,16 +172,16 @@ export class Replica {
       proofs: this.#proofs,
       reply: (reply) => this.#push({ type: "reply", reply }),
     });
-    this.#pacer = new Pacer(this.#port, BATCH_TIMER, parameters.batchDelay);
-    this.#batches = this.#createBatches(this.#desk);
+    this.#pacer = new BatchPacer(this.#port, BATCH_TIMER, parameters.batchDelay);
+    this.#batches = this.#createBatches(this.#handler);
     this.#status = new StatusExchange({
       orderer: this.#orderer,
-      anchors: this.#keeper.anchors,
+      anchors: this.#checkpointer.anchors,
       silence,
       messages: options.ordering.messages,
       ...common,
     });
-    this.#desks = { proofs: this.#proofs, status: this.#status, desk: this.#desk };
+    this.#handlers = { proofs: this.#proofs, status: this.#status, handler: this.#handler };
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -203,17 +203,17 @@ export class Replica {
       if (this.#orderer.receive(from, instance, message)) this.#pump();
       return;
     }
-    if (this.#keeper.receive(from, message)) return this.#pump();
+    if (this.#checkpointer.receive(from, message)) return this.#pump();
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
     if (message instanceof Status) this.#memory?.onStatus(from);
-    dispatchRoot(from, message, this.#desks);
+    dispatchRoot(from, message, this.#handlers);
     // Shares and proofs of execution cannot enable any other progress.
     if (!(message instanceof ExecSig || message instanceof ExecProof)) this.#pump();
   }
 
   /** Handles a client's request, whose signature the driver has checked. */
   submit(request: Request): void {
-    this.#desk.submit(request);
+    this.#handler.submit(request);
     this.#pump();
   }
 
@@ -240,13 +240,13 @@ export class Replica {
 
   /** Start-up step 1: loads the saved state, if there is one. Throws DecodeError if it is invalid. */
   restore(checkpoint: RestoredCheckpoint): void {
-    this.#keeper.restore(checkpoint);
+    this.#checkpointer.restore(checkpoint);
     this.#proofs.startFrom(checkpoint.seq);
   }
 
   /** Start-up step 2: replays one log record, which was checked like a peer's message. */
   recover(record: LogRecord): void {
-    if (record.message instanceof Anchor) this.#keeper.recover(record.message);
+    if (record.message instanceof Anchor) this.#checkpointer.recover(record.message);
     else if (record.message instanceof Roster) this.#members.recover(record.message);
     else if (record.message instanceof Milestones) this.#memory?.recover(record.message);
     else this.#recovered.push(record);
@@ -256,7 +256,7 @@ export class Replica {
   start(): void {
     this.#memory?.start();
     this.#members.start();
-    const saved = this.#keeper.start();
+    const saved = this.#checkpointer.start();
     this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
     this.#orderer.start({ ...saved, records: this.#recovered.splice(0) });
     this.#status.announce();
@@ -270,11 +270,11 @@ export class Replica {
   }
 
   /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
-  readonly prove: StateKeeper["prove"] = (key) => this.#keeper.prove(key);
+  readonly prove: Checkpointer["prove"] = (key) => this.#checkpointer.prove(key);
 
   /** Who coordinates a client's commands now, as far as this replica has executed. */
   coordinatorOf(client: Digest): ReplicaId {
-    return this.#desk.coordinatorOf(client);
+    return this.#handler.coordinatorOf(client);
   }
 
   /** The timestamp above which the client should sign: at least its latest executed timestamp or nonce. */
@@ -291,13 +291,13 @@ export class Replica {
     return {
       executed: this.#orderer.executed,
       commands: this.#executor.commands,
-      stable: this.#keeper.settled,
-      checkpoint: this.#keeper.checkpoint,
+      stable: this.#checkpointer.settled,
+      checkpoint: this.#checkpointer.checkpoint,
       clients: this.#clients.size,
-      queuedBytes: this.#desk.queuedBytes,
+      queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,
-      transfer: this.#keeper.transfer,
+      transfer: this.#checkpointer.transfer,
       transfers: this.#transfers,
       configuration: this.#members.executed,
       admittedWith: Number.isFinite(this.#members.ownSince) ? this.#members.ownSince : null,
@@ -306,21 +306,21 @@ export class Replica {
   }
 
   #superior(): OrdererSuperior {
-    const isBehind = (): boolean => this.#keeper.behind;
+    const isBehind = (): boolean => this.#checkpointer.behind;
     return {
       execute: (delivery) => this.#execute(delivery),
       assign: (request) => {
-        if (this.#executor.assign(request)) this.#desk.onAssigned(request.client);
+        if (this.#executor.assign(request)) this.#handler.onAssigned(request.client);
       },
       wants: (request) => this.#executor.wants(request),
-      outrun: (anchor) => this.#keeper.onOutrun(anchor),
-      checkpoint: (seq, part) => this.#keeper.take(seq, part),
+      outrun: (anchor) => this.#checkpointer.onOutrun(anchor),
+      checkpoint: (seq, part) => this.#checkpointer.take(seq, part),
       get behind() {
         return isBehind();
       },
-      forward: (client) => this.#desk.forward(client),
-      dropped: (value) => this.#desk.onDropped(requestsOf(value, this.#options.hash)),
-      moved: () => this.#desk.onMoved(),
+      forward: (client) => this.#handler.forward(client),
+      dropped: (value) => this.#handler.onDropped(requestsOf(value, this.#options.hash)),
+      moved: () => this.#handler.onMoved(),
     };
   }
 
@@ -329,11 +329,11 @@ export class Replica {
     const { self, hash } = this.#options;
     const execution = this.#executor.execute(delivery);
     if (execution !== null) {
-      this.#desk.onExecuted(execution.answered);
-      if (this.#options.replies === "plain") this.#desk.onAnswered(execution.answered);
+      this.#handler.onExecuted(execution.answered);
+      if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
       else this.#proofs.onExecuted(delivery, execution);
     }
-    if (delivery.coordinator === self) this.#desk.onDelivered(requestsOf(delivery.value, hash));
+    if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 
   /** Skips to a transferred state. Clients that retry are answered from its client table. */
@@ -341,14 +341,14 @@ export class Replica {
     this.#transfers += 1;
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
-    this.#desk.onInstalled();
+    this.#handler.onInstalled();
   }
 
   #onTimer(timer: TimerId): void {
     if (timer === STATUS_TIMER) {
       this.#status.renew();
-      this.#desk.renew();
-      this.#keeper.renew();
+      this.#handler.renew();
+      this.#checkpointer.renew();
       this.#readmission.tick();
       this.#memory?.renew();
       this.announce();
@@ -356,9 +356,9 @@ export class Replica {
     } else if (timer === HELP_TIMER) {
       this.#helpTimerSet = false;
       this.#proofs.tick();
-      this.#keeper.help();
-    } else if (timer === TRANSFER_TIMER) this.#keeper.tick();
-    else if (timer === TAKING_TIMER) this.#keeper.proceed();
+      this.#checkpointer.help();
+    } else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
+    else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
     else this.#pacer.expire();
   }
 
@@ -366,17 +366,17 @@ export class Replica {
    * Runs after events: settles checkpoints, proposes batches, and arms the retry timer for missing proofs.
    */
   #pump(): void {
-    this.#keeper.settle();
+    this.#checkpointer.settle();
     this.#orderer.propose(this.#batches);
-    if (this.#helpTimerSet || !(this.#proofs.waiting || this.#keeper.waiting)) return;
+    if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;
     this.#helpTimerSet = true;
     this.#port.setTimer(HELP_TIMER, this.#options.parameters.pullDelay);
   }
 
-  #createBatches(desk: ClientDesk): Batches {
+  #createBatches(handler: RequestHandler): Batches {
     return {
       get waiting() {
-        return desk.queuedRequests > 0;
+        return handler.queuedRequests > 0;
       },
       next: (idle) => this.#nextBatch(idle),
     };
@@ -384,9 +384,9 @@ export class Replica {
 
   #nextBatch(idle: boolean): Value | null {
     for (;;) {
-      const { queuedRequests: count, hasFullBatch: full, queuedBytes } = this.#desk;
-      if (!this.#pacer.ready({ count, full, idle, held: this.#keeper.holds(queuedBytes) })) return null;
-      const requests = this.#desk.takeBatch();
+      const { queuedRequests: count, hasFullBatch: full, queuedBytes } = this.#handler;
+      if (!this.#pacer.ready({ count, full, idle, held: this.#checkpointer.holds(queuedBytes) })) return null;
+      const requests = this.#handler.takeBatch();
       this.#pacer.proposed(requests.length);
       if (requests.length > 0) return encodeBatch(requests, this.#options.hash);
     }

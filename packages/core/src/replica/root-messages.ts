@@ -14,15 +14,15 @@ import {
 } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
-import type { ClientDesk } from "./client-desk.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
+import type { RequestHandler } from "./request-handler.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
 /** The handlers of messages that are addressed to the replica itself and not to an instance. */
-export interface RootDesks {
+export interface RootHandlers {
   readonly proofs: ExecutionProofs;
   readonly status: StatusExchange;
-  readonly desk: ClientDesk;
+  readonly handler: RequestHandler;
 }
 
 const PLAIN: readonly (abstract new (...args: never[]) => Message)[] = [
@@ -43,10 +43,10 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
-export function dispatchRoot(from: ReplicaId, message: Message, parts: RootDesks): void {
+export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandlers): void {
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
-  else if (message instanceof Forward) parts.desk.onForward(from, message);
+  else if (message instanceof Forward) parts.handler.onForward(from, message);
   else {
     invariant(message instanceof Status, "a message that the checks let through");
     parts.status.onStatus(from, message);

@@ -35,20 +35,20 @@ export class Reader {
   }
 
   u8(): number {
-    return this.#bytes[this.#claim(1)] as number;
+    return this.#bytes[this.#consume(1)] as number;
   }
 
   u16(): number {
-    return this.#little(this.#claim(2));
+    return this.#little(this.#consume(2));
   }
 
   u32(): number {
-    const at = this.#claim(4);
+    const at = this.#consume(4);
     return this.#little(at) + this.#little(at + 2) * 0x1_0000;
   }
 
   u48(): number {
-    const at = this.#claim(6);
+    const at = this.#consume(6);
     return this.#little(at) + this.#little(at + 2) * 0x1_0000 + this.#little(at + 4) * 0x1_0000_0000;
   }
 
@@ -65,7 +65,7 @@ export class Reader {
 
   /** A view of the next `length` bytes. The view keeps the whole frame in memory, so copy long-lived data. */
   raw(length: number): Uint8Array {
-    const at = this.#claim(length);
+    const at = this.#consume(length);
     return this.#bytes.subarray(at, at + length);
   }
 
@@ -98,7 +98,7 @@ export class Reader {
     return (this.#bytes[at] as number) | ((this.#bytes[at + 1] as number) << 8);
   }
 
-  #claim(count: number): number {
+  #consume(count: number): number {
     const at = this.#at;
     if (count > this.#bytes.length - at) throw new DecodeError("ends too early");
     this.#at = at + count;

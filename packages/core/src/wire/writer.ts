@@ -35,7 +35,7 @@ export class Writer {
 
   u8(value: number): this {
     invariant(Number.isInteger(value) && value >= 0 && value <= 0xff, "an 8-bit field");
-    const at = this.#claim(1);
+    const at = this.#reserve(1);
     this.#bytes[at] = value;
     return this;
   }
@@ -62,7 +62,7 @@ export class Writer {
 
   digest(digest: Digest): this {
     invariant(digest.length === DIGEST_BYTES, "a digest has 32 bytes");
-    const at = this.#claim(DIGEST_BYTES);
+    const at = this.#reserve(DIGEST_BYTES);
     const bytes = this.#bytes;
     for (let i = 0; i < DIGEST_BYTES; i += 1) bytes[at + i] = digest.charCodeAt(i);
     return this;
@@ -70,7 +70,7 @@ export class Writer {
 
   /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): this {
-    const at = this.#claim(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#bytes.set(bytes, at);
     return this;
   }
@@ -85,11 +85,11 @@ export class Writer {
    * writing most messages.
    */
   #little(value: number, count: number): void {
-    const at = this.#claim(count); // Must come first, because `#claim` may replace the buffer.
+    const at = this.#reserve(count); // Must come first, because `#reserve` may replace the buffer.
     for (let i = 0; i < count; i += 1) this.#bytes[at + i] = value >>> (8 * i);
   }
 
-  #claim(count: number): number {
+  #reserve(count: number): number {
     const at = this.#length;
     const needed = at + count;
     if (needed > this.#bytes.length) this.#grow(needed);

@@ -5,7 +5,7 @@ import { Counter } from "@destiny/core/wire/statement";
 import { afterEach, expect, test } from "vitest";
 import { Journal } from "./journal.ts";
 import type { CounterEntry } from "./request.ts";
-import type { JournalMark, RollbackAnchor } from "./rollback-anchor.ts";
+import type { JournalMark, RollbackGuard } from "./rollback-guard.ts";
 
 const owner = "o".repeat(32);
 const ENTRY: CounterEntry = {
@@ -21,13 +21,13 @@ afterEach(() => rmSync(root, { recursive: true }));
 
 class Crash extends Error {}
 
-/** An anchor whose process crashes at a chosen step. Each write and each sync is a step. */
-class CrashingAnchor implements RollbackAnchor {
+/** A guard whose process crashes at a chosen step. Each write and each sync is a step. */
+class CrashingGuard implements RollbackGuard {
   written: JournalMark = { epoch: 1, records: 0 };
   durable: JournalMark = this.written;
   stepsLeft = Number.POSITIVE_INFINITY;
 
-  claim(): void {}
+  acquire(): void {}
   close(): void {}
 
   read(): JournalMark {
@@ -51,26 +51,26 @@ class CrashingAnchor implements RollbackAnchor {
   }
 }
 
-function open(directory: string, anchor: CrashingAnchor): { journal: Journal; entries: CounterEntry[] } {
+function open(directory: string, guard: CrashingGuard): { journal: Journal; entries: CounterEntry[] } {
   const entries: CounterEntry[] = [];
   const counters = { replay: (entry: CounterEntry) => entries.push(entry), exportState: () => ({ entries }) };
-  return { journal: Journal.open({ directory, owner, anchor, recordsPerFile: 4 }, counters), entries };
+  return { journal: Journal.open({ directory, owner, guard, recordsPerFile: 4 }, counters), entries };
 }
 
-function startAndCrash(directory: string, anchor: CrashingAnchor, steps: number): void {
-  anchor.stepsLeft = steps;
+function startAndCrash(directory: string, guard: CrashingGuard, steps: number): void {
+  guard.stepsLeft = steps;
   try {
-    open(directory, anchor).journal.close();
+    open(directory, guard).journal.close();
   } catch (error) {
     if (!(error instanceof Crash)) throw error;
   }
-  anchor.stepsLeft = Number.POSITIVE_INFINITY;
+  guard.stepsLeft = Number.POSITIVE_INFINITY;
 }
 
 test("a signer keeps its counters through repeated crashes at any steps of its start", async () => {
-  const [original, anchorBefore] = [mkdtempSync(join(root, "original-")), new CrashingAnchor()];
+  const [original, guardBefore] = [mkdtempSync(join(root, "original-")), new CrashingGuard()];
   Journal.create(original, owner);
-  const { journal } = open(original, anchorBefore);
+  const { journal } = open(original, guardBefore);
   await journal.commit([ENTRY]);
   journal.close();
 
@@ -78,10 +78,10 @@ test("a signer keeps its counters through repeated crashes at any steps of its s
   for (const crashes of steps.flatMap((first) => steps.map((next) => [first, next, next]))) {
     const directory = join(root, crashes.join("-"));
     cpSync(original, directory, { recursive: true });
-    const anchor = Object.assign(new CrashingAnchor(), anchorBefore);
-    for (const step of crashes) startAndCrash(directory, anchor, step);
-    anchor.written = anchor.durable; // The last crash is a power failure.
-    const last = open(directory, anchor);
+    const guard = Object.assign(new CrashingGuard(), guardBefore);
+    for (const step of crashes) startAndCrash(directory, guard, step);
+    guard.written = guard.durable; // The last crash is a power failure.
+    const last = open(directory, guard);
     last.journal.close();
     expect(last.entries, `crashes at steps ${crashes}`).toEqual([ENTRY]);
   }

@@ -13,7 +13,7 @@ import {
 } from "./journal-record.ts";
 import type { KeptRecord } from "./kept-records.ts";
 import type { CounterEntry } from "./request.ts";
-import type { JournalMark } from "./rollback-anchor.ts";
+import type { JournalMark } from "./rollback-guard.ts";
 
 const ADVICE =
   "This signer must not sign again: move its folder away and start the replica, to be admitted under a new identity";
@@ -30,14 +30,14 @@ export interface ScannedJournal {
 /**
  * Decodes a journal file after a possible crash. Only the last group of records may be incomplete: no
  * certificate was released for that group, so its records from the first gap on are dropped. Throws
- * `ConfigurationError` for any other damage, and if the journal ends before the anchor's `mark`.
+ * `ConfigurationError` for any other damage, and if the journal ends before the guard's `mark`.
  */
 export function scanJournal(file: Uint8Array, owner: Digest, mark: JournalMark): ScannedJournal {
   const header = headerOf(file, owner);
   if (header.epoch < mark.epoch)
-    throw refused(`epoch ${header.epoch} is an old copy, the anchor knows ${mark.epoch}`);
+    throw refused(`epoch ${header.epoch} is an old copy, the rollback guard knows ${mark.epoch}`);
   if (header.epoch > mark.epoch + 1)
-    throw refused(`epoch ${header.epoch} is far ahead of the anchor's ${mark.epoch}`);
+    throw refused(`epoch ${header.epoch} is far ahead of the rollback guard's ${mark.epoch}`);
 
   const { entries, kept, slots } = contentsOf(file, header);
   const least = Math.max(header.snapshot, header.epoch === mark.epoch ? mark.records : 0);

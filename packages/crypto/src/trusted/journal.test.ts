@@ -16,17 +16,17 @@ import { Journal } from "./journal.ts";
 import { HEADER_BYTES, RECORD_BYTES, withChecksum } from "./journal-record.ts";
 import { type KeptRecord, KeptRecords } from "./kept-records.ts";
 import type { CounterEntry } from "./request.ts";
-import { AnchorLost } from "./rollback-anchor.ts";
+import { RollbackGuardLost } from "./rollback-guard.ts";
 
 const owner = "o".repeat(32);
 let directory: string;
 let path: string;
-let anchorPath: string;
+let guardPath: string;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "destiny-journal-"));
   path = join(directory, "journal");
-  anchorPath = join(directory, "anchor");
+  guardPath = join(directory, "anchor");
   Journal.create(directory, owner);
 });
 
@@ -82,11 +82,11 @@ function slot(index: number): number {
   return HEADER_BYTES + index * RECORD_BYTES;
 }
 
-/** Forgets that the anchor was told of records, as a power failure may. */
+/** Forgets that the guard was told of records, as a power failure may. */
 function forgetNotes(): void {
-  const anchor = readFileSync(anchorPath);
-  const newest = anchor.readUInt32LE(0) > anchor.readUInt32LE(512) ? 0 : 512;
-  writeFileSync(anchorPath, anchor.fill(0, newest, newest + 22));
+  const guard = readFileSync(guardPath);
+  const newest = guard.readUInt32LE(0) > guard.readUInt32LE(512) ? 0 : 512;
+  writeFileSync(guardPath, guard.fill(0, newest, newest + 22));
 }
 
 test("what was committed is there again, through any number of files", async () => {
@@ -103,14 +103,14 @@ test("a group that is larger than a file starts a larger file", async () => {
 
 test("cut or zeroed at any byte of the last record, it keeps the others and drops that one", async () => {
   const journal = await write([[1], [2]]);
-  const anchor = readFileSync(anchorPath);
+  const guard = readFileSync(guardPath);
   await journal.commit([entry(3)]);
   const file = readFileSync(path);
   for (let bytes = 0; bytes < RECORD_BYTES; bytes += 1) {
     const zeroed = Buffer.from(file).fill(0, slot(2) + bytes, slot(3));
     for (const torn of [file.subarray(0, slot(2) + bytes), zeroed]) {
       writeFileSync(path, torn);
-      writeFileSync(anchorPath, anchor); // The write never ended, so the anchor was not told.
+      writeFileSync(guardPath, guard); // The write never ended, so the guard was not told.
       expect(remembered(), `${bytes} bytes`).toEqual([1, 2].map(entry));
     }
   }
@@ -118,11 +118,11 @@ test("cut or zeroed at any byte of the last record, it keeps the others and drop
 
 test("of a group whose write never ended, any part may be missing", async () => {
   const journal = await write([[1]]);
-  const anchor = readFileSync(anchorPath);
+  const guard = readFileSync(guardPath);
   await journal.commit([2, 3, 4].map(entry));
   const file = readFileSync(path);
   writeFileSync(path, Buffer.from(file).fill(0, slot(2), slot(3)));
-  writeFileSync(anchorPath, anchor);
+  writeFileSync(guardPath, guard);
   expect(remembered()).toEqual([1, 2].map(entry));
 });
 
@@ -143,7 +143,7 @@ test("any changed byte of any record but a missing end is refused", async () => 
   }
 });
 
-test("a record that is missing from the middle is refused, with or without the anchor's help", async () => {
+test("a record that is missing from the middle is refused, with or without the guard's help", async () => {
   (await write([[1], [2], [3]])).close();
   writeFileSync(path, readFileSync(path).fill(0, slot(1), slot(2)));
   expect(() => remembered()).toThrow(/record 1 is missing from the middle/);
@@ -170,7 +170,7 @@ test("an older copy from before a restart is refused", async () => {
   copyFileSync(path, `${path}.old`);
   (await write([[2]])).close();
   copyFileSync(`${path}.old`, path);
-  expect(() => remembered()).toThrow(/epoch 2 is an old copy, the anchor knows 3/);
+  expect(() => remembered()).toThrow(/epoch 2 is an old copy, the rollback guard knows 3/);
 });
 
 test("an older copy from the same run is refused", async () => {
@@ -182,13 +182,13 @@ test("an older copy from the same run is refused", async () => {
   expect(() => remembered()).toThrow(/an old or cut copy: 2 of at least 3 records/);
 });
 
-test("an anchor that lost its last notes with the power is a weaker bound, not an error", async () => {
+test("a guard that lost its last notes with the power is a weaker bound, not an error", async () => {
   (await write([[1], [2], [3]])).close();
   forgetNotes();
   expect(remembered()).toEqual([1, 2, 3].map(entry));
 });
 
-test("without journal, without anchor, or with another signer's journal it does not start", async () => {
+test("without journal, without guard, or with another signer's journal it does not start", async () => {
   const other = mkdtempSync(join(tmpdir(), "destiny-journal-"));
   Journal.create(other, "p".repeat(32));
   const saved = readFileSync(path);
@@ -198,20 +198,20 @@ test("without journal, without anchor, or with another signer's journal it does 
   rmSync(path);
   expect(() => remembered()).toThrow(ConfigurationError);
   writeFileSync(path, saved);
-  rmSync(anchorPath);
+  rmSync(guardPath);
   expect(() => remembered()).toThrow(/anchor is missing/);
 });
 
-test("an anchor with both slots damaged is refused", () => {
-  writeFileSync(anchorPath, readFileSync(anchorPath).fill(1, 0, 1024));
+test("a guard with both slots damaged is refused", () => {
+  writeFileSync(guardPath, readFileSync(guardPath).fill(1, 0, 1024));
   expect(() => remembered()).toThrow(/anchor is damaged/);
 });
 
-test("a crash between a new file and the anchor's knowing of it is no rollback", async () => {
+test("a crash between a new file and the guard's knowing of it is no rollback", async () => {
   (await write([[1]])).close();
-  const anchor = readFileSync(anchorPath);
+  const guard = readFileSync(guardPath);
   expect(remembered()).toHaveLength(1);
-  writeFileSync(anchorPath, anchor);
+  writeFileSync(guardPath, guard);
   expect(remembered()).toHaveLength(1);
 });
 
@@ -222,9 +222,9 @@ test("once a second process has opened the directory, the first releases nothing
   const second = open();
   const file = readFileSync(path);
 
-  await expect(first.commit([entry(2)])).rejects.toThrow(AnchorLost);
+  await expect(first.commit([entry(2)])).rejects.toThrow(RollbackGuardLost);
   memory.entries.push(entry(2), entry(3));
-  await expect(first.commit([entry(3), entry(4)])).rejects.toThrow(AnchorLost);
+  await expect(first.commit([entry(3), entry(4)])).rejects.toThrow(RollbackGuardLost);
   expect(readFileSync(path)).toEqual(file);
   await second.journal.commit([entry(2)]);
   second.journal.close();
@@ -284,7 +284,7 @@ test("whichever sectors of a write a power failure takes, no counter has moved w
   const { journal, memory } = open(32);
   memory.entries.push(entry(1));
   await journal.commit([entry(1)], [record(1)]);
-  const anchor = readFileSync(anchorPath);
+  const guard = readFileSync(guardPath);
   const group = [record(2, 900), record(3)];
   await journal.commit([2, 3].map(entry), group);
   const file = readFileSync(path);
@@ -298,7 +298,7 @@ test("whichever sectors of a write a power failure takes, no counter has moved w
       if ((lost >> (sector - first)) & 1) torn.fill(0, from, (sector + 1) * 512);
     }
     writeFileSync(path, torn);
-    writeFileSync(anchorPath, anchor); // The write never ended, so the anchor was not told.
+    writeFileSync(guardPath, guard); // The write never ended, so the guard was not told.
     const { seqs, kept } = everything();
     expect(kept.slice(0, 1)).toEqual([record(1)]);
     expect(group.slice(0, kept.length - 1)).toEqual(kept.slice(1));

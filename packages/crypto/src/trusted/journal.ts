@@ -16,7 +16,7 @@ import {
 import { scanJournal } from "./journal-scan.ts";
 import { type KeptRecord, KeptRecords } from "./kept-records.ts";
 import type { CounterEntry } from "./request.ts";
-import { FileAnchor, type JournalMark, type RollbackAnchor } from "./rollback-anchor.ts";
+import { FileGuard, type JournalMark, type RollbackGuard } from "./rollback-guard.ts";
 import { SpareFile } from "./spare-file.ts";
 import type { ThreshSignState } from "./threshsign.ts";
 
@@ -25,7 +25,7 @@ const RECORDS_PER_FILE = 65_536;
 
 const JOURNAL_FILE = "journal";
 const SPARE_FILE = "journal.spare";
-const ANCHOR_FILE = "anchor";
+const GUARD_FILE = "anchor";
 
 /** The journaled state. The journal replays entries into it at start, and exports it for each new file. */
 export interface Journaled {
@@ -39,8 +39,8 @@ export interface JournalOptions {
   readonly directory: string;
   /** Digest over the identity whose counters these are. */
   readonly owner: Digest;
-  /** The rollback anchor. Defaults to the file `anchor` in the signer's directory. */
-  readonly anchor?: RollbackAnchor;
+  /** The rollback guard. Defaults to the file `anchor` in the signer's directory. */
+  readonly guard?: RollbackGuard;
   /** {@link RECORDS_PER_FILE} if absent. */
   readonly recordsPerFile?: number;
 }
@@ -49,16 +49,16 @@ export interface JournalOptions {
  * The durable state of a trusted subsystem: an append-only file of fixed-size records. Space is preallocated
  * and zeroed, so that committing a group costs one `fdatasync` and no metadata update. At every start, and
  * when the file is full, a new file replaces the old one. The new file begins with a snapshot of the state
- * (the summary) and has the next epoch, which is then recorded in the anchor.
+ * (the summary) and has the next epoch, which is then recorded in the guard.
  */
 export class Journal {
   readonly #directory: string;
   readonly #owner: Digest;
-  readonly #anchor: RollbackAnchor;
+  readonly #guard: RollbackGuard;
   readonly #recordsPerFile: number;
   readonly #counters: Journaled;
   readonly #kept: KeptRecords;
-  /** The last durable position of the journal, as recorded in the anchor. */
+  /** The last durable position of the journal, as recorded in the guard. */
   #mark: JournalMark = { epoch: 0, records: 0 };
   #epoch = 0;
   #file = -1;
@@ -67,39 +67,34 @@ export class Journal {
   /** The next file, made while this one fills. */
   #spare: SpareFile | null = null;
 
-  private constructor(
-    options: JournalOptions,
-    anchor: RollbackAnchor,
-    counters: Journaled,
-    kept: KeptRecords,
-  ) {
+  private constructor(options: JournalOptions, guard: RollbackGuard, counters: Journaled, kept: KeptRecords) {
     this.#directory = options.directory;
     this.#owner = options.owner;
-    this.#anchor = anchor;
+    this.#guard = guard;
     this.#recordsPerFile = options.recordsPerFile ?? RECORDS_PER_FILE;
     this.#counters = counters;
     this.#kept = kept;
   }
 
-  /** Starts the journal and the anchor of a new signer; throws if there is an anchor. */
+  /** Starts the journal and the guard of a new signer; throws if there is a guard. */
   static create(directory: string, owner: Digest): void {
-    FileAnchor.create(join(directory, ANCHOR_FILE), { epoch: 1, records: 0 });
+    FileGuard.create(join(directory, GUARD_FILE), { epoch: 1, records: 0 });
     const head = new Uint8Array(HEADER_BYTES);
     head.set(encodeHeader({ epoch: 1, owner, snapshot: 0 }));
     closeSync(replaceFile(directory, head));
   }
 
   /**
-   * Replays the journal into `counters` and `kept`, and starts a new file. Throws `ConfigurationError` if the journal or the anchor is
-   * missing, damaged, or older than the anchor knows: a signer that forgot may sign again what it must not.
+   * Replays the journal into `counters` and `kept`, and starts a new file. Throws `ConfigurationError` if the journal or the guard is
+   * missing, damaged, or older than the guard knows: a signer that forgot may sign again what it must not.
    */
   static open(options: JournalOptions, counters: Journaled, kept: KeptRecords = new KeptRecords()): Journal {
-    const anchor = options.anchor ?? FileAnchor.open(join(options.directory, ANCHOR_FILE));
-    const journal = new Journal(options, anchor, counters, kept);
-    // Claim the anchor before reading. The previous holder can then release no more certificates, so the
+    const guard = options.guard ?? FileGuard.open(join(options.directory, GUARD_FILE));
+    const journal = new Journal(options, guard, counters, kept);
+    // Acquire the guard before reading. The previous holder can then release no more certificates, so the
     // journal read below covers every released certificate.
-    anchor.claim();
-    journal.#mark = anchor.read();
+    guard.acquire();
+    journal.#mark = guard.read();
     const found = scanJournal(readJournal(options.directory), options.owner, journal.#mark);
     const { header, entries } = found;
     for (const entry of entries) counters.replay(entry);
@@ -110,18 +105,18 @@ export class Journal {
   }
 
   /**
-   * Makes the name of the file that was found durable, and then its epoch in the anchor. The previous process may have been killed before
-   * it did either. Without this step each such crash would put the journal one more epoch ahead of the anchor.
+   * Makes the name of the file that was found durable, and then its epoch in the guard. The previous process may have been killed before
+   * it did either. Without this step each such crash would put the journal one more epoch ahead of the guard.
    */
   #confirmFile({ epoch, snapshot }: JournalHeader): void {
     syncDirectory(this.#directory);
     this.#epoch = epoch;
     if (epoch > this.#mark.epoch) this.#mark = { epoch, records: snapshot };
-    this.#anchor.advance(this.#mark);
+    this.#guard.advance(this.#mark);
   }
 
   /**
-   * Appends the host's records and the entries, syncs the file, and updates the anchor. The records are
+   * Appends the host's records and the entries, syncs the file, and updates the guard. The records are
    * written first, so an entry never survives a crash without them. Calls must not overlap, and each must
    * pass all that was added to `counters` and `kept` since the previous call. After a rejection the state of
    * the disk is unknown: the process must exit without releasing the group's certificates.
@@ -136,13 +131,13 @@ export class Journal {
     // the sync itself.
     fdatasyncSync(this.#file);
     this.#mark = { epoch: this.#epoch, records: this.#records };
-    this.#anchor.note(this.#mark);
+    this.#guard.note(this.#mark);
   }
 
   close(): void {
     this.#spare?.close();
     closeSync(this.#file);
-    this.#anchor.close();
+    this.#guard.close();
   }
 
   #append(entries: readonly CounterEntry[], kept: readonly KeptRecord[], slots: number): void {
@@ -153,7 +148,7 @@ export class Journal {
   }
 
   #startFile(): void {
-    this.#anchor.note(this.#mark); // Throws if another process now owns the anchor and the journal.
+    this.#guard.note(this.#mark); // Throws if another process now owns the guard and the journal.
     const { entries } = this.#counters.exportState();
     const kept = this.#kept.all;
     const snapshot = entries.length + slotsOf(kept);
@@ -167,7 +162,7 @@ export class Journal {
     this.#epoch = epoch;
     this.#records = snapshot;
     this.#mark = { epoch, records: snapshot };
-    this.#anchor.advance(this.#mark);
+    this.#guard.advance(this.#mark);
   }
 
   /** Puts a durable file that begins with this summary in the journal's place. */

@@ -51,7 +51,7 @@ export interface SignerKey {
 }
 
 /**
- * Makes the directory of a new signer, for its own process only: key file, empty journal, anchor. Throws
+ * Makes the directory of a new signer, for its own process only: key file, empty journal, guard. Throws
  * `ConfigurationError` if there is one already: its counters must not start again under the same keys.
  */
 export function createSignerDirectory(directory: string, key: SignerKey): void {

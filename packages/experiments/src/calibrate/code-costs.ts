@@ -88,7 +88,7 @@ async function batchCosts(requests: number): Promise<BatchCosts> {
 function executor(): Executor {
   return new Executor({
     ...{ self: 0, n: 4, partitioned: false, replies: "proven", hash: digestOf },
-    admission: { type: "anyone", clientsMax: 1_000 },
+    clientPolicy: { type: "anyone", clientsMax: 1_000 },
     service: new KeyValue(),
     clients: new ClientTable(4, 16),
     members: new Membership({ self: 0, hash: digestOf, identities: null, push: () => undefined }),

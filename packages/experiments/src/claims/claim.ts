@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { Ablation } from "./ablation.ts";
 
 /** What the paper says and how it is measured: one entry of the package's `data/claims.json`. */
-export interface Claim {
+export interface PaperClaim {
   readonly id: string;
   /** Figure or section. */
   readonly figure: string;
@@ -19,8 +19,8 @@ export interface Claim {
 export type Range = readonly [number | null, number | null];
 
 /** All claims, in the order of the file. */
-export function readClaims(): Claim[] {
-  return (readData("claims.json") as { readonly claims: Claim[] }).claims;
+export function readClaims(): PaperClaim[] {
+  return (readData("claims.json") as { readonly claims: PaperClaim[] }).claims;
 }
 
 /** Why a claim fails, and the experiments that test it. */

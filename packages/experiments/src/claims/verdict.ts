@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { type Ablation, ablated } from "./ablation.ts";
-import { type Claim, type Range, type Reason, readClaims, readReasons } from "./claim.ts";
+import { type PaperClaim, type Range, type Reason, readClaims, readReasons } from "./claim.ts";
 import type { Evidence } from "./evidence.ts";
 import { ANALYSIS } from "./metrics/analysis.ts";
 import { BATCHING } from "./metrics/batching.ts";
@@ -34,7 +34,7 @@ export interface Ablated extends Measured {
 }
 
 /** What came of a claim. */
-export interface ClaimResult extends Claim {
+export interface ClaimResult extends PaperClaim {
   /** Of what was run; `not yet` if nothing was. */
   readonly verdict: "pass" | "fail" | "not yet";
   readonly measured: readonly Measured[];
@@ -54,7 +54,7 @@ export function judgeClaims(
   return readClaims().map((claim) => judge(claim, evidence, reasons[claim.id]));
 }
 
-function judge(claim: Claim, evidence: Evidence, reason: Reason | undefined): ClaimResult {
+function judge(claim: PaperClaim, evidence: Evidence, reason: Reason | undefined): ClaimResult {
   const measured: Measured[] = [];
   const missing = new Set<string>();
   for (const { label, quantity, accept = claim.accept } of METRICS[claim.id] ?? []) {
@@ -74,7 +74,7 @@ function judge(claim: Claim, evidence: Evidence, reason: Reason | undefined): Cl
   };
 }
 
-function remeasure(claim: Claim, evidence: Evidence, ablation: Ablation): Ablated[] {
+function remeasure(claim: PaperClaim, evidence: Evidence, ablation: Ablation): Ablated[] {
   return ablation.measures.flatMap((label) => {
     const measure = METRICS[claim.id]?.find((each) => each.label === label);
     const { quantity, accept = claim.accept } = present(measure, `a number "${label}" of claim ${claim.id}`);

@@ -9,7 +9,7 @@ import type { Party, World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 import type { Sizes } from "@destiny/simulator/network/shipment";
 import { fastDigest } from "@destiny/simulator/trust/fast-digest";
-import type { ClientDesk } from "./client-desk.ts";
+import type { ClientProcessor } from "./client-processor.ts";
 import { operation } from "./null-service.ts";
 
 /** Whom a client tells of an answer. */
@@ -30,11 +30,11 @@ export interface LoadClientOptions {
   readonly inFlight: number;
   /** How long it waits for an answer before it asks everybody. A fifth of that later it asks again. */
   readonly patience: Micros;
-  /** Whether it may wish for another coordinator. */
+  /** Whether it may ask for another coordinator. */
   readonly mayLeave: boolean;
   readonly listener: ClientListener;
   /** Where it works; takes no time if null. */
-  readonly desk: ClientDesk | null;
+  readonly clientProcessor: ClientProcessor | null;
 }
 
 interface UnderWay {
@@ -92,9 +92,9 @@ export class LoadClient implements Party {
     this.#underWay.delete(reply.timestamp);
     const due = this.#waiting.shift();
     if (due !== undefined) this.#send(due);
-    const { desk, world, listener } = this.#options;
-    if (desk === null) return listener.answered(this, request.due);
-    const done = desk.verify(world.engine.now);
+    const { clientProcessor, world, listener } = this.#options;
+    if (clientProcessor === null) return listener.answered(this, request.due);
+    const done = clientProcessor.verify(world.engine.now);
     world.engine.after(Math.ceil(done - world.engine.now), () => listener.answered(this, request.due));
   }
 
@@ -105,9 +105,12 @@ export class LoadClient implements Party {
     const request = Request.create(fields, fastDigest, () => SIGNATURE);
     request.valid = true;
     this.#underWay.set(this.#timestamp, { request, due, sent: engine.now, replies: 0, attempts: 0 });
-    const { desk } = this.#options;
-    if (desk === null) this.#ask(this.#target, request);
-    else engine.after(Math.ceil(desk.sign(engine.now) - engine.now), () => this.#ask(this.#target, request));
+    const { clientProcessor } = this.#options;
+    if (clientProcessor === null) this.#ask(this.#target, request);
+    else
+      engine.after(Math.ceil(clientProcessor.sign(engine.now) - engine.now), () =>
+        this.#ask(this.#target, request),
+      );
     this.#watch();
   }
 
@@ -144,20 +147,25 @@ export class LoadClient implements Party {
     if (this.#underWay.size > 0) this.#watch();
   }
 
-  /** Wishes for the next coordinator (DQBFT 3.2.6). */
+  /** Asks for the next coordinator (DQBFT 3.2.6). */
   #leave(): void {
     const { n } = this.#options.faults;
     this.#nonce += 1;
     this.#target = (this.#target + 1) % n;
-    const wish = { client: this.key, coordinator: this.#target, nonce: this.#nonce, signature: SIGNATURE };
+    const reassignment = {
+      client: this.key,
+      coordinator: this.#target,
+      nonce: this.#nonce,
+      signature: SIGNATURE,
+    };
     for (let to = 0; to < n; to += 1) {
-      this.#tell(to, { type: "assign", assign: new AssignRequest(wish) });
+      this.#tell(to, { type: "assign", assign: new AssignRequest(reassignment) });
     }
   }
 
   #onRefusal(from: ReplicaId, { request, attempts }: UnderWay, { code, coordinator }: Refusal): void {
     if (code === RefusalCode.NotCoordinator) {
-      // It says who is: a new primary, or the one that took our wish. Whoever crashed says nothing any more.
+      // It says who is: a new primary, or the one that took our reassignment request. Whoever crashed says nothing any more.
       if (coordinator === this.#target || (from !== this.#target && attempts === 0)) return;
       this.#target = coordinator;
       return this.#ask(coordinator, request);

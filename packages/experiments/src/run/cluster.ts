@@ -17,7 +17,7 @@ import { Traffic } from "@destiny/simulator/network/traffic";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { CrashTrust } from "@destiny/simulator/trust/crash-trust";
 import { fastDigest } from "@destiny/simulator/trust/fast-digest";
-import { ClientDesk } from "../load/client-desk.ts";
+import { ClientProcessor } from "../load/client-processor.ts";
 import { NullService, REQUEST_BYTES } from "../load/null-service.ts";
 import { evaluationParameters } from "./evaluation-parameters.ts";
 import { OneOrder } from "./one-order.ts";
@@ -41,7 +41,7 @@ export class EvaluationCluster {
   readonly traffic: Traffic;
   readonly order: OneOrder;
   /** Where clients work, if that is where replicas do too; else they have all the machines that they want. */
-  readonly desk: ClientDesk | null;
+  readonly clientProcessor: ClientProcessor | null;
   readonly profile: CostProfile;
   readonly #scenario: Scenario;
   readonly #clients = new Map<ReplicaId, number>();
@@ -58,7 +58,9 @@ export class EvaluationCluster {
     const common = new Pool(profile.processors.count);
     this.machines = this.#createMachines(profile, common);
     const requestBytes = REQUEST_BYTES + this.sizes.payloadOfRequest;
-    this.desk = profile.processors.shared ? new ClientDesk(profile, common, requestBytes) : null;
+    this.clientProcessor = profile.processors.shared
+      ? new ClientProcessor(profile, common, requestBytes)
+      : null;
     const ordering = this.order.watch(protocol.ordering);
     this.links = new Links({ ...this.#network(wan), n, random: new Random(seed).fork(LINKS) });
     this.world = new World({
@@ -79,8 +81,8 @@ export class EvaluationCluster {
         const { faults, parameters } = this;
         const service = new NullService(() => this.#onExecuted(self));
         this.services[self] = service;
-        const admission = { type: "anyone", clientsMax: parameters.clientsMax } as const;
-        const common = { self, faults, parameters, admission, service, outbox, hash: fastDigest };
+        const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
+        const common = { self, faults, parameters, clientPolicy, service, outbox, hash: fastDigest };
         return new Replica({ ordering, replies: protocol.replies, ...common });
       },
     });
@@ -88,8 +90,8 @@ export class EvaluationCluster {
 
   /** Whether every replica proposes the commands of clients of its own. */
   get multiPrimary(): boolean {
-    const [one, other] = [0, 1].map((home) =>
-      this.order.routing?.coordinatorOf(this.world.trust.clientKey(home), home),
+    const [one, other] = [0, 1].map((coordinator) =>
+      this.order.routing?.coordinatorOf(this.world.trust.clientKey(coordinator), coordinator),
     );
     return one !== other;
   }
@@ -100,10 +102,10 @@ export class EvaluationCluster {
   }
 
   /** A key that no client has yet, and that makes this replica its coordinator where every replica is one. */
-  nextKey(home: ReplicaId): Digest {
-    const index = this.#clients.get(home) ?? 0;
-    this.#clients.set(home, index + 1);
-    return this.world.trust.clientKey(home + index * this.#scenario.replicas);
+  nextKey(coordinator: ReplicaId): Digest {
+    const index = this.#clients.get(coordinator) ?? 0;
+    this.#clients.set(coordinator, index + 1);
+    return this.world.trust.clientKey(coordinator + index * this.#scenario.replicas);
   }
 
   /** Links as slow as interfaces of the WAN and of the machine allow. */

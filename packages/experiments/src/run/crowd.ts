@@ -91,7 +91,7 @@ function populate(scene: CrowdScene, region: number): Population {
       inFlight: closed ? cluster.parameters.pipeline : OPEN_IN_FLIGHT,
       patience: PATIENCE * cluster.parameters.suspicionDelay,
       mayLeave: cluster.mayLeave,
-      desk: cluster.desk,
+      clientProcessor: cluster.clientProcessor,
     });
     cluster.links.placeClient(client.address, region);
     return client;

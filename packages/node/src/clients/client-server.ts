@@ -20,7 +20,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { runningMillis } from "@destiny/crypto/time/running-time";
-import { Door } from "../mesh/door.ts";
+import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
 import { ClientRegistry } from "./client-registry.ts";
@@ -73,8 +73,8 @@ export class ClientServer {
    * For each connection, the callback that releases its place among the pending connections after a valid
    * hello.
    */
-  readonly #admissions = new WeakMap<ClientConnection, () => void>();
-  #door: Door | undefined;
+  readonly #onAuthenticated = new WeakMap<ClientConnection, () => void>();
+  #listener: Listener | undefined;
   #sweep: NodeJS.Timeout | undefined;
   #accepted = 0;
   /** Bytes of replies that wait for all connections together. */
@@ -111,7 +111,7 @@ export class ClientServer {
 
   /** The port that we listen on. */
   get port(): number {
-    return present(this.#door, "an open server listens").port;
+    return present(this.#listener, "an open server listens").port;
   }
 
   /**
@@ -138,17 +138,17 @@ export class ClientServer {
     this.#closed = true;
     clearInterval(this.#sweep);
     for (const connection of [...this.#connections]) connection.close();
-    await this.#door?.close();
+    await this.#listener?.close();
   }
 
   async #start(): Promise<void> {
     const { pendingMax, pendingPerAddressMax } = this.#limits;
-    this.#door = await openDoor({
+    this.#listener = await openListener({
       listen: this.#options.listen,
       tls: tlsOptions(this.#options, this.#limits),
       limits: { ...DEFAULT_LIMITS, pendingMax, pendingPerAddressMax },
       onSecure: (socket, admitted) => this.#onSecure(socket, admitted),
-      onFault: (fault) => this.#report(faultOfDoor(fault), undefined),
+      onFault: (fault) => this.#report(faultOfListener(fault), undefined),
     });
     this.#sweep = setInterval(() => {
       this.#closeOverdue();
@@ -165,7 +165,7 @@ export class ClientServer {
     }
     const connection = new ClientConnection(socket, this.#owner);
     this.#connections.add(connection);
-    this.#admissions.set(connection, admitted);
+    this.#onAuthenticated.set(connection, admitted);
   }
 
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
@@ -197,7 +197,7 @@ export class ClientServer {
       if (connection.clients.size === 0) this.#accepted += 1;
       connection.open(client);
       this.#registry.add(client, connection);
-      this.#admissions.get(connection)?.();
+      this.#onAuthenticated.get(connection)?.();
     }
     this.#notify(connection, client);
     const welcome = { type: "welcome", replica, coordinator: coordinatorOf(client) } as const;
@@ -331,8 +331,8 @@ function tlsOptions(options: ClientServerOptions, limits: ClientLimits): TlsOpti
   };
 }
 
-function openDoor(options: Parameters<typeof Door.open>[0]): Promise<Door> {
-  return Door.open(options).catch((error: unknown) => {
+function openListener(options: Parameters<typeof Listener.open>[0]): Promise<Listener> {
+  return Listener.open(options).catch((error: unknown) => {
     if (error instanceof ConfigurationError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
     throw new ConfigurationError(
@@ -341,6 +341,6 @@ function openDoor(options: Parameters<typeof Door.open>[0]): Promise<Door> {
   });
 }
 
-function faultOfDoor(fault: MeshFault): ClientFault {
+function faultOfListener(fault: MeshFault): ClientFault {
   return fault === "crowded" || fault === "deadline" ? fault : "handshake";
 }

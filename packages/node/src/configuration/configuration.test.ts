@@ -14,7 +14,7 @@ import { createServer } from "node:net";
 import os, { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openBls } from "@destiny/crypto/bls/open";
 import { readSignerKey } from "@destiny/crypto/trusted/signer-directory";
@@ -78,7 +78,7 @@ test("every folder has all that its replica needs, and secrets are private", () 
 
 test("a replica coordinates its own gateway", () => {
   for (const { id, gatewayKey } of cluster.genesis.replicas) {
-    expect(homeOf(toDigest(Buffer.from(gatewayKey, "hex")), 3)).toBe(id);
+    expect(defaultCoordinatorOf(toDigest(Buffer.from(gatewayKey, "hex")), 3)).toBe(id);
   }
 });
 
@@ -160,7 +160,7 @@ test.each([
   expect(existsSync(directory)).toBe(false);
 });
 
-test("only listed clients may submit if so wished", async () => {
+test("only listed clients may submit if so configured", async () => {
   const extra = cluster.genesis.replicas[0]?.hostKey ?? "";
   const closed = await makeCluster({ admission: [extra] });
   const { admission } = closed.genesis;

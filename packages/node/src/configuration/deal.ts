@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Parameters } from "@destiny/core/parameters";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ServiceId } from "@destiny/core/service/service";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -139,16 +139,16 @@ function dealScheme(
 
 /**
  * Generates a client key for each gateway such that the gateway's own replica is its coordinator. The key
- * determines the coordinator (`homeOf`), so keys are generated until every replica has one.
+ * determines the coordinator (`defaultCoordinatorOf`), so keys are generated until every replica has one.
  */
 function drawGateways(n: number): readonly KeyPair[] {
   const gateways = new Map<number, KeyPair>();
   while (gateways.size < n) {
     const pair = drawKeyPair();
-    const home = homeOf(toDigest(Buffer.from(pair.publicKey, "hex")), n);
-    if (!gateways.has(home)) gateways.set(home, pair);
+    const coordinator = defaultCoordinatorOf(toDigest(Buffer.from(pair.publicKey, "hex")), n);
+    if (!gateways.has(coordinator)) gateways.set(coordinator, pair);
   }
-  invariant(gateways.size === n, "homes are replicas");
+  invariant(gateways.size === n, "default coordinators are replicas");
   return Array.from({ length: n }, (_, id) => present(gateways.get(id), "a gateway per replica"));
 }
 

@@ -27,7 +27,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkFastScheme(genesis, faults);
   checkScheme("schemes.commits", genesis.schemes.commits, faults.n, faults.quorum);
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
-  checkAdmission(genesis);
+  checkClientPolicy(genesis);
 }
 
 /** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */
@@ -111,7 +111,7 @@ function checkEd25519Key(name: string, key: string): void {
 /** Throws if an address, a certificate or a key occurs twice in the genesis. */
 function checkDistinct({ replicas, schemes }: Genesis): void {
   const owners = new Map<string, string>();
-  const claim = (kind: string, value: string, owner: string): void => {
+  const reserve = (kind: string, value: string, owner: string): void => {
     const other = owners.get(`${kind} ${value}`);
     if (other !== undefined)
       throw new ConfigurationError(`${other} and ${owner} share ${kind} ${value}: give each its own`);
@@ -122,14 +122,14 @@ function checkDistinct({ replicas, schemes }: Genesis): void {
     for (const field of ["mesh", "client", "http", "status"] as const) {
       const address = replica[field];
       if (address !== null)
-        claim("the address", `${address.host.toLowerCase()}:${address.port}`, `${name}.${field}`);
+        reserve("the address", `${address.host.toLowerCase()}:${address.port}`, `${name}.${field}`);
     }
-    claim("the certificate", replica.certificate.fingerprint, name);
-    for (const [field, key] of ed25519KeysOf(replica)) claim("the key", key, `${name}.${field}`);
+    reserve("the certificate", replica.certificate.fingerprint, name);
+    for (const [field, key] of ed25519KeysOf(replica)) reserve("the key", key, `${name}.${field}`);
   }
   for (const purpose of ["commits", "replies", "fast"] as const) {
     for (const [i, key] of keysOf(schemes[purpose]).entries())
-      claim("the key", key, `schemes.${purpose}[${i}]`);
+      reserve("the key", key, `schemes.${purpose}[${i}]`);
   }
 }
 
@@ -156,7 +156,7 @@ function checkScheme(name: string, scheme: SchemeKeys, n: number, threshold: num
   }
 }
 
-function checkAdmission({ admission, replicas }: Genesis): void {
+function checkClientPolicy({ admission, replicas }: Genesis): void {
   if (admission.type === "anyone") return;
   const admitted = new Set<string>();
   for (const [i, client] of admission.clients.entries()) {

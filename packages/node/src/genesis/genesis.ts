@@ -41,7 +41,7 @@ export interface GenesisReplica {
 }
 
 /** Who may submit commands. */
-export type GenesisAdmission =
+export type GenesisClientPolicy =
   | { readonly type: "anyone" }
   /** Only these Ed25519 public keys; the gateways' have to be among them. */
   | { readonly type: "list"; readonly clients: readonly string[] };
@@ -74,7 +74,7 @@ export interface Genesis {
     /** `sigma`: certificates of a fast path, whose shares the hosts make. Only if the protocol has one. */
     readonly fast?: SchemeKeys | undefined;
   };
-  readonly admission: GenesisAdmission;
+  readonly admission: GenesisClientPolicy;
 }
 
 /**

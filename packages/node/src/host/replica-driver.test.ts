@@ -121,7 +121,7 @@ class Bench {
           faults: protocol.faults(N),
           ordering: protocol.ordering,
           parameters: defaultParameters(N),
-          admission: { type: "anyone", clientsMax: 1000 },
+          clientPolicy: { type: "anyone", clientsMax: 1000 },
           service: new KeyValue(),
           hash: digestOf,
           outbox,
@@ -145,15 +145,15 @@ class Bench {
     this.drivers.push(driver);
   }
 
-  /** A client coordinated by `home`. */
-  client(home: ReplicaId): { key: Digest; sign: (digest: Digest) => Uint8Array } {
+  /** A client coordinated by `defaultCoordinator`. */
+  client(defaultCoordinator: ReplicaId): { key: Digest; sign: (digest: Digest) => Uint8Array } {
     for (let attempt = 0; ; attempt += 1) {
       this.#seed[0] = attempt;
-      this.#seed[1] = home;
+      this.#seed[1] = defaultCoordinator;
       const pair = ed25519.keyFromSeed(this.#seed);
       const key = toDigest(pair.publicKey);
       const coordinator = this.drivers[0]?.replica.coordinatorOf(key);
-      if (coordinator === home) {
+      if (coordinator === defaultCoordinator) {
         return { key, sign: (digest) => pair.sign(requestStatement(preamble, digest)) };
       }
     }
@@ -172,16 +172,16 @@ class Bench {
 test("commands through every coordinator execute everywhere and are answered with one proof", async () => {
   const bench = await Bench.open();
   for (let round = 1; round <= 5; round += 1) {
-    for (let home = 0; home < N; home += 1) {
-      const { key, sign } = bench.client(home);
-      const put = encodePut(`key-${home}`, Uint8Array.of(round));
+    for (let defaultCoordinator = 0; defaultCoordinator < N; defaultCoordinator += 1) {
+      const { key, sign } = bench.client(defaultCoordinator);
+      const put = encodePut(`key-${defaultCoordinator}`, Uint8Array.of(round));
       const operations = [encodeOperation(OperationKind.Command, put)];
       const request = Request.create({ client: key, timestamp: round, operations }, digestOf, sign);
-      await bench.drivers[home]?.submit(request);
+      await bench.drivers[defaultCoordinator]?.submit(request);
     }
   }
-  for (let home = 0; home < N; home += 1) {
-    const reply = await bench.reply(bench.client(home).key, 5);
+  for (let defaultCoordinator = 0; defaultCoordinator < N; defaultCoordinator += 1) {
+    const reply = await bench.reply(bench.client(defaultCoordinator).key, 5);
     expect(reply.type).toBe("proven");
     if (reply.type !== "proven") continue;
     const statement = executionStatement(

@@ -4,7 +4,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
-import type { Admission } from "@destiny/core/replica/executor";
+import type { ClientPolicy } from "@destiny/core/replica/executor";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
@@ -30,10 +30,10 @@ import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../gene
 import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import { Store } from "../store/store.ts";
-import { Crowding } from "./crowding.ts";
 import { KeyTables } from "./key-tables.ts";
 import { originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
 import { openReplayCheck } from "./open-replay-check.ts";
+import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { RunningNode } from "./running-node.ts";
 import { admissionVerifier, introduce, membersOf } from "./subsystems.ts";
@@ -169,7 +169,7 @@ function createReplica(
     ordering: protocol.ordering,
     replies: protocol.replies,
     parameters,
-    admission: admissionOf(genesis),
+    clientPolicy: clientPolicyOf(genesis),
     explainsFailures: hasFeature(parameters, "failureTexts"),
     hash: digestOf,
     ...around,
@@ -250,8 +250,8 @@ async function openClientServer(
   driver: ReplicaDriver<Replica>,
 ): Promise<ClientServer> {
   const { id, self, listen, limits, preamble, tlsKeyPem, genesis } = configuration;
-  const admission = admissionOf(genesis);
-  const crowding = new Crowding();
+  const clientPolicy = clientPolicyOf(genesis);
+  const overload = new OverloadDetector();
   const server = await ClientServer.open({
     replica: id,
     cluster: preamble.cluster,
@@ -266,9 +266,9 @@ async function openClientServer(
     noticeFor: (client) => {
       const { replica } = driver;
       const { assigns } = replica;
-      return { client, latest: replica.latestOf(client), assigns, crowded: assigns && crowding.crowded };
+      return { client, latest: replica.latestOf(client), assigns, crowded: assigns && overload.crowded };
     },
-    admits: (client) => admission.type === "anyone" || admission.clients.has(client),
+    admits: (client) => clientPolicy.type === "anyone" || clientPolicy.clients.has(client),
     onSubmit: async (request, from) => {
       if (await driver.submit(request)) from.prove();
     },
@@ -287,7 +287,7 @@ function identitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Ar
   });
 }
 
-function admissionOf(genesis: Genesis): Admission {
+function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const { admission, parameters } = genesis;
   if (admission.type === "anyone") return { type: "anyone", clientsMax: parameters.clientsMax };
   const clients = new Set<Digest>(admission.clients.map((key) => toDigest(Buffer.from(key, "hex"))));

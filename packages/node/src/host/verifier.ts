@@ -78,14 +78,14 @@ export class Verifier {
    */
   async clientsOnly(checks: readonly Check[]): Promise<void> {
     const unknown: ClientCheck[] = [];
-    const wishes: Promise<void>[] = [];
+    const reassignments: Promise<void>[] = [];
     for (const check of checks) {
       if (check.type === "admission") await this.#admission(check);
       if (check.type !== "client" || this.#isKnown(check)) continue;
       if (check.statement.type === "request") unknown.push(check);
-      else wishes.push(this.#assignment(check));
+      else reassignments.push(this.#assignment(check));
     }
-    if (wishes.length > 0) await Promise.all(wishes);
+    if (reassignments.length > 0) await Promise.all(reassignments);
     await this.#verifyRequests(unknown);
   }
 

@@ -5,10 +5,10 @@ import { runningMillis } from "@destiny/crypto/time/running-time";
 import type { Fingerprint } from "../identity/fingerprint.ts";
 import { checkOptions, limitsOf } from "./check-options.ts";
 import { Dialer } from "./dialer.ts";
-import { Door } from "./door.ts";
 import { faultOfHello, identify } from "./greeting.ts";
 import { encodeHello, type Hello, MESH_VERSION } from "./hello.ts";
 import { Link, type LinkOwner } from "./link.ts";
+import { Listener } from "./listener.ts";
 import type { MeshFault, MeshLimits, MeshOptions, PeerStatistics } from "./options.ts";
 import { newPeer, type Peer } from "./peer.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
@@ -18,7 +18,7 @@ import { clientOptions, serverOptions } from "./tls.ts";
  * certificates. The replica with the higher id dials, and redials indefinitely. Frames on one link arrive in
  * order and unaltered. Frames to a disconnected or slow peer are dropped.
  *
- * A connection comes from a `Dialer` (outgoing) or the `Door` (incoming). After the TLS handshake,
+ * A connection comes from a `Dialer` (outgoing) or the `Listener` (incoming). After the TLS handshake,
  * `#onSecure` checks the certificate, creates a `Link` and sends a hello. `#onHello` checks the peer's hello
  * and makes that link the peer's live link. Later frames go to `options.onFrame`.
  */
@@ -35,8 +35,8 @@ export class Mesh {
   readonly #links = new Set<Link>();
   readonly #owner: LinkOwner;
   /** For each link, the callback that removes it from the listener's count of unauthenticated connections. */
-  readonly #admissions = new WeakMap<Link, () => void>();
-  #door: Door | undefined;
+  readonly #onAuthenticated = new WeakMap<Link, () => void>();
+  #listener: Listener | undefined;
   #watch: NodeJS.Timeout | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   #closed = false;
@@ -69,7 +69,7 @@ export class Mesh {
 
   /** The port that we listen on. */
   get port(): number {
-    return present(this.#door, "an open mesh listens").port;
+    return present(this.#listener, "an open mesh listens").port;
   }
 
   /**
@@ -124,13 +124,13 @@ export class Mesh {
     clearInterval(this.#heartbeat);
     for (const dialer of this.#dialers.values()) dialer.stop();
     for (const link of [...this.#links]) link.close();
-    await this.#door?.close();
+    await this.#listener?.close();
   }
 
   async #start(tls: ConnectionOptions): Promise<void> {
     const { listen, self } = this.#options;
     const limits = this.#limits;
-    this.#door = await Door.open({
+    this.#listener = await Listener.open({
       listen,
       tls: serverOptions(this.#options, limits.handshakeTimeoutMillis),
       limits,
@@ -188,7 +188,7 @@ export class Mesh {
     const [owner, limits] = [this.#owner, this.#limits];
     const link = new Link(socket, { peer, dialled: dialled !== undefined, owner, limits });
     this.#links.add(link);
-    this.#admissions.set(link, admitted);
+    this.#onAuthenticated.set(link, admitted);
     link.send(encodeHello(this.#hello));
   }
 
@@ -207,7 +207,7 @@ export class Mesh {
     link.open();
     peer.link = link;
     peer.statistics.links += 1;
-    this.#admissions.get(link)?.();
+    this.#onAuthenticated.get(link)?.();
     this.#unreachable.delete(peer.id);
     if (peer.paused) link.pause();
     this.#options.log("link up", { peer: peer.id });

@@ -11,7 +11,7 @@ import {
 import { promisify } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { writeZeroes } from "@destiny/crypto/files/writing";
-import { PageClaims } from "./page-claims.ts";
+import { PageUsage } from "./page-usage.ts";
 import { TreeCheck, type TreeHeader } from "./tree-check.ts";
 import { pageHead } from "./tree-page.ts";
 
@@ -267,8 +267,8 @@ function checkTrees(fd: number, path: string, header: Header): void {
   const refuse = (what: string): never => {
     throw damaged(path, what);
   };
-  const claims = new PageClaims(header.lastPage);
-  for (const tree of header.trees) TreeCheck.run({ ...header, fd, claims, refuse }, tree);
+  const usage = new PageUsage(header.lastPage);
+  for (const tree of header.trees) TreeCheck.run({ ...header, fd, usage, refuse }, tree);
 }
 
 /** The error for any damage to a store's file, with advice for the operator. */

@@ -1,7 +1,7 @@
 import { DamageSubject } from "@destiny/testkit/node/damage-subject";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { METADATA_KEYS, pageKey } from "./layout.ts";
-import { freeSpans, PageClaims } from "./page-claims.ts";
+import { freeSpans, PageUsage } from "./page-usage.ts";
 
 const PAGE_BYTES = 4_096;
 const PAGE_HEADER_BYTES = 24;
@@ -100,15 +100,15 @@ test("a header of another kind, number, version or address is refused before LMD
   }
 });
 
-test("a page is claimed once, and only if it is in the file", () => {
-  const claims = new PageClaims(20);
-  expect([claims.take(2, 3), claims.take(5, 16), claims.take(1, 1), claims.take(21, 1)]).toEqual([
+test("a page is used once, and only if it is in the file", () => {
+  const usage = new PageUsage(20);
+  expect([usage.take(2, 3), usage.take(5, 16), usage.take(1, 1), usage.take(21, 1)]).toEqual([
     true,
     true,
     false,
     false,
   ]);
-  const others = new PageClaims(20);
+  const others = new PageUsage(20);
   expect([others.take(8, 2), others.take(7, 2), others.take(Number.NaN, 1), others.take(3, 0)]).toEqual([
     true,
     false,

@@ -1,5 +1,5 @@
 import { readSync } from "node:fs";
-import { freeSpans, type PageClaims } from "./page-claims.ts";
+import { freeSpans, type PageUsage } from "./page-usage.ts";
 import {
   BIG_DATA,
   checkNodes,
@@ -35,7 +35,7 @@ export interface TreeFile {
   /** The newest committed transaction. */
   readonly transaction: bigint;
   /** Shared by all trees of the file. */
-  readonly claims: PageClaims;
+  readonly usage: PageUsage;
   /** Throws an error that describes the damage to the operator. */
   readonly refuse: (what: string) => never;
 }
@@ -86,7 +86,7 @@ export class TreeCheck {
 
   #walk(number: number, depth: number, bounds: Bounds): void {
     if (depth > DEPTH_MAX) this.#damaged(number);
-    this.#claim(number, 1);
+    this.#markUsed(number, 1);
     const page = this.#read(number, this.#file.pageBytes);
     const isLeaf = depth === this.#header.depth;
     const { transaction } = this.#head(page, number, {
@@ -109,7 +109,7 @@ export class TreeCheck {
       const first = isBig ? this.#checkBigData(number, node, youngest) : null;
       if (!this.#header.isFreeList) continue;
       this.#checkFreed(number, node);
-      this.#claimFree(number, first === null ? node.value : this.#bytesAt(first, node.target));
+      this.#markFree(number, first === null ? node.value : this.#bytesAt(first, node.target));
     }
   }
 
@@ -127,10 +127,10 @@ export class TreeCheck {
     if (!isNumber || key.readBigUInt64LE(0) > this.#file.transaction) this.#damaged(number);
   }
 
-  #claimFree(number: number, record: Buffer): void {
+  #markFree(number: number, record: Buffer): void {
     for (const span of freeSpans(record)) {
       if (span === null) return this.#damaged(number);
-      this.#claim(span.first, span.count);
+      this.#markUsed(span.first, span.count);
     }
   }
 
@@ -160,7 +160,7 @@ export class TreeCheck {
     const pages = Number(value.readBigUInt64LE(16));
     const needed = Math.floor((HEADER_BYTES - 1 + target) / this.#file.pageBytes) + 1;
     if (pages < needed || written > youngest) this.#damaged(number);
-    this.#claim(first, pages);
+    this.#markUsed(first, pages);
     const head = this.#head(this.#read(first, HEADER_BYTES), first, { kind: PageKind.Overflow, youngest });
     if (head.overflowPages !== pages || head.transaction !== written) this.#damaged(first);
     this.#overflowPages += pages;
@@ -177,8 +177,8 @@ export class TreeCheck {
     return head;
   }
 
-  #claim(first: number, count: number): void {
-    if (!this.#file.claims.take(first, count)) {
+  #markUsed(first: number, count: number): void {
+    if (!this.#file.usage.take(first, count)) {
       this.#file.refuse(`page ${first} is named where it cannot be, or named twice`);
     }
   }

@@ -1,6 +1,6 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { homeOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { type Refusal, RefusalCode, type Reply, rootOfReply } from "@destiny/core/wire/reply";
@@ -80,7 +80,7 @@ export class SimulatedClient implements Party {
     this.key = key;
     this.#engine = world.engine;
     this.#sign = world.trust.clientSigner(key);
-    this.#coordinator = options.coordinator ?? homeOf(key, faults.n);
+    this.#coordinator = options.coordinator ?? defaultCoordinatorOf(key, faults.n);
     this.#address = world.join(this);
   }
 
@@ -102,7 +102,7 @@ export class SimulatedClient implements Party {
     return submission;
   }
 
-  /** Wishes for another coordinator, and asks it from now on. */
+  /** Asks for another coordinator, and asks it from now on. */
   reassign(coordinator: ReplicaId): void {
     this.#nonce += 1;
     this.#coordinator = coordinator;
@@ -158,7 +158,7 @@ export class SimulatedClient implements Party {
     this.#engine.schedule(this.#engine.now + delay, this.#retry);
   }
 
-  /** To all; from the third time on with the wish for the next coordinator. */
+  /** To all; from the third time on with a reassignment request for the next coordinator. */
   #climb(): void {
     const { n } = this.#options.faults;
     this.#attempts += 1;
@@ -223,9 +223,9 @@ export class SimulatedClient implements Party {
 }
 
 /** The number of a client, from `first` up, that this replica coordinates unless it is assigned elsewhere. */
-export function clientOf(world: World, home: ReplicaId, first: number): number {
+export function clientOf(world: World, defaultCoordinator: ReplicaId, first: number): number {
   const n = world.hosts.length;
   let client = first;
-  while (homeOf(world.trust.clientKey(client), n) !== home) client += 1;
+  while (defaultCoordinatorOf(world.trust.clientKey(client), n) !== defaultCoordinator) client += 1;
   return client;
 }

@@ -38,8 +38,8 @@ function play(name: string, n: number, aggregated: boolean): { log: Executed[]; 
     create: (self, outbox) => {
       const service = serviceOf((command) => log[self]?.push([command, world.engine.now]));
       const common = { self, faults, parameters, service, outbox, hash: fastDigest };
-      const admission = { type: "anyone", clientsMax: 1_000 } as const;
-      return new Replica({ ...common, admission, ordering: protocol.ordering, replies: protocol.replies });
+      const clientPolicy = { type: "anyone", clientsMax: 1_000 } as const;
+      return new Replica({ ...common, clientPolicy, ordering: protocol.ordering, replies: protocol.replies });
     },
   });
   world.start();
@@ -52,12 +52,12 @@ function play(name: string, n: number, aggregated: boolean): { log: Executed[]; 
   return { log, delivered: world.engine.happened };
 }
 
-function submit(world: World, home: ReplicaId, command: number): void {
+function submit(world: World, coordinator: ReplicaId, command: number): void {
   const operations = [encodeOperation(OperationKind.Command, Uint8Array.of(command))];
-  const fields = { client: world.trust.clientKey(home), timestamp: command + 1, operations };
+  const fields = { client: world.trust.clientKey(coordinator), timestamp: command + 1, operations };
   const request = Request.create(fields, fastDigest, () => SIGNATURE);
   request.valid = true;
-  world.host(home).act((driven) => driven.submit(request));
+  world.host(coordinator).act((driven) => driven.submit(request));
 }
 
 function serviceOf(execute: (command: number) => void): Service {

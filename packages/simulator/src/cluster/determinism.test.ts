@@ -23,10 +23,10 @@ function traceOf(seed: number): string {
   const { world } = simulation;
   const loss = world.random.fork(7);
   const losing = world.network.drop(() => loss.chance(0.05));
-  for (let home = 0; home < 5; home += 1) {
-    const client = simulation.addClient(home);
+  for (let coordinator = 0; coordinator < 5; coordinator += 1) {
+    const client = simulation.addClient(coordinator);
     for (let i = 0; i < 20; i += 1) {
-      const put = encodePut(`key ${i}`, Uint8Array.of(home));
+      const put = encodePut(`key ${i}`, Uint8Array.of(coordinator));
       world.engine.after(
         i * 100_000,
         () => void client.submit([encodeOperation(OperationKind.Command, put)]),

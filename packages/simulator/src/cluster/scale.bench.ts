@@ -64,30 +64,30 @@ function parametersFor(n: number): Parameters {
 /** Requests that come to one coordinator at even intervals. */
 class Arrivals extends Occurrence {
   readonly #world: World;
-  readonly #home: ReplicaId;
+  readonly #coordinator: ReplicaId;
   readonly #n: number;
   readonly #interval: number;
   #count = 0;
 
-  constructor(world: World, home: ReplicaId, n: number, interval: number) {
+  constructor(world: World, coordinator: ReplicaId, n: number, interval: number) {
     super(true);
     this.#world = world;
-    this.#home = home;
+    this.#coordinator = coordinator;
     this.#n = n;
     this.#interval = interval;
-    world.engine.schedule(SECOND + Math.floor((home * interval) / n), this);
+    world.engine.schedule(SECOND + Math.floor((coordinator * interval) / n), this);
   }
 
   happen(): void {
     const { trust, engine } = this.#world;
-    const number = this.#home + (this.#count % CLIENTS_PER_REPLICA) * this.#n;
+    const number = this.#coordinator + (this.#count % CLIENTS_PER_REPLICA) * this.#n;
     const timestamp = 1 + Math.floor(this.#count / CLIENTS_PER_REPLICA);
     const fields = { client: trust.clientKey(number), timestamp, operations: [OPERATION] };
     const request = Request.create(fields, fastDigest, () => SIGNATURE);
     request.valid = true;
     this.#count += 1;
     engine.schedule(engine.now + this.#interval, this);
-    this.#world.host(this.#home).act((driven) => driven.submit(request));
+    this.#world.host(this.#coordinator).act((driven) => driven.submit(request));
   }
 }
 
@@ -116,8 +116,16 @@ function createWorld({ name, faults, traffic, replicas, aggregated }: Scene): Wo
       new Links({ n, wan: openWan("azure"), random, rates: true, jitter: null, loss: 0, traffic }),
     isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
     create: (self, outbox) => {
-      const admission = { type: "anyone", clientsMax: parameters.clientsMax } as const;
-      const common = { self, faults, parameters, admission, service: NULL_SERVICE, outbox, hash: fastDigest };
+      const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
+      const common = {
+        self,
+        faults,
+        parameters,
+        clientPolicy,
+        service: NULL_SERVICE,
+        outbox,
+        hash: fastDigest,
+      };
       const replica = new Replica({ ordering: protocol.ordering, replies: protocol.replies, ...common });
       replicas[self] = replica;
       return replica;
@@ -146,7 +154,8 @@ function run(name: string, n: number, rate: number, seconds: number, aggregated:
   print(` ${megabytes(process.memoryUsage().heapUsed - before.heap)} of heap\n`);
   const coordinators = multi ? n : 1;
   const interval = Math.round((SECOND * coordinators) / rate);
-  for (let home = 0; home < coordinators; home += 1) new Arrivals(world, home, n, interval);
+  for (let coordinator = 0; coordinator < coordinators; coordinator += 1)
+    new Arrivals(world, coordinator, n, interval);
   world.run(2 * SECOND);
   for (let second = 0; second < seconds; second += 1) {
     const start = processorSeconds();

@@ -5,7 +5,7 @@ import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
-import type { Admission } from "@destiny/core/replica/executor";
+import type { ClientPolicy } from "@destiny/core/replica/executor";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
@@ -23,7 +23,7 @@ export interface SimulationOptions<S extends Service> {
   readonly parameters?: Partial<Parameters>;
   readonly latency?: (random: Random) => LatencyModel;
   readonly delays?: Partial<Delays>;
-  readonly admission?: Admission;
+  readonly clientPolicy?: ClientPolicy;
   /** Whether a trusted subsystem that has lost its memory can be admitted again under a new identity. */
   readonly readmission?: boolean;
   /** What a replica is told of its memory when it starts; absent if disks are never exchanged. */
@@ -63,8 +63,8 @@ export class Simulation<S extends Service> {
         const service = options.service(self);
         const { faults } = this;
         const parameters = this.#changed.get(self) ?? this.parameters;
-        const admission = options.admission ?? { type: "anyone", clientsMax: parameters.clientsMax };
-        const common = { self, faults, parameters, admission, service, outbox, hash: digestOf };
+        const clientPolicy = options.clientPolicy ?? { type: "anyone", clientsMax: parameters.clientsMax };
+        const common = { self, faults, parameters, clientPolicy, service, outbox, hash: digestOf };
         const { ordering, replies } = protocol;
         const known = options.readmission === true ? { identities } : {};
         const memory = options.memory?.(self);
@@ -87,10 +87,10 @@ export class Simulation<S extends Service> {
     return present(this.#services[self], "a replica of this cluster");
   }
 
-  /** A new client, with a key that makes `home` its first coordinator; it asks another one first if told so. */
-  addClient(home: ReplicaId, asks: ReplicaId = home): SimulatedClient {
+  /** A new client whose key makes `coordinator` its default; it asks another one first if told so. */
+  addClient(coordinator: ReplicaId, asks: ReplicaId = coordinator): SimulatedClient {
     const { world, faults } = this;
-    const number = clientOf(world, home, this.#nextClient);
+    const number = clientOf(world, coordinator, this.#nextClient);
     this.#nextClient = number + 1;
     const key = world.trust.clientKey(number);
     const retryMicros = this.#options.retryMicros ?? null;

@@ -2,7 +2,7 @@ import type { LogRecord, SavedCheckpoint, Watermark } from "@destiny/core/effect
 import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, Micros, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { RestoredCheckpoint } from "@destiny/core/replica/state-keeper";
+import type { RestoredCheckpoint } from "@destiny/core/replica/checkpointer";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import type { Piece } from "@destiny/core/wire/state-transfer";
 import type { Engine } from "../engine/engine.ts";

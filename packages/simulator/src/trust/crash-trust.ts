@@ -63,15 +63,15 @@ export class CrashTrust implements ClusterTrust {
     return new ThreshSign({ preamble: this.preamble, replica, bootEpoch: 1, instances: 0, shares, identity });
   }
 
-  /** The key of a client: any replica may be its home, number `client` modulo n. */
+  /** The key of a client: any replica may be its default coordinator, number `client` modulo n. */
   clientKey(client: number): Digest {
-    const home = client % this.#n;
+    const coordinator = client % this.#n;
     const index = Math.floor(client / this.#n);
     const key = new Array<number>(DIGEST_BYTES).fill(0);
     key[0] = client & 0xff;
     for (let i = 0; i < 4; i += 1) key[i + 1] = (index >>> (8 * i)) & 0xff;
-    key[29] = home >> 8;
-    key[30] = home & 0xff;
+    key[29] = coordinator >> 8;
+    key[30] = coordinator & 0xff;
     return String.fromCharCode(...key);
   }
 

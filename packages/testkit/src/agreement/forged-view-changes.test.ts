@@ -3,7 +3,7 @@ import { checks } from "@destiny/core/agreement/linear-hybster/checks";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { departureClaim, openingClaim } from "@destiny/core/agreement/shared/trusted/claims";
-import { Lineage } from "@destiny/core/agreement/shared/trusted/lineage";
+import { NewViewStore } from "@destiny/core/agreement/shared/trusted/new-view-store";
 import type { Law } from "@destiny/core/agreement/shared/trusted/validity";
 import { outcomeOf } from "@destiny/core/agreement/shared/trusted/validity";
 import type { JobResult } from "@destiny/core/effects/effects";
@@ -50,7 +50,7 @@ class Counterfeit {
     window: WINDOW,
     noop: noop(digestOf).digest,
   };
-  readonly lineage: Lineage;
+  readonly lineage: NewViewStore;
   readonly #cluster: AgreementCluster;
   readonly #address: InstanceAddress;
 
@@ -59,7 +59,7 @@ class Counterfeit {
     this.#cluster = new AgreementCluster(linearHybster, { faults, window: WINDOW });
     const rules = { lowOf, probation: () => 0, hash: digestOf };
     this.#address = { instance: 0, home: 0, faults, members: GENESIS_MEMBERS, ...rules };
-    this.lineage = new Lineage(this.law, faults.oneCorrect);
+    this.lineage = new NewViewStore(this.law, faults.oneCorrect);
   }
 
   /** Proof of a stable checkpoint. */

@@ -1,5 +1,5 @@
-import { claimOf } from "@destiny/core/agreement/pbft/answers";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
+import { claimOf } from "@destiny/core/agreement/pbft/retransmitter";
 import { headerClaim, newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";

@@ -137,8 +137,8 @@ export class SessionStage {
     );
   }
 
-  /** The wishes for a coordinator among some messages. */
-  wishesIn(sent: readonly Sent[]): { to: ReplicaId; assign: AssignRequest }[] {
+  /** The reassignment requests among some messages. */
+  reassignmentsIn(sent: readonly Sent[]): { to: ReplicaId; assign: AssignRequest }[] {
     return sent.flatMap(({ to, message }) =>
       message.type === "assign" ? [{ to, assign: message.assign }] : [],
     );

@@ -24,12 +24,12 @@ function expectOneOrder(cluster: Cluster, but: readonly ReplicaId[] = []): reado
   return order;
 }
 
-/** Clients of every home, with as many commands each, submitted over the span. */
+/** Clients of every coordinator, with as many commands each, submitted over the span. */
 function load(cluster: Cluster, each: number, span: number): SimulatedClient[] {
   const clients = cluster.replicas.map((replica) => cluster.client(replica));
-  for (const [home, client] of clients.entries()) {
+  for (const [coordinator, client] of clients.entries()) {
     for (let i = 0; i < each; i += 1) {
-      const submit = (): void => void client.submit([commandOf(`client ${home} command ${i}`)]);
+      const submit = (): void => void client.submit([commandOf(`client ${coordinator} command ${i}`)]);
       cluster.simulation.world.engine.after((span * i) / each, submit);
     }
   }

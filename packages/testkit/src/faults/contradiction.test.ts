@@ -3,9 +3,9 @@ import { COMPOSITION } from "@destiny/core/ordering/orderer";
 import { Contradiction } from "@destiny/core/wire/contradiction";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
+import { requestOf, SECOND } from "../attacks/harness.ts";
 import { Cluster } from "../cluster.ts";
 import { Forger, type ProposalPosition } from "../forger.ts";
-import { requestOf, SECOND } from "../holes/stage.ts";
 
 // "A replica triggers a view change if [...] it receives a proof that the leader is faulty" (paper 4.2).
 

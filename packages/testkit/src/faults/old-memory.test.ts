@@ -4,8 +4,8 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { Milestones } from "@destiny/core/wire/milestones";
 import { expect, test } from "vitest";
+import { SECOND } from "../attacks/harness.ts";
 import { Cluster } from "../cluster.ts";
-import { SECOND } from "../holes/stage.ts";
 
 const SIGNED: readonly MessageKind[] = [
   ...[MessageKind.Prepare, MessageKind.CommitSig, MessageKind.HybsterCommit, MessageKind.ViewChange],

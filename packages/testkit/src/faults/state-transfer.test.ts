@@ -50,10 +50,10 @@ class Scene {
     this.#loadEnds = engine.now + span;
     const isSingle = this.cluster.replica(0).status().instances.length === 1;
     for (let at = 0; at < span; at += every) {
-      const home = isSingle ? 0 : (this.others[this.#commands % this.others.length] ?? 0);
+      const coordinator = isSingle ? 0 : (this.others[this.#commands % this.others.length] ?? 0);
       const command = `${this.#commands} `.padEnd(COMMAND_BYTES, "x");
       this.#commands += 1;
-      const client = this.cluster.client(home);
+      const client = this.cluster.client(coordinator);
       engine.after(at, () => void client.submit([commandOf(command)]));
     }
   }

@@ -1,5 +1,5 @@
 import { VALUES_PER_SLOT } from "@destiny/core/agreement/shared/slot-bodies";
-import { NEW_VIEWS_MAX } from "@destiny/core/agreement/shared/trusted/lineage";
+import { NEW_VIEWS_MAX } from "@destiny/core/agreement/shared/trusted/new-view-store";
 import type { Parameters } from "@destiny/core/parameters";
 import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";

@@ -1,8 +1,6 @@
 import { HeaderRelay } from "@destiny/core/wire/composition";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { type Cluster, commandOf } from "../cluster.ts";
-import { Forger } from "../forger.ts";
 import {
   headerOf,
   instanceAt,
@@ -12,7 +10,9 @@ import {
   requestOf,
   SECOND,
   viewsOf,
-} from "../holes/stage.ts";
+} from "../attacks/harness.ts";
+import { type Cluster, commandOf } from "../cluster.ts";
+import { Forger } from "../forger.ts";
 
 // DQBFT section 3.2.4, sentence by sentence: controlling Byzantine behaviour.
 

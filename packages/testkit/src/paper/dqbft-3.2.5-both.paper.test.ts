@@ -1,6 +1,6 @@
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { askAll, instanceAt, openImpatient, SECOND, SURVIVORS, viewsOf } from "../holes/stage.ts";
+import { askAll, instanceAt, openImpatient, SECOND, SURVIVORS, viewsOf } from "../attacks/harness.ts";
 
 // DQBFT section 3.2.5, sentence by sentence: the view change protocol.
 

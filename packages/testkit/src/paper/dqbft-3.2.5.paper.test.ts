@@ -1,8 +1,6 @@
 import { HeaderRelay } from "@destiny/core/wire/composition";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { Cluster } from "../cluster.ts";
-import { Forger } from "../forger.ts";
 import {
   askAll,
   complainedOf,
@@ -14,7 +12,9 @@ import {
   SECOND,
   SURVIVORS,
   viewsOf,
-} from "../holes/stage.ts";
+} from "../attacks/harness.ts";
+import { Cluster } from "../cluster.ts";
+import { Forger } from "../forger.ts";
 
 // DQBFT section 3.2.5, sentence by sentence: the view change protocol.
 

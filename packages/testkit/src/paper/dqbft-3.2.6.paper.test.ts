@@ -1,9 +1,9 @@
 import { orderListOf } from "@destiny/core/ordering/dqbft/order-value";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
+import { openImpatient, requestOf, SECOND } from "../attacks/harness.ts";
 import { commandOf, placesIn } from "../cluster.ts";
 import { Forger } from "../forger.ts";
-import { openImpatient, requestOf, SECOND } from "../holes/stage.ts";
 
 // DQBFT section 3.2.6, sentence by sentence: the client.
 

@@ -42,12 +42,12 @@ class Stage {
     const port = new Port({ push: (effect) => void this.effects.push(effect) }, 0);
     const around: unknown = {
       context: { self, instance: 0, home: 0, faults: FaultModel.hybrid(n), port },
-      place: { baseView, primary: (view: View) => view % n },
+      position: { baseView, primary: (view: View) => view % n },
       slots,
       pursue: (seq: number) => void this.pursued.push(seq),
       ahead: (view: View) => void this.ahead.push(view),
       commit: (certificate: Certificate) => {
-        slots.claim(certificate.seq).commit = certificate;
+        slots.obtain(certificate.seq).commit = certificate;
         this.committed.push(certificate);
       },
     };
@@ -56,7 +56,7 @@ class Stage {
   }
 
   get slot(): Slot {
-    return this.slots.claim(1);
+    return this.slots.obtain(1);
   }
 
   vote(...votes: readonly Vote[]): void {
@@ -143,22 +143,22 @@ test("4: a draft that is not certified decides nothing", () => {
 });
 
 test("4: what is decided in a view of others is decided here: an earlier one, and one that is not entered", () => {
-  for (const [view, place] of [
-    [0, "elder"],
+  for (const [view, position] of [
+    [0, "earlier"],
     [2, "proposal"],
     [4, "later"],
   ] as const) {
     const stage = new Stage(5, 0, 2);
-    stage.slot[place] = prepare(view);
+    stage.slot[position] = prepare(view);
     stage.vote(commit(1, view), commit(3, view));
-    expect(stage.committed, place).toMatchObject([{ view }]);
+    expect(stage.committed, position).toMatchObject([{ view }]);
     expect(stage.ahead).toEqual(view > 2 ? [view, view] : []);
   }
 });
 
 test("3: Commits of two views are never added up", () => {
   const stage = new Stage(5, 3, 2);
-  stage.slot.elder = prepare(0);
+  stage.slot.earlier = prepare(0);
   stage.slot.proposal = prepare(2);
   stage.vote(commit(1, 0), commit(4, 2));
   expect(stage.committed).toEqual([]);
@@ -168,7 +168,7 @@ test("3: Commits of two views are never added up", () => {
 
 test("3: a Prepare of one view is none of another", () => {
   const stage = new Stage(3, 0, 1);
-  stage.slot.elder = prepare(0);
+  stage.slot.earlier = prepare(0);
   stage.vote(commit(2, 1));
   expect(stage.committed).toEqual([]);
   expect(stage.pursued).toEqual([1]); // It must have the Prepare: ask.

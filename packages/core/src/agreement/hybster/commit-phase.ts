@@ -72,13 +72,13 @@ export class CommitPhase implements Phase<Slot> {
    * decided the slot and send nothing more (hybster.md 4).
    */
   onVote(from: ReplicaId, vote: Vote): void {
-    const { context, place, slots } = this.#around;
+    const { context, position, slots } = this.#around;
     const { view, seq } = vote;
-    if (view > place.baseView) this.#around.ahead(view, from);
+    if (view > position.baseView) this.#around.ahead(view, from);
     if (seq <= slots.low) return;
     // A correct sender may be beyond this replica's window if it has a newer stable checkpoint.
     if (!slots.contains(seq)) return this.#around.pursue(seq);
-    const slot = slots.claim(seq);
+    const slot = slots.obtain(seq);
     if (slot.commit !== null) return;
     const signer = present(signerOf(vote.share), "a Commit that was checked");
     // A trusted counter certifies one digest at one value, so a second one means a broken subsystem.
@@ -113,7 +113,7 @@ export class CommitPhase implements Phase<Slot> {
    * from a group that doubles with each tick; missing votes are requested from all replicas.
    */
   help(slot: Slot, age: number): void {
-    const { context, place } = this.#around;
+    const { context, position } = this.#around;
     const { port, self, faults } = context;
     this.#repeat(slot);
     const { seq, proposal, commit } = slot;
@@ -122,7 +122,7 @@ export class CommitPhase implements Phase<Slot> {
     const asked = 2 ** age;
     if (!wanted || asked > faults.f) return port.broadcast(pull);
     for (let rank = 0; rank < asked; rank += 1) {
-      const peer = (place.primary(place.baseView) + rank) % faults.n;
+      const peer = (position.primary(position.baseView) + rank) % faults.n;
       if (peer !== self) port.send(peer, pull);
     }
   }
@@ -140,8 +140,8 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   #isOwn({ view }: Proposal): boolean {
-    const { context, place } = this.#around;
-    return place.primary(view) === context.self;
+    const { context, position } = this.#around;
+    return position.primary(view) === context.self;
   }
 }
 

@@ -10,10 +10,10 @@ export class Slot extends TrustedSlot {
 
   /** The stored proposals: at most one each of the base view, a later view and an earlier view. */
   get proposals(): readonly Proposal[] {
-    return [this.proposal, this.later, this.elder].filter((each) => each !== null);
+    return [this.proposal, this.later, this.earlier].filter((each) => each !== null);
   }
 
   hasProposalOf(view: View): boolean {
-    return this.proposal?.view === view || this.later?.view === view || this.elder?.view === view;
+    return this.proposal?.view === view || this.later?.view === view || this.earlier?.view === view;
   }
 }

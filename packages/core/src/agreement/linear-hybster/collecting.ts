@@ -15,14 +15,14 @@ const LATELY = 8;
 /** The collector's role: combines shares into commit certificates (linear-hybster.md 4). */
 export class Collecting {
   readonly #context: AgreementContext;
-  readonly #place: ViewPosition;
+  readonly #position: ViewPosition;
   readonly #committed: (commit: Certificate) => void;
   /** The last slot for which each peer sent a share. Kept only if two shares are a quorum (`pairDecides`). */
   readonly #shared = new Map<ReplicaId, SequenceNumber>();
 
-  constructor(context: AgreementContext, place: ViewPosition, committed: (commit: Certificate) => void) {
+  constructor(context: AgreementContext, position: ViewPosition, committed: (commit: Certificate) => void) {
     this.#context = context;
-    this.#place = place;
+    this.#position = position;
     this.#committed = committed;
   }
 
@@ -56,7 +56,7 @@ export class Collecting {
     const { view, seq, digest, extension } = combined;
     slot.combining = null;
     for (const culprit of result.culprits) {
-      if (view === this.#place.baseView) slot.condemn(culprit);
+      if (view === this.#position.baseView) slot.condemn(culprit);
       this.#context.port.report(culprit, Misbehaviour.BadShare);
     }
     if (slot.commit !== null) return;
@@ -68,7 +68,7 @@ export class Collecting {
   }
 
   #isCollector(slot: Slot): boolean {
-    return slot.collecting || this.#place.primary(this.#place.baseView) === this.#context.self;
+    return slot.collecting || this.#position.primary(this.#position.baseView) === this.#context.self;
   }
 
   /**

@@ -11,13 +11,13 @@ import type { Slot } from "./slot.ts";
  */
 export class CollectorFallback implements CatchUpRules<Slot> {
   readonly #context: AgreementContext;
-  readonly #place: { readonly baseView: View };
+  readonly #position: { readonly baseView: View };
   /** Rank of the collector that gets the next share: one that recently sent a certificate. */
   #lead = 0;
 
-  constructor(context: AgreementContext, place: { readonly baseView: View }) {
+  constructor(context: AgreementContext, position: { readonly baseView: View }) {
     this.#context = context;
-    this.#place = place;
+    this.#position = position;
   }
 
   /** Returns to rank 0, because a new base view has different collectors. */
@@ -32,7 +32,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
   onServed(from: ReplicaId, { view }: Certificate, first: boolean): void {
     const { n, f, pairDecides } = this.#context.faults;
     // If two shares are a quorum, only the primary needs the share: backups build their own certificates.
-    if (pairDecides || view !== this.#place.baseView) return;
+    if (pairDecides || view !== this.#position.baseView) return;
     const rank = (from - primaryOf(this.#context, view) + n) % n;
     if (rank < this.#lead || (first && rank <= f)) this.#lead = rank;
   }
@@ -90,7 +90,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
 
   /** Rank 0 is the primary, as in the paper's Figure 6b. */
   #collector(rank: number): ReplicaId {
-    return (primaryOf(this.#context, this.#place.baseView) + rank) % this.#context.faults.n;
+    return (primaryOf(this.#context, this.#position.baseView) + rank) % this.#context.faults.n;
   }
 }
 

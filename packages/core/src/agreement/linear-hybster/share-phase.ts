@@ -16,10 +16,10 @@ export class SharePhase implements Phase<Slot> {
   readonly #collecting: Collecting;
 
   constructor(around: Around<Slot>) {
-    const { context, place } = around;
+    const { context, position } = around;
     this.#around = around;
-    this.#fallback = new CollectorFallback(context, place);
-    this.#collecting = new Collecting(context, place, (commit) => around.commit(commit));
+    this.#fallback = new CollectorFallback(context, position);
+    this.#collecting = new Collecting(context, position, (commit) => around.commit(commit));
   }
 
   slot(seq: SequenceNumber): Slot {
@@ -57,12 +57,12 @@ export class SharePhase implements Phase<Slot> {
 
   /** Collects a share of the base view. Shares of other views are not counted. */
   onVote(from: ReplicaId, vote: Vote): void {
-    const { context, place, slots } = this.#around;
+    const { context, position, slots } = this.#around;
     const { view, seq } = vote;
-    if (view > place.baseView) return this.#around.ahead(view, from);
-    if (view < place.baseView || seq <= slots.low) return;
+    if (view > position.baseView) return this.#around.ahead(view, from);
+    if (view < position.baseView || seq <= slots.low) return;
     if (!slots.contains(seq)) return context.port.report(from, Misbehaviour.OutsideWatermarks);
-    const slot = slots.claim(seq);
+    const slot = slots.obtain(seq);
     if (slot.commit !== null) return;
     // The voter has a Prepare that this replica lacks. The share may be the only sign that it was lost.
     if (slot.proposal === null && this.#primary !== context.self) this.#around.pursue(seq);
@@ -90,7 +90,7 @@ export class SharePhase implements Phase<Slot> {
   }
 
   get #primary(): ReplicaId {
-    const { place } = this.#around;
-    return place.primary(place.baseView);
+    const { position } = this.#around;
+    return position.primary(position.baseView);
   }
 }

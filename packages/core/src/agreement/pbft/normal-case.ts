@@ -20,12 +20,12 @@ import { openShare } from "../shared/signed-share.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around, Phase } from "../shared/untrusted/phase.ts";
 import type { Decided } from "../shared/untrusted/slot.ts";
-import { Answers, claimOf } from "./answers.ts";
-import { Caster } from "./caster.ts";
 import type { Authentication } from "./checks.ts";
+import { claimOf, Retransmitter } from "./retransmitter.ts";
 import type { Slot } from "./slot.ts";
 import { Statements } from "./statements.ts";
 import { PbftChanges } from "./view-changes.ts";
+import { VoteSender } from "./vote-sender.ts";
 
 /**
  * PBFT's voting phase (pbft.md 4 and 12.5). `onAccepted` broadcasts a backup's Prepare. With a quorum of
@@ -38,8 +38,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   readonly #authentication: Authentication;
   readonly #around: Around<Slot>;
   readonly #instance: Instance<Slot>;
-  readonly #caster: Caster;
-  readonly #answers: Answers;
+  readonly #voteSender: VoteSender;
+  readonly #retransmitter: Retransmitter;
   readonly #statements: Statements;
 
   constructor(authentication: Authentication, around: Around<Slot>) {
@@ -48,8 +48,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#authentication = authentication;
     this.#around = around;
     this.#instance = instance;
-    this.#caster = new Caster(authentication, instance);
-    this.#answers = new Answers(instance);
+    this.#voteSender = new VoteSender(authentication, instance);
+    this.#retransmitter = new Retransmitter(instance);
     this.#statements = new Statements(authentication, instance);
   }
 
@@ -62,11 +62,11 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
-    return this.#answers.answer(to, slot, values);
+    return this.#retransmitter.answer(to, slot, values);
   }
 
   help(slot: Slot): void {
-    this.#answers.help(slot);
+    this.#retransmitter.help(slot);
   }
 
   certificate(seq: SequenceNumber): Evidence | null {
@@ -121,10 +121,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   restoreViews(own: PbftViewChange): void {
     const { slots } = this.#instance;
     for (const prepared of own.prepared) {
-      if (slots.contains(prepared.seq)) slots.claim(prepared.seq).prepared = prepared;
+      if (slots.contains(prepared.seq)) slots.obtain(prepared.seq).prepared = prepared;
     }
     for (const { seq, digest, view } of own.preprepared) {
-      if (slots.contains(seq)) slots.claim(seq).preprepared.set(digest, view);
+      if (slots.contains(seq)) slots.obtain(seq).preprepared.set(digest, view);
     }
   }
 
@@ -161,9 +161,9 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     const sender = this.#authentication === "mac" ? from : (openShare(vote.share)?.signer ?? from);
     if (vote.view > view || (vote.view === view && !active)) this.#around.ahead(from, vote.view);
     // Commits of any view count, so a replica that left its view alone still learns the decisions.
-    if (vote.kind === MessageKind.PbftCommit) return this.#onCommit(sender, slots.claim(vote.seq), vote);
+    if (vote.kind === MessageKind.PbftCommit) return this.#onCommit(sender, slots.obtain(vote.seq), vote);
     if (vote.view < view) return;
-    const slot = slots.claim(vote.seq);
+    const slot = slots.obtain(vote.seq);
     this.#onPrepare(sender, slot, vote);
   }
 
@@ -207,7 +207,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     const { slots, low, context } = this.#instance;
     if (claim.view !== 0 || claim.seq <= low) return;
     if (!slots.contains(claim.seq)) return this.#around.pursue(claim.seq);
-    const slot = slots.claim(claim.seq);
+    const slot = slots.obtain(claim.seq);
     if (slot.decision !== null || slot.claims.add(from, claim) !== "counted") return;
     const agreed = slot.claims.reached(context.faults.oneCorrect);
     if (agreed !== null) this.#decide(slot, { digest: agreed.digest, view: null });
@@ -215,7 +215,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #sendPrepare(slot: Slot, proposal: Proposal): void {
-    this.#caster.cast(MessageKind.PbftPrepare, proposal, (vote) => {
+    this.#voteSender.cast(MessageKind.PbftPrepare, proposal, (vote) => {
       slot.ownPrepare = vote;
       slot.prepares.add(this.#instance.self, vote);
       this.#checkPrepared(slot);
@@ -247,7 +247,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #sendCommit(slot: Slot, subject: SlotDigest): void {
-    this.#caster.cast(MessageKind.PbftCommit, subject, (vote) => {
+    this.#voteSender.cast(MessageKind.PbftCommit, subject, (vote) => {
       slot.ownCommit = vote;
       slot.commits.add(this.#instance.self, vote);
       this.#statements.onCommitSent(slot, vote);

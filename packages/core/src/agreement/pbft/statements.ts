@@ -44,7 +44,7 @@ export class Statements {
 
   onStatement(statement: CommitStatement): void {
     const { slots } = this.#instance;
-    if (slots.contains(statement.seq)) this.#add(slots.claim(statement.seq), statement);
+    if (slots.contains(statement.seq)) this.#add(slots.obtain(statement.seq), statement);
   }
 
   /** Answers with our last Commit of the slot, signed; nothing if there was none. */

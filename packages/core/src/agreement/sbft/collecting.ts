@@ -178,7 +178,7 @@ export class Collecting {
     }
     const ahead = view > this.#instance.view || (view === this.#instance.view && !active);
     if (ahead) this.#around.ahead(from, view);
-    return slots.claim(seq);
+    return slots.obtain(seq);
   }
 
   #answer(to: ReplicaId, { proof }: Slot): void {

@@ -148,7 +148,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     const ring = this.#instance.slots;
     for (const { seq, slow, fast } of slots) {
       if (!ring.contains(seq)) continue;
-      const slot = ring.claim(seq);
+      const slot = ring.obtain(seq);
       if (slow !== null) {
         const fields = { ...slow, kind: MessageKind.SbftPrepare, seq, extension: 0 };
         restorePrepared(slot, new Certificate(fields));
@@ -186,7 +186,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     if (proof.view > view) this.#around.ahead(from, proof.view);
     if (!slots.contains(proof.seq)) return this.#around.pursue(proof.seq);
     if (proof.view === view) context.silent.delete(from);
-    this.#decide(slots.claim(proof.seq), proof);
+    this.#decide(slots.obtain(proof.seq), proof);
   }
 
   #decide(slot: Slot, proof: Certificate): void {

@@ -57,7 +57,7 @@ export class Voting {
     if (!slots.contains(seq)) return this.#around.pursue(seq);
     if (prepare.view > view || (prepare.view === view && !active)) this.#around.ahead(from, prepare.view);
     if (prepare.view !== view || !votes) return;
-    const slot = slots.claim(seq);
+    const slot = slots.obtain(seq);
     this.#around.see(seq);
     if (slot.proof !== null) {
       if (from !== self) context.port.send(from, slot.proof);

@@ -46,7 +46,7 @@ class Stage implements CatchUpRules<TestSlot> {
 
   decide(upTo: number): void {
     this.decided = upTo;
-    for (let seq = 1; seq <= upTo; seq += 1) this.slots.claim(seq).delivered = true;
+    for (let seq = 1; seq <= upTo; seq += 1) this.slots.obtain(seq).delivered = true;
     this.catchUp.progress();
   }
 
@@ -83,8 +83,8 @@ test("a slot is helped from the second tick on, until it is delivered, and then 
   expect(stage.said()).toEqual(["timer 1"]);
   for (let tick = 0; tick < 3; tick += 1) stage.expire();
   expect(stage.helped).toEqual(["1 at 1", "2 at 1", "1 at 2", "2 at 2"]);
-  stage.slots.claim(1).age = 0;
-  stage.slots.claim(2).delivered = true;
+  stage.slots.obtain(1).age = 0;
+  stage.slots.obtain(2).delivered = true;
   stage.expire();
   stage.expire();
   expect(stage.helped.slice(4)).toEqual(["1 at 1"]);
@@ -154,7 +154,7 @@ test("the timer runs for what else is waiting", () => {
 
 test("an answer to a Pull is bounded in slots and in bytes; below the watermark the log answers", () => {
   const stage = new Stage(1);
-  for (let seq = 1; seq <= 200; seq += 1) stage.slots.claim(seq);
+  for (let seq = 1; seq <= 200; seq += 1) stage.slots.obtain(seq);
   stage.slots.advance(10);
   stage.catchUp.onPull(1, new Pull(0, 500, false));
   expect(stage.said()).toEqual(["log 1-10"]);

@@ -161,7 +161,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     const last = Math.min(known, slots.high);
     let helped = 0;
     for (let seq = decided + 1; seq <= last && helped < SLOTS_PER_TICK; seq += 1) {
-      const slot = slots.claim(seq);
+      const slot = slots.obtain(seq);
       if (slot.delivered) continue;
       helped += 1;
       const { age } = slot;

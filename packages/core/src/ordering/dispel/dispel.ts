@@ -15,7 +15,6 @@ import type { Check } from "../../wire/check.ts";
 import type { Message, Status } from "../../wire/messages.ts";
 import type { Hash, Value } from "../../wire/value.ts";
 import { checksWithMoves } from "../batch-gate.ts";
-import { Moves } from "../moves.ts";
 import type {
   Batches,
   InstanceStatus,
@@ -24,6 +23,7 @@ import type {
   OrderingProtocol,
   Saved,
 } from "../orderer.ts";
+import { ReassignmentRouting } from "../reassignment-routing.ts";
 import { decodePart, encodePart } from "../single/single-part.ts";
 import { Epochs, pipelineOf } from "./epochs.ts";
 import { DISPEL_MESSAGES, DispelBatch, DispelDecided, DispelPull, DispelVotes } from "./messages.ts";
@@ -47,7 +47,7 @@ const MICROS_PER_MESSAGE = 100;
  * from lost messages.
  */
 class Dispel implements Orderer {
-  readonly routing: Moves;
+  readonly routing: ReassignmentRouting;
   readonly #context: OrdererContext;
   readonly #port: Port;
   readonly #window: number;
@@ -76,7 +76,7 @@ class Dispel implements Orderer {
     this.#port = new Port(outbox, INSTANCE);
     this.#epochs = new Epochs(context);
     this.#repair = new Repair({ peers: peersOf(self, faults.n), port: this.#port, epochs: this.#epochs });
-    this.routing = new Moves(superior);
+    this.routing = new ReassignmentRouting(superior);
     this.#decidedBy = Array.from({ length: faults.n }, () => 0);
     // An epoch holds one batch per replica, so the window is counted in batches per coordinator.
     this.#window = parameters.disseminationWindow;

@@ -5,7 +5,7 @@ import type { OrderList } from "./order-value.ts";
 /** Assignments that may wait, for all clients together. */
 const ASSIGNMENTS_MAX = 1024;
 
-interface Wish {
+interface Pending {
   readonly request: AssignRequest;
   /** Whether the request is in an O-value that this replica has accepted. */
   proposed: boolean;
@@ -13,7 +13,7 @@ interface Wish {
 
 /** Pending requests of clients for another coordinator: the newest request of each client (dqbft.md 4.2). */
 export class Assignments {
-  readonly #wishes = new Map<Digest, Wish>();
+  readonly #byClient = new Map<Digest, Pending>();
   #waiting = 0;
 
   /** Number of requests that are not proposed yet. */
@@ -23,16 +23,16 @@ export class Assignments {
 
   /** The requests that are not proposed yet, oldest first. */
   get unproposed(): readonly AssignRequest[] {
-    return [...this.#wishes.values()].filter(({ proposed }) => !proposed).map(({ request }) => request);
+    return [...this.#byClient.values()].filter(({ proposed }) => !proposed).map(({ request }) => request);
   }
 
   /** Stores a request, replacing an older one of the same client. Returns whether the request was stored. */
   offer(request: AssignRequest): boolean {
-    const wish = this.#wishes.get(request.client);
-    if (wish !== undefined && wish.request.nonce >= request.nonce) return false;
-    if (wish === undefined && this.#wishes.size >= ASSIGNMENTS_MAX) return false;
-    if (wish === undefined || wish.proposed) this.#waiting += 1;
-    this.#wishes.set(request.client, { request, proposed: false });
+    const pending = this.#byClient.get(request.client);
+    if (pending !== undefined && pending.request.nonce >= request.nonce) return false;
+    if (pending === undefined && this.#byClient.size >= ASSIGNMENTS_MAX) return false;
+    if (pending === undefined || pending.proposed) this.#waiting += 1;
+    this.#byClient.set(request.client, { request, proposed: false });
     return true;
   }
 
@@ -41,11 +41,11 @@ export class Assignments {
    * none left.
    */
   settle({ client, nonce }: AssignRequest): boolean {
-    const wish = this.#wishes.get(client);
-    if (wish === undefined) return true;
-    if (wish.request.nonce > nonce) return false;
-    if (!wish.proposed) this.#waiting -= 1;
-    return this.#wishes.delete(client);
+    const pending = this.#byClient.get(client);
+    if (pending === undefined) return true;
+    if (pending.request.nonce > nonce) return false;
+    if (!pending.proposed) this.#waiting -= 1;
+    return this.#byClient.delete(client);
   }
 
   /**
@@ -57,9 +57,9 @@ export class Assignments {
     for (const entry of list.entries) {
       if (entry.type !== "assign") continue;
       const { client, nonce } = entry.request;
-      const wish = this.#wishes.get(client);
-      if (wish === undefined || wish.proposed || wish.request.nonce > nonce) continue;
-      wish.proposed = true;
+      const pending = this.#byClient.get(client);
+      if (pending === undefined || pending.proposed || pending.request.nonce > nonce) continue;
+      pending.proposed = true;
       this.#waiting -= 1;
       served.push(client);
     }
@@ -68,8 +68,8 @@ export class Assignments {
 
   /** Called when the O-instance enters a view. Only the requests in `accepted` still count as proposed. */
   reopen(accepted: Iterable<OrderList>): void {
-    for (const wish of this.#wishes.values()) wish.proposed = false;
-    this.#waiting = this.#wishes.size;
+    for (const pending of this.#byClient.values()) pending.proposed = false;
+    this.#waiting = this.#byClient.size;
     for (const list of accepted) this.onAccepted(list);
   }
 
@@ -77,12 +77,12 @@ export class Assignments {
   take(max: number): AssignRequest[] {
     const taken: AssignRequest[] = [];
     if (this.#waiting === 0) return taken;
-    for (const wish of this.#wishes.values()) {
+    for (const pending of this.#byClient.values()) {
       if (taken.length >= max) break;
-      if (wish.proposed) continue;
-      wish.proposed = true;
+      if (pending.proposed) continue;
+      pending.proposed = true;
       this.#waiting -= 1;
-      taken.push(wish.request);
+      taken.push(pending.request);
     }
     return taken;
   }

@@ -12,16 +12,16 @@ import { relayFanout } from "../passing-on.ts";
 import { Assignments } from "./assignments.ts";
 import { Authenticator, type DqbftRecipe } from "./authenticator.ts";
 import { EvidenceReview } from "./evidence-review.ts";
+import { FailureDetector } from "./failure-detector.ts";
 import { GapFilling } from "./gap-filling.ts";
 import { Headers } from "./headers.ts";
 import { InstanceProgress } from "./instance-progress.ts";
 import { Instances, type Notice } from "./instances.ts";
+import { LagDetector } from "./lag-detector.ts";
 import { OrderLog } from "./order-log.ts";
 import { OrderPace } from "./order-pace.ts";
 import { OrderPrimary } from "./order-primary.ts";
 import type { OrderLimits, OrderList } from "./order-value.ts";
-import { Oversight } from "./oversight.ts";
-import { Punctuality } from "./punctuality.ts";
 import { Reinstatement } from "./reinstatement.ts";
 import { Relays } from "./relays.ts";
 import { Sequencer } from "./sequencer.ts";
@@ -58,7 +58,7 @@ export interface ComponentsOptions {
 /**
  * Creates the parts of DQBFT and routes the instances' notices between them. An accepted D-proposal goes to
  * `Headers`, from which `OrderPrimary` proposes references. Accepted and decided O-values go to `OrderLog`.
- * Decided O-values and batches go to `Sequencer`, which executes them. `Oversight` times each stage.
+ * Decided O-values and batches go to `Sequencer`, which executes them. `FailureDetector` times each stage.
  */
 export class Components {
   readonly instances: Instances;
@@ -66,7 +66,7 @@ export class Components {
   readonly sequencer: Sequencer;
   readonly log: OrderLog;
   readonly orderPrimary: OrderPrimary;
-  readonly oversight: Oversight;
+  readonly detector: FailureDetector;
   readonly orderPace: OrderPace;
   /** Null where a coordinator's slots are decided without a further message of the coordinator. */
   readonly slowCoordinators: SlowCoordinators | null;
@@ -80,7 +80,7 @@ export class Components {
   readonly #options: ComponentsOptions;
   readonly #n: number;
   readonly #headers: Headers;
-  readonly #punctuality: Punctuality;
+  readonly #lagDetector: LagDetector;
   /** D-instances whose current view belongs to a substitute. */
   readonly #away = new Set<ReplicaId>();
   #stable: SequenceNumber = 0;
@@ -95,7 +95,7 @@ export class Components {
     this.#n = n;
     const limits = limitsOf(context);
     this.#headers = new Headers(n);
-    this.#punctuality = new Punctuality(n);
+    this.#lagDetector = new LagDetector(n);
     this.progress = new InstanceProgress(n + 1);
     this.log = new OrderLog(limits);
     this.authenticator = new Authenticator(recipe, context);
@@ -114,20 +114,20 @@ export class Components {
     this.orderPace = this.#createOrderPace();
     this.gapFilling = new GapFilling({ rootPort, window: parameters.disseminationWindow, ...common });
     const { sequencer, gapFilling } = this;
-    this.oversight = new Oversight({ sequencer, gapFilling, timer: Timer.Blame, ...common });
+    this.detector = new FailureDetector({ sequencer, gapFilling, timer: Timer.Blame, ...common });
     this.relays = new Relays({
       timer: Timer.Relay,
       delay: Math.ceil(parameters.suspicionDelay / RELAYS_PER_SUSPICION),
       fanout: relayFanout(n),
       answersPulls: this.authenticator.answersPulls,
-      unordered: (instance) => this.oversight.awaitOrder(instance),
+      unordered: (instance) => this.detector.awaitOrder(instance),
       ...common,
     });
     this.evidenceReview = new EvidenceReview({
       timer: Timer.Grace,
       delay: parameters.graceDelay,
       show: (instance) => this.#show(instance),
-      accuse: (instance, view) => this.oversight.accuse(instance, view),
+      accuse: (instance, view) => this.detector.accuse(instance, view),
       ...common,
     });
     this.reinstatement = new Reinstatement({
@@ -137,7 +137,7 @@ export class Components {
       executed: () => this.sequencer.executed,
       stable: () => this.#stable,
       members: context.members,
-      granted: (instance) => this.oversight.reinstated(instance),
+      granted: (instance) => this.detector.reinstated(instance),
       ...common,
     });
   }
@@ -163,13 +163,13 @@ export class Components {
       if (proposed !== null) this.#onAccepted(proposed);
       if (proposed === null && notices.length === 0 && !moved) break;
     }
-    for (const instance of this.log.takeMoved()) this.oversight.look(instance);
+    for (const instance of this.log.takeMoved()) this.detector.look(instance);
     if (touched !== null) this.#look(touched);
   }
 
   #look(instance: InstanceId): void {
     this.progress.note(instance, this.instances.of(instance));
-    this.oversight.look(instance);
+    this.detector.look(instance);
   }
 
   /**
@@ -196,7 +196,7 @@ export class Components {
     if (instance === this.instances.orderInstance) return this.orderPace.onOrdered(this.log);
     this.#headers.advance(instance, low);
     this.slowCoordinators?.onProgress(instance);
-    this.#punctuality.forget(instance, low);
+    this.#lagDetector.forget(instance, low);
   }
 
   onAnchor(anchor: Anchor): void {
@@ -218,7 +218,7 @@ export class Components {
       case "ordered":
         return this.#onOrdered(notice.seq, notice.list);
       case "contradicted":
-        return this.oversight.convict(notice.proof);
+        return this.detector.convict(notice.proof);
       case "entered":
         return this.#onEntered(notice.instance, notice.standing);
       case "left":
@@ -231,10 +231,10 @@ export class Components {
     if (!active || proposal.view !== view) return;
     this.#options.context.observer?.onStage("proposed", instance, proposal.seq);
     this.#headers.put(instance, proposal);
-    this.#punctuality.onHeader(instance, proposal.seq);
+    this.#lagDetector.onHeader(instance, proposal.seq);
     this.slowCoordinators?.onProgress(instance);
     if (this.#isPaceSample(instance, proposal)) this.orderPace.onHeader(instance, proposal.seq);
-    this.oversight.onDisseminating(instance, proposal);
+    this.detector.onDisseminating(instance, proposal);
     this.relays.onSlot();
   }
 
@@ -247,12 +247,12 @@ export class Components {
   }
 
   #isSlow(instance: ReplicaId): boolean {
-    return this.#punctuality.isSlow(instance) || this.slowCoordinators?.isSlow(instance) === true;
+    return this.#lagDetector.isSlow(instance) || this.slowCoordinators?.isSlow(instance) === true;
   }
 
   #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
     this.#options.context.observer?.onStage("disseminated", instance, seq);
-    this.#punctuality.onDecided(instance, seq);
+    this.#lagDetector.onDecided(instance, seq);
     this.slowCoordinators?.onProgress(instance);
     this.orderPace.onDecided(instance, seq);
     this.relays.onSlot();
@@ -261,7 +261,7 @@ export class Components {
       const overwritten = this.submissions.decided(seq, value);
       if (overwritten !== null) this.#options.context.superior.dropped(overwritten);
     }
-    this.oversight.look(instance);
+    this.detector.look(instance);
   }
 
   #onOrdered(seq: SequenceNumber, list: OrderList): void {
@@ -279,7 +279,7 @@ export class Components {
   }
 
   #onAccepted(list: OrderList): void {
-    this.oversight.onOrdering(this.assignments.onAccepted(list));
+    this.detector.onOrdering(this.assignments.onAccepted(list));
   }
 
   /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
@@ -292,7 +292,7 @@ export class Components {
     if (instance === this.instances.orderInstance) this.#onOrderEntered();
     else this.#onDisseminatorMoved(instance);
     this.evidenceReview.onEntered(instance);
-    this.oversight.onEntered(instance);
+    this.detector.onEntered(instance);
     const { self, superior } = this.#options.context;
     if (instance === self) {
       for (const value of this.submissions.dropAbove(standing.maximum)) superior.dropped(value);
@@ -310,13 +310,14 @@ export class Components {
     const { context, port } = this.#options;
     const { primary } = this.instances.order;
     if (primary === context.self) return;
-    const wishes: readonly AssignRequest[] = this.assignments.unproposed;
-    for (const wish of wishes.slice(0, context.parameters.assignmentsMax)) port.send(primary, wish);
+    const reassignments: readonly AssignRequest[] = this.assignments.unproposed;
+    for (const reassignment of reassignments.slice(0, context.parameters.assignmentsMax))
+      port.send(primary, reassignment);
   }
 
   #onLeft(instance: InstanceId): void {
     if (instance !== this.instances.orderInstance) this.#onDisseminatorMoved(instance);
-    this.oversight.look(instance);
+    this.detector.look(instance);
   }
 
   /**
@@ -325,7 +326,7 @@ export class Components {
    */
   #onDisseminatorMoved(instance: ReplicaId): void {
     this.#headers.clear(instance);
-    this.#punctuality.forget(instance);
+    this.#lagDetector.forget(instance);
     this.slowCoordinators?.onView(instance);
     this.orderPace.onDisseminatorView(instance);
     this.relays.onLeft(instance);
@@ -359,7 +360,7 @@ export class Components {
 
   #createOrderPace(): OrderPace {
     const { port, context } = this.#options;
-    const complain = (): void => this.oversight.complainOfSlowOrder();
+    const complain = (): void => this.detector.complainOfSlowOrder();
     return new OrderPace({ port, timer: Timer.Pace, parameters: context.parameters, complain });
   }
 
@@ -376,12 +377,12 @@ export class Components {
           const { coordinator, value } = delivery;
           const slot = (this.sequencer.cut[coordinator] ?? 0) + 1;
           observer?.onExecuted(coordinator, slot, delivery);
-          this.oversight.onExecuted(coordinator, value, slot);
+          this.detector.onExecuted(coordinator, value, slot);
         },
         checkpoint: (seq, part) => superior.checkpoint(seq, part),
         assign: (request) => {
           superior.assign(request);
-          if (this.assignments.settle(request)) this.oversight.settleAssignment(request.client);
+          if (this.assignments.settle(request)) this.detector.settleAssignment(request.client);
         },
       },
     });

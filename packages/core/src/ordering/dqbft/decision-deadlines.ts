@@ -29,7 +29,7 @@ class Timing {
 /**
  * The O-primary times one slot of each D-instance at a time, from its header to its decision (dqbft.md H35). Where a coordinator
  * collects the votes for its own slots, a slow coordinator decides late, and execution waits for every slot that was ordered by its
- * header. `Punctuality` cannot see this delay if clients wait for their replies, because other decisions then stop too.
+ * header. `LagDetector` cannot see this delay if clients wait for their replies, because other decisions then stop too.
  */
 export class DecisionDeadlines {
   readonly #options: DecisionDeadlinesOptions;

@@ -63,8 +63,8 @@ class Dqbft implements Orderer {
       get away() {
         return components.away;
       },
-      expect: (request, coordinator) => components.oversight.expect(request, coordinator),
-      served: (client, timestamp) => components.oversight.served(client, timestamp),
+      expect: (request, coordinator) => components.detector.expect(request, coordinator),
+      served: (client, timestamp) => components.detector.served(client, timestamp),
       reassign: (request) => this.#reassign(request),
     };
   }
@@ -112,8 +112,8 @@ class Dqbft implements Orderer {
 
   /** Every replica relays a client's reassignment request to the O-primary, which orders it. */
   #reassign(request: AssignRequest): void {
-    const { assignments, oversight, instances } = this.#components;
-    if (assignments.offer(request)) oversight.onAssignment(request.client);
+    const { assignments, detector, instances } = this.#components;
+    if (assignments.offer(request)) detector.onAssignment(request.client);
     const { primary } = instances.order;
     if (primary !== this.#context.self) this.#port.send(primary, request);
     this.#components.settle(null);
@@ -130,7 +130,7 @@ class Dqbft implements Orderer {
 
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     if (message instanceof Complaint && instance === COMPOSITION)
-      return this.#components.oversight.checks(message);
+      return this.#components.detector.checks(message);
     return this.#components.authenticator.checks(instance, message);
   }
 
@@ -204,17 +204,17 @@ class Dqbft implements Orderer {
   }
 
   status(): readonly InstanceStatus[] {
-    const { instances, oversight } = this.#components;
+    const { instances, detector } = this.#components;
     return instances.all.map((agreement, instance) =>
-      instanceStatus(instance, agreement, oversight.account(instance)),
+      instanceStatus(instance, agreement, detector.account(instance)),
     );
   }
 
   #onMessage(from: ReplicaId, message: Message): void {
-    const { relays, gapFilling, reinstatement, oversight } = this.#components;
+    const { relays, gapFilling, reinstatement, detector } = this.#components;
     if (message instanceof AssignRequest) this.#onAssignRequest(message);
-    else if (message instanceof Complaint) oversight.onComplaint(message);
-    else if (message instanceof Contradiction) oversight.convict(message);
+    else if (message instanceof Complaint) detector.onComplaint(message);
+    else if (message instanceof Contradiction) detector.convict(message);
     else if (message instanceof HeaderRelay) relays.onRelay(from, message);
     else if (message instanceof Need) gapFilling.onNeed(from, message);
     else if (message instanceof Rejoin) reinstatement.onRejoin(from, message);
@@ -224,9 +224,9 @@ class Dqbft implements Orderer {
   }
 
   #onTimer(timer: TimerId): void {
-    const { orderPrimary, oversight, relays, evidenceReview, reinstatement } = this.#components;
+    const { orderPrimary, detector, relays, evidenceReview, reinstatement } = this.#components;
     if (timer === Timer.OrderBatch) orderPrimary.expire();
-    else if (timer === Timer.Blame) oversight.expire();
+    else if (timer === Timer.Blame) detector.expire();
     else if (timer === Timer.Relay) relays.expire();
     else if (timer === Timer.Grace) evidenceReview.expire();
     else if (timer === Timer.Pace) this.#onPaceTimer();
@@ -236,15 +236,15 @@ class Dqbft implements Orderer {
 
   /** A full window or this replica's own backlog delays the order under any O-primary. */
   #onPaceTimer(): void {
-    const { orderPace, oversight } = this.#components;
-    if (oversight.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
+    const { orderPace, detector } = this.#components;
+    if (detector.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
     else orderPace.expire();
   }
 
   #onAssignRequest(request: AssignRequest): void {
     // Every replica relays the request, so most copies are duplicates or arrive after it has executed.
     if (request.valid !== true || !this.#context.superior.wants(request)) return;
-    if (this.#components.assignments.offer(request)) this.#components.oversight.onAssignment(request.client);
+    if (this.#components.assignments.offer(request)) this.#components.detector.onAssignment(request.client);
   }
 }
 

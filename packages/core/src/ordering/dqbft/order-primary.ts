@@ -1,4 +1,4 @@
-import { Pacer } from "../../effects/pacer.ts";
+import { BatchPacer } from "../../effects/batch-pacer.ts";
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
@@ -27,13 +27,13 @@ export interface OrderPrimaryOptions {
 export class OrderPrimary {
   readonly #options: OrderPrimaryOptions;
   readonly #queue: OrderQueue;
-  readonly #pacer: Pacer;
+  readonly #pacer: BatchPacer;
 
   constructor(options: OrderPrimaryOptions) {
     this.#options = options;
     const { context, port, timer, instances, headers, isSlow, assignments, log } = options;
     const { parameters, faults } = context;
-    this.#pacer = new Pacer(port, timer, parameters.orderBatchDelay);
+    this.#pacer = new BatchPacer(port, timer, parameters.orderBatchDelay);
     this.#queue = new OrderQueue(
       { n: faults.n, entriesMax: parameters.orderEntriesMax, ...parameters },
       {

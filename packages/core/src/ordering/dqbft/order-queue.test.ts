@@ -197,7 +197,7 @@ test("assignments never make a value larger than B_O", () => {
   expect([stage.take(), stage.take()]).toEqual([["assign x1"], ["assign y1"]]);
 });
 
-test("what waits is bounded, whatever clients wish for", () => {
+test("what waits is bounded, whatever clients ask for", () => {
   const stage = new Stage({ assignmentsMax: 2000, entriesMax: 4000 });
   for (let i = 0; i < 1500; i += 1) stage.assignments.offer(assign(`client ${i}`, 1));
   expect(stage.queue.available()).toBe(1024);

@@ -91,7 +91,7 @@ test("who asks is asked whether it is well, and gets a signed word for the next 
   expect(around.d(1).suspected).toEqual([]);
 });
 
-test("a D-instance that is between views is not given back: its home's wish is heard in the next view", () => {
+test("a D-instance that is between views is not given back: its home's request is heard in the next view", () => {
   around.d(1).enter(6, 2);
   reinstatement.onRejoin(1, new Rejoin(1));
   around.d(1).suspect(7);

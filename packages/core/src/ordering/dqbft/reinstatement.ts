@@ -51,7 +51,7 @@ export class Reinstatement {
   readonly #grants: (BackOff | null)[];
   #nonce = 0;
   /** Replicas that have asked for their D-instance, while it was between views. */
-  readonly #wishes = new Set<ReplicaId>();
+  readonly #requesters = new Set<ReplicaId>();
   /** The nonce of the open challenge to each replica. */
   readonly #challenges = new Map<ReplicaId, number>();
   /** The newest `Reinstate` vote, by D-instance and signer. */
@@ -99,7 +99,7 @@ export class Reinstatement {
   }
 
   onRejoin(from: ReplicaId, _message: Rejoin): void {
-    this.#wishes.add(from);
+    this.#requesters.add(from);
     this.#hear(from);
   }
 
@@ -108,8 +108,8 @@ export class Reinstatement {
    * entered a view.
    */
   #hear(instance: ReplicaId): void {
-    if (!this.#wishes.has(instance) || this.#isBetweenViews(instance)) return;
-    this.#wishes.delete(instance);
+    if (!this.#requesters.has(instance) || this.#isBetweenViews(instance)) return;
+    this.#requesters.delete(instance);
     if (!this.#mayGrant(instance)) return;
     if (instance === this.#options.self) return this.#sign(instance, this.#next(instance));
     this.#nonce += 1;
@@ -189,7 +189,7 @@ export class Reinstatement {
     this.#nonce += 1;
     port.broadcast(new Rejoin(this.#nonce));
     this.#rejoining.start();
-    this.#wishes.add(self);
+    this.#requesters.add(self);
     this.#hear(self);
   }
 

@@ -9,7 +9,6 @@ import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import { type Certificate, type Message, type Status, Vote } from "../../wire/messages.ts";
 import type { Value } from "../../wire/value.ts";
-import { Moves } from "../moves.ts";
 import type {
   Batches,
   InstanceStatus,
@@ -18,6 +17,7 @@ import type {
   OrderingProtocol,
   Saved,
 } from "../orderer.ts";
+import { ReassignmentRouting } from "../reassignment-routing.ts";
 import { Ballot } from "./ballot.ts";
 import { type BlockPosition, Chain, type ChainedBlock, decodePart, encodePart, GENESIS } from "./chain.ts";
 import { checks } from "./checks.ts";
@@ -48,7 +48,7 @@ const [VIEW_TIMER, FETCH_TIMER]: readonly [TimerId, TimerId] = [1, 2];
  * Three certified blocks of consecutive views commit the first. The `Pacemaker` ends views that stall.
  */
 class HotStuff implements Orderer {
-  readonly routing: Moves;
+  readonly routing: ReassignmentRouting;
   readonly #context: OrdererContext;
   readonly #port: Port;
   readonly #jobs: Jobs;
@@ -78,7 +78,7 @@ class HotStuff implements Orderer {
     this.#port = new Port(outbox, INSTANCE);
     this.#jobs = new Jobs(this.#port);
     this.#demand = new Demand(n);
-    this.routing = new Moves(context.superior);
+    this.routing = new ReassignmentRouting(context.superior);
     const place = { self, n, faults, unheard, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
     const chain = this.#chain;
     this.#proposals = new Proposals({ ...place, chain });

@@ -156,7 +156,7 @@ class Stage {
     return this.agreement.context.superior.judge(this.agreement.proposal(seq, value));
   }
 
-  doubts(replica: ReplicaId): boolean {
+  suspected(replica: ReplicaId): boolean {
     return present(this.agreement.context.leadership, "many lead").doubts(replica);
   }
 
@@ -287,7 +287,7 @@ test("5: who leaves its slot empty holds up the epoch: the others end it, and do
   expect(stage.complaints).toContain(0);
   stage.agreement.suspect(1);
   stage.settle();
-  expect([1, 2, 3].map((replica) => stage.doubts(replica))).toEqual([true, false, false]);
+  expect([1, 2, 3].map((replica) => stage.suspected(replica))).toEqual([true, false, false]);
 });
 
 test("5: so does who leaves the last slot of a turn empty, though nobody knows that it exists", () => {
@@ -297,7 +297,7 @@ test("5: so does who leaves the last slot of a turn empty, though nobody knows t
   expect(stage.complaints).toContain(0);
   stage.agreement.suspect(1);
   stage.settle();
-  expect([1, 2, 3].map((replica) => stage.doubts(replica))).toEqual([false, false, true]);
+  expect([1, 2, 3].map((replica) => stage.suspected(replica))).toEqual([false, false, true]);
 });
 
 test("5: an owner that does not propose a command is doubted, unless it waits for another leader", () => {
@@ -311,7 +311,7 @@ test("5: an owner that does not propose a command is doubted, unless it waits fo
     expect(stage.orderer.routing.coordinatorOf(client, 0)).toBe(1);
     stage.agreement.suspect(1);
     stage.settle();
-    expect(stage.doubts(1)).toBe(decided === 1);
+    expect(stage.suspected(1)).toBe(decided === 1);
   }
 });
 
@@ -326,7 +326,7 @@ test("5: two proposals of a leader for one slot end the epoch, and it is doubted
   expect(stage.complaints).toEqual([0]);
   stage.agreement.suspect(1);
   stage.settle();
-  expect(stage.doubts(1)).toBe(true);
+  expect(stage.suspected(1)).toBe(true);
 });
 
 test("5: what this replica proposed above the new epoch's first slots is proposed again", () => {

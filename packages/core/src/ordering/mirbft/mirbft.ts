@@ -45,10 +45,10 @@ import { AwaitedRequests } from "../suspicion/awaited-requests.ts";
 import { Blame } from "../suspicion/blame.ts";
 import { type Key, Row } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
-import { Beginnings } from "./beginnings.ts";
-import { Doubts } from "./doubts.ts";
 import { MIR_MESSAGES, MirKind } from "./messages.ts";
+import { NewViewBroadcast } from "./new-view-broadcast.ts";
 import { Schedule } from "./schedule.ts";
+import { SuspectedLeaders } from "./suspected-leaders.ts";
 import { type Turn, type TurnOptions, Turns } from "./turns.ts";
 
 const INSTANCE: InstanceId = 0;
@@ -67,7 +67,7 @@ type Notice =
  * belongs to one leader, and moves to the next leader at the end of each turn, a fixed run of slots (`Turns`,
  * `Schedule`). A leader proposes its clients' commands, the agreement decides the slot, and `LogExecution`
  * executes slots in order. If a leader stalls, `Blame` ends the epoch (a view of the agreement); the next
- * epoch excludes the leaders in `Doubts`, and starts once `Beginnings` has agreed on its NewView.
+ * epoch excludes the leaders in `SuspectedLeaders`, and starts once `NewViewBroadcast` has agreed on its NewView.
  */
 class MirBft implements Orderer {
   readonly routing: Routing;
@@ -81,8 +81,8 @@ class MirBft implements Orderer {
   readonly #blame: Blame;
   readonly #watch: Watch;
   readonly #awaited: AwaitedRequests;
-  readonly #beginnings: Beginnings;
-  readonly #doubts: Doubts;
+  readonly #newViews: NewViewBroadcast;
+  readonly #suspected: SuspectedLeaders;
   readonly #notices: Notice[] = [];
   readonly #execution: LogExecution;
 
@@ -91,7 +91,7 @@ class MirBft implements Orderer {
     this.#context = context;
     this.#protocol = protocol;
     this.#turns = new Turns(faults.n, parameters, turns);
-    this.#doubts = new Doubts(self, faults.f, silent);
+    this.#suspected = new SuspectedLeaders(self, faults.f, silent);
     const { window, checkpointPeriod: period } = this.#turns;
     const { pullDelay, viewChangeDelay } = parameters;
     this.#address = this.#makeAddress();
@@ -120,11 +120,11 @@ class MirBft implements Orderer {
         submitted?.digest === value.digest ? self : this.#schedule.leaderOf(seq),
       onExecuted: (seq, value) => {
         this.#awaited.onExecuted(requestsOf(value, context.hash));
-        this.#doubts.onDone(seq);
+        this.#suspected.onDone(seq);
       },
     });
     const position = (): Agreement => this.#agreement;
-    this.#beginnings = new Beginnings({
+    this.#newViews = new NewViewBroadcast({
       ...{ self, faults, port, position },
       timer: VOTES_TIMER,
       delay: pullDelay,
@@ -152,10 +152,10 @@ class MirBft implements Orderer {
     }
     for (const record of records) {
       if (record.instance === INSTANCE) this.#agreement.recover(record);
-      else if (record.message instanceof Vote) this.#beginnings.recover(record.message);
+      else if (record.message instanceof Vote) this.#newViews.recover(record.message);
     }
     this.#agreement.resume();
-    this.#beginnings.tick();
+    this.#newViews.tick();
     this.#settle();
   }
 
@@ -190,7 +190,7 @@ class MirBft implements Orderer {
   receive(from: ReplicaId, _instance: InstanceId, message: Message): boolean {
     if (message instanceof Complaint) this.#blame.receive(message);
     else if (isOwnVote(message)) {
-      if (this.#beginnings.receive(from, message)) this.#agreement.reconsider();
+      if (this.#newViews.receive(from, message)) this.#agreement.reconsider();
     } else if (!(message instanceof Vote)) this.#agreement.receive(from, message);
     else if (!movesByVote(this.#agreement, from, message) && this.#notices.length === 0) return false;
     this.#settle();
@@ -200,7 +200,7 @@ class MirBft implements Orderer {
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== COMPOSITION) this.#agreement.expire(timer);
     else if (timer === BLAME_TIMER) this.#blame.expire();
-    else this.#beginnings.tick();
+    else this.#newViews.tick();
     this.#settle();
   }
 
@@ -213,7 +213,7 @@ class MirBft implements Orderer {
 
   pursue(from: ReplicaId, { decided, views }: Status): void {
     const reached = decided[INSTANCE] ?? 0;
-    this.#doubts.onStatus(from, reached >= this.#agreement.low);
+    this.#suspected.onStatus(from, reached >= this.#agreement.low);
     this.#agreement.pursue(reached);
     if ((views[INSTANCE] ?? 0) < this.#agreement.standing.view) this.#agreement.show(from);
     this.#settle();
@@ -235,8 +235,8 @@ class MirBft implements Orderer {
     const { faults, members, hash } = this.#context;
     const lowOf = (anchor: Anchor): SequenceNumber | null => lowIn(anchor, hash);
     const leadership: InstanceAddress["leadership"] = {
-      doubts: (replica) => this.#doubts.isLeftOut(replica, this.#schedule.turn),
-      isAgreed: (view, newView) => this.#beginnings.isAgreed(view, newView),
+      doubts: (replica) => this.#suspected.isLeftOut(replica, this.#schedule.turn),
+      isAgreed: (view, newView) => this.#newViews.isAgreed(view, newView),
     };
     return { instance: INSTANCE, home: 0, faults, members, lowOf, probation: () => 0, hash, leadership };
   }
@@ -276,7 +276,7 @@ class MirBft implements Orderer {
 
   /** Blames the leader of a slot for a protocol violation, and complains about the epoch. */
   #accuse(view: number, seq: SequenceNumber): void {
-    this.#doubts.onLate(this.#schedule.leaderOf(seq), seq);
+    this.#suspected.onLate(this.#schedule.leaderOf(seq), seq);
     this.#watch.accuse(view);
   }
 
@@ -311,10 +311,10 @@ class MirBft implements Orderer {
   #callBack(): void {
     const { view, active } = this.#agreement;
     const { n } = this.#context.faults;
-    if (!active || this.#doubts.has((view + 1) % n, this.#schedule.turn)) return;
+    if (!active || this.#suspected.has((view + 1) % n, this.#schedule.turn)) return;
     for (let replica = 0; replica < n; replica += 1) {
       const isAbsent = !this.#schedule.leaders.includes(replica);
-      if (isAbsent && this.#doubts.isWell(replica, this.#schedule.turn)) return this.#watch.accuse(view);
+      if (isAbsent && this.#suspected.isWell(replica, this.#schedule.turn)) return this.#watch.accuse(view);
     }
   }
 
@@ -322,10 +322,10 @@ class MirBft implements Orderer {
     if (notice.type === "proposed") {
       return this.#awaited.onProposed(requestsOf(notice.value, this.#context.hash));
     }
-    if (notice.type === "left") return this.#doubts.onLeft(this.#schedule.turn);
+    if (notice.type === "left") return this.#suspected.onLeft(this.#schedule.turn);
     const { maximum, leaders } = notice.standing;
     for (let replica = 0; replica < this.#context.faults.n; replica += 1) {
-      if (leaders?.includes(replica) === false) this.#doubts.add(replica, this.#schedule.turn);
+      if (leaders?.includes(replica) === false) this.#suspected.add(replica, this.#schedule.turn);
     }
     // Re-queue own batches above the new epoch's maximum. Lower slots are decided again, and execution shows
     // whether they kept their batches.
@@ -336,7 +336,7 @@ class MirBft implements Orderer {
 
   #served(client: Digest, timestamp: number): void {
     this.#awaited.served(client, timestamp);
-    this.#doubts.onDone(client);
+    this.#suspected.onDone(client);
   }
 
   /**
@@ -345,7 +345,7 @@ class MirBft implements Orderer {
    */
   #help(row: Row, key: Key): void {
     if (row === Row.Decision) {
-      this.#doubts.onLate(this.#schedule.leaderOf(Number(key)), key);
+      this.#suspected.onLate(this.#schedule.leaderOf(Number(key)), key);
       return this.#agreement.pursue(this.#agreement.known);
     }
     const client = String(key);
@@ -353,7 +353,7 @@ class MirBft implements Orderer {
     if (!this.#context.superior.forward(client)) this.#awaited.served(client, COUNTER_MAX);
     // Blame the client's leader only if no slot is outstanding, since it may be waiting for that slot too.
     else if (this.#agreement.decided >= this.#schedule.goal)
-      this.#doubts.onLate(this.routing.coordinatorOf(client, 0), client);
+      this.#suspected.onLate(this.routing.coordinatorOf(client, 0), client);
   }
 }
 

@@ -20,7 +20,6 @@ import { mergeTables } from "../../wire/message-table.ts";
 import type { Message, Status } from "../../wire/messages.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
-import { Moves } from "../moves.ts";
 import {
   type Batches,
   COMPOSITION,
@@ -31,6 +30,7 @@ import {
   type OrderingProtocol,
   type Saved,
 } from "../orderer.ts";
+import { ReassignmentRouting } from "../reassignment-routing.ts";
 import { Blame } from "../suspicion/blame.ts";
 import { Row } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
@@ -73,7 +73,7 @@ type Notice =
  * slower than other replicas would be, and `Repair` recovers from lost messages.
  */
 class Prime implements Orderer {
-  readonly routing: Moves;
+  readonly routing: ReassignmentRouting;
   readonly #context: OrdererContext;
   /** Instance id of the agreement on matrices. Each lower id carries the batches of one coordinator. */
   readonly #instance: InstanceId;
@@ -100,7 +100,7 @@ class Prime implements Orderer {
     this.#port = new Port(outbox, COMPOSITION);
     this.#jobs = new Jobs(this.#port);
     this.#timers = new Timers(this.#port, context);
-    this.routing = new Moves(superior);
+    this.routing = new ReassignmentRouting(superior);
     this.#summaries = new Summaries(faults);
     const { disseminationWindow: window, orderWindow, pullDelay, viewChangeDelay } = parameters;
     const ways = {

@@ -39,8 +39,8 @@ import {
   type Saved,
 } from "../orderer.ts";
 import { contributionChecks } from "./contribution.ts";
+import { FailureDetector } from "./failure-detector.ts";
 import { Instances, type Notice } from "./instances.ts";
-import { Oversight } from "./oversight.ts";
 import { decodePart, type RccPart } from "./part.ts";
 import { Proposing } from "./proposing.ts";
 import { Rounds, slotsPerCheckpoint } from "./rounds.ts";
@@ -58,7 +58,7 @@ class Rcc implements Orderer {
   readonly #jobs: Jobs;
   readonly #instances: Instances;
   readonly #rounds: Rounds;
-  readonly #oversight: Oversight;
+  readonly #detector: FailureDetector;
   readonly #reinstatement: Reinstatement;
   readonly #progress: InstanceProgress;
   readonly #proposing: Proposing;
@@ -76,7 +76,7 @@ class Rcc implements Orderer {
     this.#progress = new InstanceProgress(faults.n);
     const [port, jobs, instances, rounds] = [this.#port, this.#jobs, this.#instances, this.#rounds];
     this.#proposing = new Proposing({ context, port, instances, rounds });
-    this.#oversight = new Oversight({ context, port, jobs, instances, rounds, timer: Timer.Blame });
+    this.#detector = new FailureDetector({ context, port, jobs, instances, rounds, timer: Timer.Blame });
     this.#reinstatement = new Reinstatement({
       self,
       faults,
@@ -90,17 +90,17 @@ class Rcc implements Orderer {
       delay: parameters.reinstatementDelay,
       executed: () => this.#rounds.executed,
       stable: () => this.#stable,
-      granted: (instance) => this.#oversight.reinstated(instance),
+      granted: (instance) => this.#detector.reinstated(instance),
     });
-    const [proposing, oversight] = [this.#proposing, this.#oversight];
+    const [proposing, detector] = [this.#proposing, this.#detector];
     this.routing = {
       partitioned: true,
       coordinatorOf: (_client, assigned) => assigned,
       get away() {
         return proposing.away;
       },
-      expect: (request, coordinator) => oversight.expect(request, coordinator),
-      served: (client, timestamp) => oversight.served(client, timestamp),
+      expect: (request, coordinator) => detector.expect(request, coordinator),
+      served: (client, timestamp) => detector.served(client, timestamp),
       reassign: (request) => proposing.move(request),
     };
   }
@@ -150,7 +150,7 @@ class Rcc implements Orderer {
   }
 
   #ownChecks(message: Message): readonly Check[] | null {
-    if (message instanceof Complaint) return this.#oversight.blame.checks(message);
+    if (message instanceof Complaint) return this.#detector.blame.checks(message);
     if (message instanceof AssignRequest) return [assignCheck(message)];
     if (message instanceof Reinstate) return message.signer < this.#n ? [reinstateCheck(message)] : null;
     if (message instanceof Contradiction) {
@@ -178,7 +178,7 @@ class Rcc implements Orderer {
 
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== COMPOSITION) this.#instances.of(instance).expire(timer);
-    else if (timer === Timer.Blame) this.#oversight.blame.expire();
+    else if (timer === Timer.Blame) this.#detector.blame.expire();
     else this.#reinstatement.expire(timer);
     this.#settle(instance === COMPOSITION ? null : instance);
   }
@@ -223,13 +223,13 @@ class Rcc implements Orderer {
 
   status(): readonly InstanceStatus[] {
     return this.#instances.all.map((agreement, instance) =>
-      instanceStatus(instance, agreement, this.#oversight.account(instance)),
+      instanceStatus(instance, agreement, this.#detector.account(instance)),
     );
   }
 
   #onMessage(from: ReplicaId, message: Message): void {
-    if (message instanceof Complaint) this.#oversight.blame.receive(message);
-    else if (message instanceof Contradiction) this.#oversight.blame.convict(message);
+    if (message instanceof Complaint) this.#detector.blame.receive(message);
+    else if (message instanceof Contradiction) this.#detector.blame.convict(message);
     else if (message instanceof Rejoin) this.#reinstatement.onRejoin(from, message);
     else if (message instanceof Challenge) this.#reinstatement.onChallenge(from, message);
     else if (message instanceof Health) this.#reinstatement.onHealth(from, message);
@@ -248,7 +248,7 @@ class Rcc implements Orderer {
       this.#rounds.run();
       if (!this.#proposing.fillOthers() && notices.length === 0) break;
     }
-    this.#oversight.lookAhead();
+    this.#detector.lookAhead();
     if (touched !== null) this.#look(touched);
   }
 
@@ -260,7 +260,7 @@ class Rcc implements Orderer {
 
   #look(instance: InstanceId): void {
     this.#progress.note(instance, this.#instances.of(instance));
-    this.#oversight.look(instance);
+    this.#detector.look(instance);
   }
 
   #onNotice(notice: Notice): void {
@@ -270,7 +270,7 @@ class Rcc implements Orderer {
       case "decided":
         return this.#onDecided(notice.instance, notice.seq, notice.value);
       case "contradicted":
-        return this.#oversight.blame.convict(notice.proof);
+        return this.#detector.blame.convict(notice.proof);
       case "entered":
         return this.#onEntered(notice.instance, notice.standing);
       case "left":
@@ -283,7 +283,7 @@ class Rcc implements Orderer {
     if (!agreement.active || view !== agreement.view || value === null) return;
     this.#context.observer?.onStage("proposed", instance, seq);
     this.#rounds.accept(instance, seq, value);
-    this.#oversight.onProposed(instance, value);
+    this.#detector.onProposed(instance, value);
   }
 
   #onDecided(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
@@ -299,14 +299,14 @@ class Rcc implements Orderer {
     this.#proposing.onView(instance);
     if (instance === this.#context.self) this.#proposing.onOwnEntered(standing);
     this.#reinstatement.onView(instance);
-    this.#oversight.onEntered(instance);
+    this.#detector.onEntered(instance);
     this.#context.superior.moved();
   }
 
   #onLeft(instance: ReplicaId): void {
     this.#proposing.onView(instance);
     this.#reinstatement.onView(instance);
-    this.#oversight.look(instance);
+    this.#detector.look(instance);
   }
 
   #createRounds(): Rounds {
@@ -322,7 +322,7 @@ class Rcc implements Orderer {
           const { coordinator, value } = delivery;
           superior.execute(delivery);
           observer?.onExecuted(coordinator, slot, delivery);
-          this.#oversight.onExecuted(coordinator, value);
+          this.#detector.onExecuted(coordinator, value);
         },
         assign: (request) => {
           superior.assign(request);

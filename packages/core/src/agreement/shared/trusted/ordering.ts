@@ -9,7 +9,7 @@ import type { Value } from "../../../wire/value.ts";
 import { FetchBodies } from "../../../wire/view-change.ts";
 import { type AgreementContext, Verdict } from "../../agreement.ts";
 import { CatchUp, type CatchUpRules } from "../catch-up.ts";
-import { Holdings } from "./holdings.ts";
+import { HeldProposals } from "./held-proposals.ts";
 import type { Around, Certified, OrderingEvents, Phase } from "./phase.ts";
 import { noteDecision, persistProposal, type TrustedSlot } from "./slot.ts";
 import { slotOf } from "./tickets.ts";
@@ -37,11 +37,11 @@ export class Ordering<Slot extends TrustedSlot>
 {
   readonly slots: SlotRing<Slot>;
   readonly catchUp: CatchUp<Slot>;
-  readonly holdings: Holdings;
+  readonly held: HeldProposals;
   readonly voting: Voting<Slot>;
   readonly phase: Phase<Slot>;
   readonly context: AgreementContext;
-  readonly place: ViewPosition;
+  readonly position: ViewPosition;
   readonly #events: OrderingEvents;
   /** Last slot that we proposed as primary. */
   #proposed: SequenceNumber = 0;
@@ -50,18 +50,18 @@ export class Ordering<Slot extends TrustedSlot>
 
   constructor(
     context: AgreementContext,
-    place: ViewPosition,
+    position: ViewPosition,
     events: OrderingEvents,
     phaseOf: (around: Around<Slot>) => Phase<Slot>,
   ) {
     this.context = context;
-    this.place = place;
+    this.position = position;
     this.#events = events;
     this.slots = new SlotRing(context.parameters.window, (seq) => this.phase.slot(seq));
     this.phase = phaseOf(this);
     this.catchUp = new CatchUp(context, this, 1, this);
-    this.holdings = new Holdings(this.slots, place, context.hash);
-    this.voting = new Voting(context, place, this.slots, this);
+    this.held = new HeldProposals(this.slots, position, context.hash);
+    this.voting = new Voting(context, position, this.slots, this);
   }
 
   pursue(seq: SequenceNumber): void {
@@ -94,7 +94,7 @@ export class Ordering<Slot extends TrustedSlot>
 
   /** The base view, to which the slots in progress belong. */
   get view(): View {
-    return this.place.baseView;
+    return this.position.baseView;
   }
 
   get low(): SequenceNumber {
@@ -114,11 +114,11 @@ export class Ordering<Slot extends TrustedSlot>
    * learn of a checkpoint beyond its own last proposal.
    */
   get nextSlot(): SequenceNumber {
-    return Math.max(this.#proposed, this.place.stable) + 1;
+    return Math.max(this.#proposed, this.position.stable) + 1;
   }
 
   get mayPropose(): boolean {
-    if (!this.#isPrimary || !this.place.active || this.place.silent) return false;
+    if (!this.#isPrimary || !this.position.active || this.position.cannotSign) return false;
     return this.slots.mayPropose(this.nextSlot) && this.voting.next === this.nextSlot;
   }
 
@@ -127,7 +127,7 @@ export class Ordering<Slot extends TrustedSlot>
   }
 
   get #primary(): ReplicaId {
-    return this.place.primary(this.view);
+    return this.position.primary(this.view);
   }
 
   hasDecided(seq: SequenceNumber): boolean {
@@ -138,8 +138,8 @@ export class Ordering<Slot extends TrustedSlot>
     invariant(this.mayPropose, "only the primary proposes, inside its window");
     const seq = this.nextSlot;
     this.#proposed = seq;
-    const slot = this.slots.claim(seq);
-    const { extension } = this.place.base.standing;
+    const slot = this.slots.obtain(seq);
+    const { extension } = this.position.base.standing;
     const draft = { kind: MessageKind.Prepare, view: this.view, seq, digest: value.digest, extension };
     slot.proposal = new Proposal({ certificate: NOTHING, share: NOTHING, value, evidence, ...draft });
     this.voting.sign(slot, slot.proposal);
@@ -173,9 +173,9 @@ export class Ordering<Slot extends TrustedSlot>
    * this replica counts among the f faulty ones.
    */
   refused(): void {
-    if (this.place.silent) return;
+    if (this.position.cannotSign) return;
     this.context.port.report(this.context.self, Misbehaviour.CounterAhead);
-    this.place.mute = true;
+    this.position.signerRefused = true;
   }
 
   // linear-hybster.md 4, onPrepare. Any replica may relay a Prepare, because the primary's certificate
@@ -187,16 +187,16 @@ export class Ordering<Slot extends TrustedSlot>
     // newer stable checkpoint than this replica.
     if (value === null || !this.slots.contains(seq)) return this.catchUp.pursue(seq);
     this.#events.value(value);
-    const slot = this.slots.claim(seq);
+    const slot = this.slots.obtain(seq);
     if (view > this.view) this.#onLater(from, slot, proposal);
-    else if (view < this.view || seq <= this.place.base.low) this.#onElder(from, slot, proposal);
+    else if (view < this.view || seq <= this.position.base.low) this.#onElder(from, slot, proposal);
     else if (slot.proposal !== null) this.#onKnownProposal(from, slot, slot.proposal, proposal);
     else this.#onProposal(from, slot, proposal);
   }
 
   /** Handles the first Prepare that arrives for this slot in the base view. */
   #onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
-    if (proposal.extension !== this.place.base.standing.extension) {
+    if (proposal.extension !== this.position.base.standing.extension) {
       return this.context.port.report(this.#primary, Misbehaviour.BadValue);
     }
     // This replica certified the Prepare but its log lacks it: it has lost data and must stop signing.
@@ -209,7 +209,7 @@ export class Ordering<Slot extends TrustedSlot>
     slot.proposal = proposal;
     slot.age = 0;
     this.phase.onProposal(from, slot, proposal);
-    if (this.place.active) this.context.superior.proposed(proposal);
+    if (this.position.active) this.context.superior.proposed(proposal);
     this.voting.advance();
     this.#deliver(slot);
     this.phase.conclude(slot);
@@ -221,11 +221,11 @@ export class Ordering<Slot extends TrustedSlot>
    */
   #onLater(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     this.#events.ahead(proposal.view, from);
-    if (this.place.primary(proposal.view) === this.context.self) return this.refused();
+    if (this.position.primary(proposal.view) === this.context.self) return this.refused();
     const wanted = slot.commit !== null && slot.commit.digest === proposal.digest;
     // After its view is entered, the Prepare is treated as if the primary had sent it. So a relayed Prepare
     // that is judged faulty is dropped here too (dqbft.md H29).
-    const relayed = from !== this.place.primary(proposal.view) && !wanted;
+    const relayed = from !== this.position.primary(proposal.view) && !wanted;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     if (wanted || proposal.view >= (slot.later?.view ?? 0)) slot.later = proposal;
     this.#deliver(slot);
@@ -234,10 +234,10 @@ export class Ordering<Slot extends TrustedSlot>
 
   /** Keeps a Prepare of an earlier view only for its value, in case that value was decided. */
   #onElder(from: ReplicaId, slot: Slot, proposal: Proposal): void {
-    if (from === this.place.primary(proposal.view) && slot.commit === null) this.#events.behind(from);
+    if (from === this.position.primary(proposal.view) && slot.commit === null) this.#events.behind(from);
     const needless = slot.commit !== null && slot.commit.digest !== proposal.digest;
     if (slot.delivered || needless) return;
-    slot.elder = proposal;
+    slot.earlier = proposal;
     this.#deliver(slot);
     this.phase.conclude(slot);
   }
@@ -277,7 +277,7 @@ export class Ordering<Slot extends TrustedSlot>
     slot.proposal = proposal;
     this.context.port.note(slot.seq, proposal);
     if (!slot.decided) this.context.port.broadcast(proposal);
-    if (fresh && this.place.active) this.context.superior.proposed(proposal);
+    if (fresh && this.position.active) this.context.superior.proposed(proposal);
     this.#deliver(slot);
   }
 
@@ -287,10 +287,10 @@ export class Ordering<Slot extends TrustedSlot>
     if (commit.view > this.view) this.#events.ahead(commit.view, from);
     if (commit.seq <= this.low) return;
     if (!this.slots.contains(commit.seq)) return this.catchUp.pursue(commit.seq);
-    const slot = this.slots.claim(commit.seq);
+    const slot = this.slots.obtain(commit.seq);
     this.phase.onServed(from, commit, slot.commit === null);
     if (slot.commit !== null) return;
-    const ours = commit.view >= this.view && this.place.primary(commit.view) === this.context.self;
+    const ours = commit.view >= this.view && this.position.primary(commit.view) === this.context.self;
     if (ours && slot.proposal?.view !== commit.view) this.refused();
     this.#see(commit.seq);
     slot.commit = commit;
@@ -303,7 +303,7 @@ export class Ordering<Slot extends TrustedSlot>
   /** Stores the value for a header that a ViewChange or NewView lists. */
   hold(header: Proposal, value: Value): void {
     if (!this.slots.contains(header.seq)) return;
-    const slot = this.slots.claim(header.seq);
+    const slot = this.slots.obtain(header.seq);
     slot.bodies.set(header.digest, new Proposal({ ...header, value }));
     this.#deliver(slot);
   }
@@ -364,7 +364,7 @@ export class Ordering<Slot extends TrustedSlot>
    * durable before the Prepares, and the Prepares before this replica signs them.
    */
   rebase(own: readonly Proposal[]): void {
-    const { base, stable } = this.place;
+    const { base, stable } = this.position;
     const headers = base.newView?.prepares ?? [];
     this.voting.rebase(own.at(-1)?.seq ?? 0);
     this.#proposed = Math.max(base.standing.maximum, this.low, stable);
@@ -372,9 +372,9 @@ export class Ordering<Slot extends TrustedSlot>
     for (let seq = this.low + 1; seq <= this.slots.high; seq += 1) {
       const index = seq - base.low - 1;
       const header = headers[index];
-      const slot = header === undefined ? this.slots.find(seq) : this.slots.claim(seq);
+      const slot = header === undefined ? this.slots.find(seq) : this.slots.obtain(seq);
       if (slot === undefined) continue;
-      this.#rebaseSlot(slot, own[index] ?? (header === undefined ? null : this.holdings.filled(header)));
+      this.#rebaseSlot(slot, own[index] ?? (header === undefined ? null : this.held.filled(header)));
       if (own[index] !== undefined) this.phase.onSigned(slot, own[index]);
     }
     this.voting.advance();
@@ -383,8 +383,8 @@ export class Ordering<Slot extends TrustedSlot>
   }
 
   #rebaseSlot(slot: Slot, again: Proposal | null): void {
-    const proposal = again ?? this.holdings.promoted(slot);
-    slot.rebase(proposal, !this.place.active);
+    const proposal = again ?? this.held.promoted(slot);
+    slot.rebase(proposal, !this.position.active);
     if (slot.later !== null && slot.later.view <= this.view) slot.later = null;
     if (again !== null && again.value !== null) persistProposal(this.context.port, slot, again);
     if (proposal === null) noteDecision(this.context.port, slot);
@@ -411,7 +411,7 @@ export class Ordering<Slot extends TrustedSlot>
   /** Restores one log record. The base must have been restored first. */
   recover(seq: SequenceNumber, record: Proposal | Certificate): void {
     if (!this.slots.contains(seq)) return;
-    const slot = this.slots.claim(seq);
+    const slot = this.slots.obtain(seq);
     if (!(record instanceof Proposal)) slot.commit = record;
     else {
       slot.logged = record.header();
@@ -426,7 +426,7 @@ export class Ordering<Slot extends TrustedSlot>
    * (dqbft.md 6).
    */
   resume(): void {
-    const { stable, base } = this.place;
+    const { stable, base } = this.position;
     this.#proposed = Math.max(this.#proposed, base.standing.maximum, stable, this.low);
     for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
       const slot = this.slots.find(seq);

@@ -51,7 +51,7 @@ export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
 /** The parts of the enclosing instance that a phase may use. */
 export interface Around<Slot extends TrustedSlot> {
   readonly context: AgreementContext;
-  readonly place: ViewPosition;
+  readonly position: ViewPosition;
   readonly slots: SlotRing<Slot>;
   /** Starts catching up to `seq`, which a peer's message has mentioned. */
   pursue(seq: SequenceNumber): void;

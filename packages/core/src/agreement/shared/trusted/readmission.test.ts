@@ -50,11 +50,11 @@ function opening(view: View, ...viewChanges: readonly ViewChange[]): NewView {
 
 test("a subsystem may not vote before it is admitted, nor then in what was before", () => {
   const stranger = new ViewPosition(addressOf({ ownSince: Number.POSITIVE_INFINITY }), law);
-  expect([stranger.counts, stranger.silent]).toEqual([false, true]);
-  const place = new ViewPosition(addressOf({ ownSince: 1 }), law);
-  expect([place.counts, place.silent]).toEqual([false, true]);
-  place.base = baseOf(law, opening(first));
-  expect([place.counts, place.silent]).toEqual([true, false]);
+  expect([stranger.counts, stranger.cannotSign]).toEqual([false, true]);
+  const position = new ViewPosition(addressOf({ ownSince: 1 }), law);
+  expect([position.counts, position.cannotSign]).toEqual([false, true]);
+  position.base = baseOf(law, opening(first));
+  expect([position.counts, position.cannotSign]).toEqual([true, false]);
 });
 
 test("an identity departs on no base that is older than its admission", () => {

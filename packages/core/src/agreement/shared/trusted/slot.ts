@@ -27,7 +27,7 @@ export class TrustedSlot {
   /** Number of pull timer ticks for which this slot has been stalled. */
   age = 0;
   /** The last Prepare received from a view before the base. Its value may be the decided one. */
-  elder: Proposal | null = null;
+  earlier: Proposal | null = null;
   /** A Prepare of a view above the base, normally the highest. The vote waits for that view's NewView. */
   later: Proposal | null = null;
   /** Created on first use to save memory: most slots hold no values besides those in the fields above. */
@@ -58,7 +58,7 @@ export class TrustedSlot {
     return (
       offers(this.proposal, digest) ??
       offers(this.later, digest) ??
-      offers(this.elder, digest) ??
+      offers(this.earlier, digest) ??
       this.#bodies?.get(digest) ??
       null
     );
@@ -91,7 +91,7 @@ export class TrustedSlot {
     if (!onTheWay) this.#bodies?.clear();
     else if (before !== null && before.value !== null) this.bodies.set(before.digest, before);
     if (decided !== null && decided.digest !== proposal?.digest) this.bodies.set(decided.digest, decided);
-    this.elder = null;
+    this.earlier = null;
     this.proposal = proposal;
     this.signing = false;
     this.share = null;

@@ -38,7 +38,7 @@ import { ViewPosition } from "./view-position.ts";
  */
 export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, OrderingEvents {
   readonly #context: AgreementContext;
-  readonly #place: ViewPosition;
+  readonly #position: ViewPosition;
   readonly #ordering: Ordering<Slot>;
   /** Created on first use to save memory: most of the tens of thousands of instances never leave view 0. */
   #changer: ViewChanger | null = null;
@@ -52,30 +52,30 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     const oldestBase = (sender: ReplicaId, to: View): View =>
       firstViewOf(members.since(sender, configurationOf(to, faults.n)), faults.n);
     const law = { lowOf, probation, oldestBase, window: parameters.window, noop: noop(hash).digest };
-    this.#place = new ViewPosition(context, law);
-    this.#ordering = new Ordering(context, this.#place, this, phaseOf);
+    this.#position = new ViewPosition(context, law);
+    this.#ordering = new Ordering(context, this.#position, this, phaseOf);
     this.#bodies = new Bodies(context.port, this.#ordering.slots);
   }
 
   get #views(): ViewChanger {
-    this.#changer ??= new ViewChanger(this.#context, this.#place, this.#ordering);
+    this.#changer ??= new ViewChanger(this.#context, this.#position, this.#ordering);
     return this.#changer;
   }
 
   get view(): View {
-    return this.#place.view;
+    return this.#position.view;
   }
 
   get active(): boolean {
-    return this.#place.active;
+    return this.#position.active;
   }
 
   get standing(): Standing {
-    return this.#place.entered;
+    return this.#position.entered;
   }
 
   get primary(): ReplicaId {
-    return this.#place.primary(this.view);
+    return this.#position.primary(this.view);
   }
 
   get mayPropose(): boolean {
@@ -192,7 +192,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   advance(low: SequenceNumber, anchor: Anchor): void {
-    this.#place.adopt(anchor);
+    this.#position.adopt(anchor);
     this.#ordering.advanceTo(low);
     this.#changer?.pump();
   }
@@ -203,7 +203,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   startFrom(low: SequenceNumber, anchor: Anchor | null, executed: SequenceNumber): void {
-    this.#place.adopt(anchor);
+    this.#position.adopt(anchor);
     this.#ordering.startFrom(low, executed);
   }
 

@@ -14,16 +14,16 @@ import {
 import type { AgreementContext } from "../../agreement.ts";
 import { isOfLaterConfiguration, successorOf } from "../configurations.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
-import { Departing } from "./departing.ts";
+import { NewViewAcker } from "./new-view-acker.ts";
+import { NewViewBuilder } from "./new-view-builder.ts";
 import type { Ordering } from "./ordering.ts";
-import { Presiding } from "./presiding.ts";
 import { Resends } from "./resends.ts";
 import type { TrustedSlot } from "./slot.ts";
 import { ACK_TICKET, VIEW_TICKET } from "./tickets.ts";
 import type { Base } from "./validity.ts";
+import { ViewChangeBuilder } from "./view-change-builder.ts";
 import type { ViewPosition } from "./view-position.ts";
 import { Views } from "./views.ts";
-import { Vouching } from "./vouching.ts";
 
 const VIEW_CHANGE_TIMER: TimerId = 3;
 
@@ -31,20 +31,20 @@ const VIEW_CHANGE_TIMER: TimerId = 3;
 const STATE_SEQ: SequenceNumber = 0;
 
 /**
- * Runs view changes (hybster.md 6). `leave` stops voting, and `Departing` certifies and broadcasts this
- * replica's ViewChange. `Departures` collects the ViewChanges of all replicas. On the new primary,
- * `Presiding` chooses f + 1 of them and certifies the NewView. On a backup, `Lineage` validates the NewView
- * and `Wants` fetches missing values. `#enter` then makes the view the base, and `Vouching` certifies the
+ * Runs view changes (hybster.md 6). `leave` stops voting, and `ViewChangeBuilder` certifies and broadcasts this
+ * replica's ViewChange. `ViewChangeStore` collects the ViewChanges of all replicas. On the new primary,
+ * `NewViewBuilder` chooses f + 1 of them and certifies the NewView. On a backup, `NewViewStore` validates the NewView
+ * and `Fetcher` fetches missing values. `#enter` then makes the view the base, and `NewViewAcker` certifies the
  * ack. `pump` drives these steps.
  */
 export class ViewChanger {
   readonly #context: AgreementContext;
-  readonly #place: ViewPosition;
+  readonly #position: ViewPosition;
   readonly #ordering: Ordering<TrustedSlot>;
   readonly #views: Views;
-  readonly #departing: Departing;
-  readonly #presiding: Presiding;
-  readonly #vouching: Vouching;
+  readonly #viewChangeBuilder: ViewChangeBuilder;
+  readonly #newViewBuilder: NewViewBuilder;
+  readonly #acker: NewViewAcker;
   readonly #timer: ViewChangeTimer;
   readonly #resends: Resends;
   /** The target of a view change that is postponed until this replica has finished its own NewView. */
@@ -54,14 +54,16 @@ export class ViewChanger {
    */
   #incomplete = false;
 
-  constructor(context: AgreementContext, place: ViewPosition, ordering: Ordering<TrustedSlot>) {
+  constructor(context: AgreementContext, position: ViewPosition, ordering: Ordering<TrustedSlot>) {
     this.#context = context;
-    this.#place = place;
+    this.#position = position;
     this.#ordering = ordering;
-    this.#views = new Views(context, place, ordering, () => context.port.persist(STATE_SEQ, this.#state()));
-    this.#departing = new Departing(this.#views);
-    this.#presiding = new Presiding(this.#views, this.#departing);
-    this.#vouching = new Vouching(this.#views);
+    this.#views = new Views(context, position, ordering, () =>
+      context.port.persist(STATE_SEQ, this.#state()),
+    );
+    this.#viewChangeBuilder = new ViewChangeBuilder(this.#views);
+    this.#newViewBuilder = new NewViewBuilder(this.#views, this.#viewChangeBuilder);
+    this.#acker = new NewViewAcker(this.#views);
     this.#timer = new ViewChangeTimer(context, VIEW_CHANGE_TIMER);
     this.#resends = new Resends(context);
   }
@@ -69,8 +71,8 @@ export class ViewChanger {
   /** Leaves for a higher view. A NewView of ours that was begun is finished first (hybster.md 6.4). */
   leave(to: View): void {
     if (isOfLaterConfiguration(this.#context, to)) return; // Wait until the admission is executed here.
-    if (this.#presiding.opening !== null) this.#postponed = Math.max(this.#postponed, to);
-    else if (to > this.#place.view) {
+    if (this.#newViewBuilder.opening !== null) this.#postponed = Math.max(this.#postponed, to);
+    else if (to > this.#position.view) {
       this.#depart(to);
       this.pump();
     }
@@ -81,13 +83,13 @@ export class ViewChanger {
    * everything that this replica signed in the previous configuration.
    */
   reconfigure(): void {
-    const to = successorOf(this.#context, this.#place.view);
+    const to = successorOf(this.#context, this.#position.view);
     if (to !== null) this.leave(to);
   }
 
   #depart(to: View): void {
-    this.#place.view = to;
-    this.#place.active = false;
+    this.#position.view = to;
+    this.#position.active = false;
     this.#views.departures.target(to);
     this.#timer.stop();
     this.#resends.restart();
@@ -95,29 +97,29 @@ export class ViewChanger {
   }
 
   onViewChange(from: ReplicaId, viewChange: ViewChange): void {
-    if (viewChange.to <= this.#place.baseView) return this.#vouching.tellBase(from);
+    if (viewChange.to <= this.#position.baseView) return this.#acker.tellBase(from);
     this.#views.departures.add(viewChange);
-    if (viewChange.base < this.#place.baseView) this.#vouching.tellBase(from);
+    if (viewChange.base < this.#position.baseView) this.#acker.tellBase(from);
     this.onAhead(viewChange.base, from);
     this.pump();
   }
 
   onNewView(from: ReplicaId, newView: NewView): void {
     const { view } = newView;
-    if (view <= this.#place.baseView && !this.#views.wants.wantsView(view)) return;
-    this.#views.wants.gotView(view);
-    this.#views.lineage.offer(newView, from);
+    if (view <= this.#position.baseView && !this.#views.fetcher.wantsView(view)) return;
+    this.#views.fetcher.gotView(view);
+    this.#views.newViews.offer(newView, from);
     this.pump();
   }
 
   onAck(from: ReplicaId, ack: NewViewAck): void {
-    this.#learn(() => this.#views.lineage.onAck(ack));
+    this.#learn(() => this.#views.newViews.onAck(ack));
     this.onAhead(ack.view, from);
     this.pump();
   }
 
   onFetchNewView(from: ReplicaId, { view }: FetchNewView): void {
-    const kept = this.#views.lineage.kept(view);
+    const kept = this.#views.newViews.kept(view);
     if (kept === null) return;
     const { newView, acks, commit } = kept;
     for (const proof of [newView, ...acks]) this.#context.port.send(from, proof);
@@ -126,7 +128,7 @@ export class ViewChanger {
 
   /** Stores a received value if a ViewChange or NewView was waiting for it. */
   onValue(value: Value): void {
-    const headers = this.#views.wants.gotBody(value.digest);
+    const headers = this.#views.fetcher.gotBody(value.digest);
     for (const header of headers) this.#ordering.hold(header, value);
     if (headers.length > 0) this.pump();
   }
@@ -134,24 +136,24 @@ export class ViewChanger {
   /** A slot was decided in some view. */
   onDecided(commit: Certificate): void {
     // View 0 has no NewView to establish.
-    if (commit.view > 0) this.#learn(() => this.#views.lineage.onCommit(commit));
-    const { baseView, active } = this.#place;
+    if (commit.view > 0) this.#learn(() => this.#views.newViews.onCommit(commit));
+    const { baseView, active } = this.#position;
     if (commit.view === baseView && active) this.#timer.decided();
     if (commit.view > baseView) this.pump();
   }
 
   /** A peer's message is of a view above the base: fetches that view's NewView unless it arrives soon. */
   onAhead(view: View, from: ReplicaId): void {
-    const { lineage, wants } = this.#views;
-    if (view <= this.#place.baseView || lineage.has(view) || wants.wantsView(view)) return;
+    const { newViews, fetcher } = this.#views;
+    if (view <= this.#position.baseView || newViews.has(view) || fetcher.wantsView(view)) return;
     if (isOfLaterConfiguration(this.#context, view)) return;
-    wants.view(view, from);
+    fetcher.view(view, from);
     this.#resends.hurry();
   }
 
   /** A peer is in a view below our base. */
   onBehind(from: ReplicaId): void {
-    this.#vouching.tellBase(from);
+    this.#acker.tellBase(from);
   }
 
   expire(timer: TimerId): void {
@@ -165,13 +167,13 @@ export class ViewChanger {
    */
   takes(ticket: Ticket, result: JobResult): boolean {
     if (ticket === VIEW_TICKET || ticket === ACK_TICKET) return true;
-    return this.#presiding.opening !== null && result.type !== "combined";
+    return this.#newViewBuilder.opening !== null && result.type !== "combined";
   }
 
   complete(ticket: Ticket, result: JobResult): void {
     if (ticket === ACK_TICKET) this.#onAckCertified(result);
-    else if (ticket !== VIEW_TICKET) this.#presiding.onProposalCertified(result);
-    else if (this.#departing.busy) this.#onDeparted(result);
+    else if (ticket !== VIEW_TICKET) this.#newViewBuilder.onProposalCertified(result);
+    else if (this.#viewChangeBuilder.busy) this.#onDeparted(result);
     else this.#onOpened(result);
     this.pump();
   }
@@ -180,45 +182,46 @@ export class ViewChanger {
   pump(): void {
     this.reconfigure();
     this.#judge();
-    const busy = this.#ordering.voting.busy || this.#departing.busy || this.#presiding.opening !== null;
+    const busy =
+      this.#ordering.voting.busy || this.#viewChangeBuilder.busy || this.#newViewBuilder.opening !== null;
     if (!busy) {
       if (this.#incomplete) this.#fillBase();
       else {
         this.#install();
         this.#join();
-        this.#departing.proceed();
-        if (!this.#departing.busy) this.#presiding.proceed();
+        this.#viewChangeBuilder.proceed();
+        if (!this.#viewChangeBuilder.busy) this.#newViewBuilder.proceed();
       }
-      this.#views.wants.settleBodies();
+      this.#views.fetcher.settleBodies();
     }
-    const { active, view } = this.#place;
+    const { active, view } = this.#position;
     if (!active && this.#views.departures.supports(view)) this.#timer.start();
-    this.#resends.await(!this.#place.active || this.#incomplete || this.#views.wants.any);
+    this.#resends.await(!this.#position.active || this.#incomplete || this.#views.fetcher.any);
   }
 
   /** Validates the received NewViews, lowest view first, because later NewViews depend on earlier ones. */
   #judge(): void {
-    const { lineage, wants } = this.#views;
+    const { newViews, fetcher } = this.#views;
     let heavy: NewView | null = null;
-    for (const view of lineage.candidates) {
-      const source = lineage.sourceOf(view);
-      const judgement = lineage.judge(view);
+    for (const view of newViews.candidates) {
+      const source = newViews.sourceOf(view);
+      const judgement = newViews.judge(view);
       if ("missing" in judgement) {
         const { missing } = judgement;
-        if (source !== null && !lineage.has(missing)) wants.viewNow(missing, source);
+        if (source !== null && !newViews.has(missing)) fetcher.viewNow(missing, source);
       } else if (!judgement.valid) {
-        this.#context.port.report(this.#place.primary(view), Misbehaviour.BadEvidence);
+        this.#context.port.report(this.#position.primary(view), Misbehaviour.BadEvidence);
       } else heavy = judgement.heavy ?? heavy;
     }
-    if (heavy !== null) this.#vouching.proceed(heavy);
-    lineage.trim(this.#place.baseView);
+    if (heavy !== null) this.#acker.proceed(heavy);
+    newViews.trim(this.#position.baseView);
   }
 
   /** Moves the base to the newest valid NewView whose values are here. */
   #install(): void {
-    const { lineage } = this.#views;
-    for (const view of lineage.above(this.#place.baseView)) {
-      const base = lineage.base(view);
+    const { newViews } = this.#views;
+    for (const view of newViews.above(this.#position.baseView)) {
+      const base = newViews.base(view);
       if (base !== null && this.#isWithinReach(base)) return this.#enter(base, []);
     }
   }
@@ -230,56 +233,56 @@ export class ViewChanger {
    */
   #isWithinReach(base: Base): boolean {
     const { view, maximum } = base.standing;
-    const { slots, holdings, low } = this.#ordering;
+    const { slots, held, low } = this.#ordering;
     if (maximum > slots.high) {
       this.#views.outrun(base.newView?.anchor ?? null);
       return false;
     }
-    const covered = Math.max(base.low, this.#place.stable, low);
+    const covered = Math.max(base.low, this.#position.stable, low);
     const missing = (base.newView?.prepares ?? []).filter(
-      (header) => header.seq > covered && holdings.valueOf(header) === null,
+      (header) => header.seq > covered && held.valueOf(header) === null,
     );
-    for (const header of missing) this.#views.wants.body(header, this.#place.primary(view));
+    for (const header of missing) this.#views.fetcher.body(header, this.#position.primary(view));
     return missing.length === 0;
   }
 
   /**
    * Accepts a NewView as the base (hybster.md 6.4) and enters its view, unless this replica is already
-   * changing to a higher view (6.5). A muted replica may sign again, because its lost records precede the new
+   * changing to a higher view (6.5). A replica whose signer refused may sign again, because its lost records precede the new
    * base (10.2).
    */
   #enter(base: Base, own: readonly Proposal[]): void {
     const { view } = base.standing;
-    const place = this.#place;
-    const entering = view >= place.view;
-    place.base = base;
-    place.mute = false;
+    const position = this.#position;
+    const entering = view >= position.view;
+    position.base = base;
+    position.signerRefused = false;
     this.#incomplete = false;
-    this.#departing.rebase(view, entering);
+    this.#viewChangeBuilder.rebase(view, entering);
     this.#views.adopt(base.newView?.anchor ?? null);
     if (entering) {
-      place.view = view;
-      place.active = true;
-      place.entered = base.standing;
+      position.view = view;
+      position.active = true;
+      position.entered = base.standing;
       this.#views.departures.target(view);
       this.#timer.entered();
       this.#resends.restart();
     }
-    this.#views.lineage.forget(view);
-    this.#views.wants.forgetViews(view);
+    this.#views.newViews.forget(view);
+    this.#views.fetcher.forgetViews(view);
     this.#views.save();
     if (entering) this.#context.superior.entered(base.standing);
     this.#ordering.rebase(own);
     if (entering) this.#ordering.announce();
-    this.#vouching.proceed();
+    this.#acker.proceed();
   }
 
   #onAckCertified(result: JobResult): void {
-    const ack = this.#vouching.complete(result);
+    const ack = this.#acker.complete(result);
     if (ack === null) return;
-    this.#learn(() => this.#views.lineage.onAck(ack));
+    this.#learn(() => this.#views.newViews.onAck(ack));
     this.#context.port.broadcast(ack);
-    this.#vouching.proceed();
+    this.#acker.proceed();
   }
 
   /**
@@ -287,34 +290,34 @@ export class ViewChanger {
    * proved it and logs the state.
    */
   #learn(lesson: () => void): void {
-    const { lineage } = this.#views;
-    const { baseView } = this.#place;
-    const before = lineage.isEstablished(baseView);
+    const { newViews } = this.#views;
+    const { baseView } = this.#position;
+    const before = newViews.isEstablished(baseView);
     lesson();
-    if (before || !lineage.isEstablished(baseView)) return;
+    if (before || !newViews.isEstablished(baseView)) return;
     // The NewView that this replica is building may depend on the older NewViews.
-    if (this.#presiding.opening === null) lineage.forget(baseView);
+    if (this.#newViewBuilder.opening === null) newViews.forget(baseView);
     this.#context.port.note(STATE_SEQ, this.#state());
   }
 
   /** Joins a view change once f + 1 replicas, and so at least one correct one, ask for a higher view. */
   #join(): void {
-    const to = this.#views.departures.toJoin(this.#place.view);
+    const to = this.#views.departures.toJoin(this.#position.view);
     if (to === null) return;
     this.#depart(to);
     this.#join();
   }
 
   #onDeparted(result: JobResult): void {
-    if (this.#departing.complete(result)) this.#context.port.note(STATE_SEQ, this.#state());
+    if (this.#viewChangeBuilder.complete(result)) this.#context.port.note(STATE_SEQ, this.#state());
     else this.#ordering.refused();
   }
 
   #onOpened(result: JobResult): void {
-    const opened = this.#presiding.complete(result);
+    const opened = this.#newViewBuilder.complete(result);
     if (opened === null) return this.#ordering.refused();
     const { newView, opening } = opened;
-    this.#enter(present(this.#views.lineage.base(newView.view), "our own NewView"), opening.proposals);
+    this.#enter(present(this.#views.newViews.base(newView.view), "our own NewView"), opening.proposals);
     this.#context.port.broadcast(newView);
     const postponed = this.#postponed;
     this.#postponed = 0;
@@ -322,10 +325,10 @@ export class ViewChanger {
   }
 
   #resend(): void {
-    const { current } = this.#departing;
-    if (!this.#place.active && current !== null) this.#context.port.broadcast(current);
-    this.#vouching.repeat();
-    this.#views.wants.tick();
+    const { current } = this.#viewChangeBuilder;
+    if (!this.#position.active && current !== null) this.#context.port.broadcast(current);
+    this.#acker.repeat();
+    this.#views.fetcher.tick();
     this.pump();
   }
 
@@ -334,7 +337,7 @@ export class ViewChanger {
    * view, so that faulty replicas cannot drive one replica far ahead of the others (hybster.md 6.6).
    */
   #onOverdue(): void {
-    const { view, active, counts } = this.#place;
+    const { view, active, counts } = this.#position;
     if (active || !counts) return; // A replica without a vote only follows the others.
     const { self, faults, port } = this.#context;
     for (const each of this.#views.departures.atLeast(view).slice(0, faults.oneCorrect)) {
@@ -345,57 +348,57 @@ export class ViewChanger {
   }
 
   #state(): ViewState {
-    const { baseView } = this.#place;
-    const opening = this.#presiding.opening?.viewChanges ?? [];
+    const { baseView } = this.#position;
+    const opening = this.#newViewBuilder.opening?.viewChanges ?? [];
     return new ViewState({
-      view: this.#place.view,
+      view: this.#position.view,
       base: baseView,
-      kept: this.#views.lineage.neededFor([baseView, ...opening.map(({ base }) => base)]),
-      chain: this.#departing.chain,
-      own: this.#departing.own,
+      kept: this.#views.newViews.neededFor([baseView, ...opening.map(({ base }) => base)]),
+      chain: this.#viewChangeBuilder.chain,
+      own: this.#viewChangeBuilder.own,
       opening,
     });
   }
 
   /** Restores the base and any view change in progress from the log. Runs before the slots are restored. */
   recover(state: ViewState): void {
-    const place = this.#place;
-    for (const kept of state.kept) this.#views.lineage.restore(kept);
-    place.base = present(this.#views.lineage.base(state.base), "the base that the log names");
-    place.view = state.view;
-    place.active = state.view === state.base;
-    place.entered = place.base.standing;
-    place.adopt(place.base.newView?.anchor ?? null);
-    place.adopt(state.own?.anchor ?? null);
+    const position = this.#position;
+    for (const kept of state.kept) this.#views.newViews.restore(kept);
+    position.base = present(this.#views.newViews.base(state.base), "the base that the log names");
+    position.view = state.view;
+    position.active = state.view === state.base;
+    position.entered = position.base.standing;
+    position.adopt(position.base.newView?.anchor ?? null);
+    position.adopt(state.own?.anchor ?? null);
     this.#views.departures.target(state.view);
     // A new identity cannot use ViewChanges or NewViews that its predecessor signed.
-    if (!place.counts) return;
-    this.#departing.recover(state);
-    this.#presiding.recover(state.opening);
+    if (!position.counts) return;
+    this.#viewChangeBuilder.recover(state);
+    this.#newViewBuilder.recover(state.opening);
   }
 
   /** The last step of a restart, after the slots are restored: continues the interrupted work. */
   resume(): void {
-    const place = this.#place;
-    this.#incomplete = !this.#isWithinReach(place.base);
-    if (this.#incomplete) place.active = false;
-    this.#vouching.proceed();
-    if (!place.active) this.#context.superior.left();
-    else if (place.baseView > 0) this.#context.superior.entered(place.entered);
-    if (place.active) this.#ordering.announce();
+    const position = this.#position;
+    this.#incomplete = !this.#isWithinReach(position.base);
+    if (this.#incomplete) position.active = false;
+    this.#acker.proceed();
+    if (!position.active) this.#context.superior.left();
+    else if (position.baseView > 0) this.#context.superior.entered(position.entered);
+    if (position.active) this.#ordering.announce();
     this.#ordering.resume();
-    this.#presiding.resume();
+    this.#newViewBuilder.resume();
     this.pump();
   }
 
   /** Completes the base after a restart, once its values that were lost in the crash have been fetched. */
   #fillBase(): void {
-    const place = this.#place;
-    if (!this.#isWithinReach(place.base)) return;
+    const position = this.#position;
+    if (!this.#isWithinReach(position.base)) return;
     this.#incomplete = false;
-    place.active = place.view === place.baseView;
-    if (place.active) this.#context.superior.entered(place.entered);
+    position.active = position.view === position.baseView;
+    if (position.active) this.#context.superior.entered(position.entered);
     this.#ordering.rebase([]);
-    if (place.active) this.#ordering.announce();
+    if (position.active) this.#ordering.announce();
   }
 }

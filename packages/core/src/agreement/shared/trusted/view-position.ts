@@ -20,7 +20,7 @@ export class ViewPosition {
   /** The last slot that `anchor` covers, whether executed here or not: `ls`. */
   stable: SequenceNumber = 0;
   /** Our subsystem refused to sign: its counter is ahead of our log, so we count against f until healed. */
-  mute = false;
+  signerRefused = false;
 
   constructor(address: InstanceAddress, law: Law) {
     this.address = address;
@@ -41,8 +41,8 @@ export class ViewPosition {
   }
 
   /** Whether nothing may be signed in the base. */
-  get silent(): boolean {
-    return this.mute || !this.counts;
+  get cannotSign(): boolean {
+    return this.signerRefused || !this.counts;
   }
 
   primary(view: View): ReplicaId {

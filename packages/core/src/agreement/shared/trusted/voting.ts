@@ -27,7 +27,7 @@ export interface VotingEvents<Slot extends TrustedSlot> {
 /** Signs slots in the base view in sequence order, because the trusted counter only grows (hybster.md 4). */
 export class Voting<Slot extends TrustedSlot> {
   readonly #context: AgreementContext;
-  readonly #place: ViewPosition;
+  readonly #position: ViewPosition;
   readonly #slots: SlotRing<Slot>;
   readonly #events: VotingEvents<Slot>;
   /** Last slot that we signed, or need not sign. */
@@ -38,12 +38,12 @@ export class Voting<Slot extends TrustedSlot> {
 
   constructor(
     context: AgreementContext,
-    place: ViewPosition,
+    position: ViewPosition,
     slots: SlotRing<Slot>,
     events: VotingEvents<Slot>,
   ) {
     this.#context = context;
-    this.#place = place;
+    this.#position = position;
     this.#slots = slots;
     this.#events = events;
   }
@@ -73,7 +73,7 @@ export class Voting<Slot extends TrustedSlot> {
 
   /** Slots up to this one need no signature: a ViewChange shows the checkpoint that covers them instead. */
   get #floor(): SequenceNumber {
-    return Math.max(this.#place.stable, this.#slots.low);
+    return Math.max(this.#position.stable, this.#slots.low);
   }
 
   complete(slot: Slot | undefined, result: JobResult): void {
@@ -88,7 +88,7 @@ export class Voting<Slot extends TrustedSlot> {
 
   /** Signs consecutive slots until one lacks its Prepare or value, or may not be signed. */
   advance(): void {
-    if (!this.#place.active) return;
+    if (!this.#position.active) return;
     this.#signed = Math.max(this.#signed, this.#floor);
     for (;;) {
       const slot = this.#slots.find(this.#signed + 1);
@@ -104,14 +104,14 @@ export class Voting<Slot extends TrustedSlot> {
 
   #maySign(slot: Slot, proposal: Proposal): boolean {
     const { commit, signing, refused } = slot;
-    if (this.#place.silent || signing || refused) return false;
+    if (this.#position.cannotSign || signing || refused) return false;
     // The slot was decided in a later view, so the proposal's view has ended.
     if (commit !== null && commit.view > proposal.view) return false;
-    if (proposal.seq <= this.#place.base.standing.maximum) return true; // What a NewView proposes again is never judged.
+    if (proposal.seq <= this.#position.base.standing.maximum) return true; // What a NewView proposes again is never judged.
     const verdict = this.#context.superior.judge(proposal);
     if (verdict === Verdict.Fault) {
       slot.refused = true;
-      this.#context.port.report(this.#place.primary(proposal.view), Misbehaviour.BadValue);
+      this.#context.port.report(this.#position.primary(proposal.view), Misbehaviour.BadValue);
     }
     return verdict === Verdict.Accept;
   }
@@ -142,7 +142,7 @@ export class Voting<Slot extends TrustedSlot> {
    */
   resume(): void {
     this.#signed = this.#floor;
-    if (!this.#place.active || this.#place.silent) return;
+    if (!this.#position.active || this.#position.cannotSign) return;
     let last = this.#signed;
     while (this.#slots.find(last + 1)?.proposal?.value) last += 1;
     for (let seq = this.#signed + 1; seq <= last; seq += 1) {

@@ -31,12 +31,12 @@ export class Instance<Slot extends UntrustedSlot> {
   /**
    * After a loss of data, this replica does not vote in views up to this one (pbft.md 12.10); otherwise -1.
    */
-  #mutedView: View = -1;
+  #suspendedView: View = -1;
   /**
    * After a loss of data, voting also waits until the low watermark reaches this slot, the highest in which
    * this replica may have voted.
    */
-  #mutedSlot: SequenceNumber = 0;
+  #suspendedSlot: SequenceNumber = 0;
   #noop: Value | null = null;
 
   constructor(context: AgreementContext, makeSlot: (seq: SequenceNumber) => Slot) {
@@ -103,11 +103,11 @@ export class Instance<Slot extends UntrustedSlot> {
 
   /** Whether this replica may vote: it is in its view, and remembers what it voted. */
   get votes(): boolean {
-    return this.active && !this.muted;
+    return this.active && !this.signingSuspended;
   }
 
-  get muted(): boolean {
-    return this.view <= this.#mutedView || this.low < this.#mutedSlot;
+  get signingSuspended(): boolean {
+    return this.view <= this.#suspendedView || this.low < this.#suspendedSlot;
   }
 
   /**
@@ -134,10 +134,10 @@ export class Instance<Slot extends UntrustedSlot> {
    * Stops voting and reports to the operator. Called when this replica has evidently lost data, for example
    * when a peer shows a message that it signed but that its log lacks.
    */
-  mute(): void {
-    if (this.muted) return;
-    this.#mutedView = this.view;
-    this.#mutedSlot = this.slots.high;
+  suspendSigning(): void {
+    if (this.signingSuspended) return;
+    this.#suspendedView = this.view;
+    this.#suspendedSlot = this.slots.high;
     this.context.port.report(this.self, Misbehaviour.CounterAhead);
   }
 

@@ -48,7 +48,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#instance.proposed = seq;
     const place = { kind: MessageKind.PrePrepare, view, seq, digest: value.digest };
     const rest = { extension: standing.extension, certificate: NOTHING, share: NOTHING, value, evidence };
-    const slot = slots.claim(seq);
+    const slot = slots.obtain(seq);
     slot.proposal = new Proposal({ ...place, ...rest });
     slot.accepted = false;
     this.#listener.see(seq);
@@ -63,7 +63,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     invariant(draft !== null && draft.value !== null, "a draft with its value");
     const { context, jobs } = this.#instance;
     jobs.certify(headerClaim(context.instance, draft), (result) => {
-      if (result.type !== "certified") return this.#instance.mute();
+      if (result.type !== "certified") return this.#instance.suspendSigning();
       const certificate = this.#instance.certificateOf(this.#instance.self, result.certificate);
       const evidence = context.superior.evidence?.(draft) ?? draft.evidence;
       const proposal = new Proposal({ ...draft, certificate, evidence });
@@ -85,7 +85,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     const { seq } = proposal;
     if (seq <= low) return;
     if (!slots.contains(seq)) return this.#listener.pursue(seq);
-    const slot = slots.claim(seq);
+    const slot = slots.obtain(seq);
     if (proposal.value === null) return this.#onHeader(from, slot, proposal);
     if (slot.decision === proposal.digest && !slot.delivered) {
       slot.bodies.set(proposal.digest, proposal);
@@ -113,7 +113,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   /** Installs a NewView's re-proposal for one slot. `value` is null while the value is missing. */
   install(selection: Selection, value: Value | null): void {
     const { slots, view, standing } = this.#instance;
-    const slot = slots.claim(selection.seq);
+    const slot = slots.obtain(selection.seq);
     const { seq, digest } = selection;
     const certificate = this.#instance.certificateOf(this.#instance.primary, selection.certificate);
     invariant(keeps(slot, digest, view), "a new view keeps what was decided");
@@ -155,7 +155,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (proposal.seq <= standing.maximum) return; // The NewView does not propose this slot.
     const leader = this.#instance.leaderOf(proposal.seq);
     if (proposal.extension !== standing.extension) return context.port.report(leader, Misbehaviour.BadValue);
-    if (leader === this.#instance.self) this.#instance.mute(); // Own proposal, but missing from the log.
+    if (leader === this.#instance.self) this.#instance.suspendSigning(); // Own proposal, but missing from the log.
     if (!this.#isSpoilt(from, slot, proposal)) this.#take(slot, proposal);
   }
 
@@ -173,7 +173,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   #onContradiction(known: Proposal, other: Proposal): void {
     const { active, context } = this.#instance;
     const leader = this.#instance.leaderOf(known.seq);
-    if (leader === this.#instance.self) return this.#instance.mute();
+    if (leader === this.#instance.self) return this.#instance.suspendSigning();
     context.port.report(leader, Misbehaviour.Equivocation);
     if (active) context.superior.contradicted(known, other);
   }

@@ -36,7 +36,7 @@ export class Restart<Slot extends UntrustedSlot, C extends Change> {
     for (const { seq, message } of this.#records.splice(0)) {
       const { slots } = this.#instance;
       if (!slots.contains(seq)) continue;
-      const slot = slots.claim(seq);
+      const slot = slots.obtain(seq);
       if (message instanceof Proposal) this.#restoreProposal(slot, message);
       else if (message instanceof Body) restoreBody(slot, message);
       else this.#phase.restore(slot, message);

@@ -1,0 +1,56 @@
+import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
+import type { SlotRing } from "../../../kernel/slot-ring.ts";
+import { noop } from "../../../wire/batch.ts";
+import { Proposal } from "../../../wire/messages.ts";
+import type { Hash, Value } from "../../../wire/value.ts";
+import type { TrustedSlot } from "./slot.ts";
+import type { ViewPosition } from "./view-position.ts";
+
+/** Looks up the Prepare headers and values that this replica holds, for use in ViewChanges and NewViews. */
+export class HeldProposals {
+  readonly #slots: SlotRing<TrustedSlot>;
+  readonly #position: ViewPosition;
+  readonly #noop: Value;
+
+  constructor(slots: SlotRing<TrustedSlot>, position: ViewPosition, hash: Hash) {
+    this.#slots = slots;
+    this.#position = position;
+    this.#noop = noop(hash);
+  }
+
+  /** The value with this digest of a slot, if it is here. */
+  lookUp(seq: SequenceNumber, digest: Digest): Value | null {
+    if (digest === this.#noop.digest) return this.#noop;
+    return this.#slots.find(seq)?.body(digest)?.value ?? null;
+  }
+
+  /** The value of a header, if it is here. */
+  valueOf({ seq, digest }: Proposal): Value | null {
+    return this.lookUp(seq, digest);
+  }
+
+  /** The certified headers of the base view from `first` to `last`, up to the first missing one. */
+  headers(first: SequenceNumber, last: SequenceNumber): Proposal[] {
+    const { newView, low } = this.#position.base;
+    const headers: Proposal[] = [];
+    for (let seq = first; seq <= last; seq += 1) {
+      const header = newView?.prepares[seq - low - 1] ?? this.#slots.find(seq)?.proposal?.header();
+      if (header === undefined || header.certificate.length === 0) return headers;
+      headers.push(header);
+    }
+    return headers;
+  }
+
+  /** Adds the value to a NewView's header. The value may be null if a checkpoint covers the slot. */
+  filled(header: Proposal): Proposal {
+    return new Proposal({ ...header, value: this.valueOf(header) });
+  }
+
+  /**
+   * The slot's Prepare that arrived before the base view's NewView, if it is consistent with that NewView.
+   */
+  promoted({ seq, later }: TrustedSlot): Proposal | null {
+    const { view, maximum, extension } = this.#position.base.standing;
+    return later?.view === view && later.extension === extension && seq > maximum ? later : null;
+  }
+}

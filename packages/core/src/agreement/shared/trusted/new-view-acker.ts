@@ -1,0 +1,63 @@
+import type { JobResult } from "../../../effects/effects.ts";
+import type { ReplicaId, View } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { type NewView, NewViewAck } from "../../../wire/view-change.ts";
+import { ackClaim } from "./claims.ts";
+import { ACK_TICKET } from "./tickets.ts";
+import type { Views } from "./views.ts";
+
+/**
+ * Certifies and sends this replica's NewViewAcks, which state that a NewView is valid (hybster.md 6.2, 6.5).
+ */
+export class NewViewAcker {
+  readonly #views: Views;
+  /**
+   * Own acks by view: for the base, and for the newest later view that depends on too many unestablished
+   * NewViews to become a base before it is established itself.
+   */
+  readonly #acks = new Map<View, NewViewAck>();
+  /** The NewView whose ack is being certified. */
+  #about: NewView | null = null;
+
+  constructor(views: Views) {
+    this.#views = views;
+  }
+
+  /** Starts certifying an ack of a valid NewView, unless the ack exists or another one is being certified. */
+  proceed(newView: NewView | null = this.#views.position.base.newView): void {
+    if (this.#about !== null || newView === null || this.#acks.has(newView.view)) return;
+    if (!this.#views.position.counts) return; // Peers could not verify the ack.
+    this.#about = newView;
+    const { port, instance } = this.#views.context;
+    port.certify(ACK_TICKET, ackClaim(instance, newView));
+  }
+
+  /** Returns the certified ack for broadcast, or null if the subsystem refused. */
+  complete(result: JobResult): NewViewAck | null {
+    const { view, digest } = present(this.#about, "an ack that we asked for");
+    this.#about = null;
+    if (result.type !== "certified") return null;
+    const { context, position } = this.#views;
+    const ack = new NewViewAck({ view, digest, sender: context.self, certificate: result.certificate });
+    this.#acks.set(view, ack);
+    for (const each of this.#acks.keys())
+      if (each !== view && each !== position.baseView) this.#acks.delete(each);
+    return ack;
+  }
+
+  /** Sends the ack of the base view to a peer, which can then fetch that view's NewView. */
+  tellBase(to: ReplicaId): void {
+    const ack = this.#acks.get(this.#views.position.baseView);
+    if (ack !== undefined) this.#views.context.port.send(to, ack);
+  }
+
+  /**
+   * Rebroadcasts the acks of NewViews that are not established. Until f + 1 replicas acknowledge a NewView,
+   * all NewViews that it depends on must be kept.
+   */
+  repeat(): void {
+    for (const [view, ack] of this.#acks) {
+      if (!this.#views.newViews.isEstablished(view)) this.#views.context.port.broadcast(ack);
+    }
+  }
+}

@@ -1,0 +1,154 @@
+import type { JobResult } from "../../../effects/effects.ts";
+import type { SequenceNumber, View } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { NOTHING } from "../../../wire/messages.ts";
+import {
+  CHAIN_MAX,
+  type CounterStep,
+  FIRST_VIEW_DIGEST,
+  ViewChange,
+  type ViewState,
+} from "../../../wire/view-change.ts";
+import { tableOf } from "../configurations.ts";
+import { departureClaim } from "./claims.ts";
+import { VIEW_TICKET } from "./tickets.ts";
+import type { Views } from "./views.ts";
+
+const NOWHERE = { view: 0, seq: 0 } as const;
+
+/** Builds and certifies this replica's ViewChanges. Each one is a step of its counter (hybster.md 6.1). */
+export class ViewChangeBuilder {
+  readonly #views: Views;
+  /** Our last ViewChange; a draft until our subsystem has certified it. */
+  #own: ViewChange | null = null;
+  /** Steps of our counter since the base. */
+  #chain: CounterStep[] = [];
+  /** Whether `#own` is out of date and must be issued again. */
+  #stale = false;
+  /** The view for which our subsystem refused. */
+  #refused: View = 0;
+  #certifying = false;
+
+  constructor(views: Views) {
+    this.#views = views;
+  }
+
+  /** Our last ViewChange, a draft or not. */
+  get own(): ViewChange | null {
+    return this.#own;
+  }
+
+  get chain(): readonly CounterStep[] {
+    return [...this.#chain];
+  }
+
+  /** Whether a ViewChange is being certified. */
+  get busy(): boolean {
+    return this.#certifying;
+  }
+
+  /** The certified ViewChange for the target view and the present base, or null if there is none yet. */
+  get current(): ViewChange | null {
+    const { view, baseView } = this.#views.position;
+    const own = this.#own;
+    if (own === null || own.to !== view || own.base !== baseView || this.#stale) return null;
+    return own.certificate.length > 0 ? own : null;
+  }
+
+  /** Issues the ViewChange again, because a checkpoint has since removed slots that it lists. */
+  renew(): void {
+    this.#stale = true;
+    this.proceed();
+  }
+
+  /** Drafts and certifies a ViewChange if one is needed and {@link current} is null. */
+  proceed(): void {
+    const { position, ordering } = this.#views;
+    if (
+      position.active ||
+      !position.counts ||
+      ordering.voting.busy ||
+      this.#certifying ||
+      this.current !== null
+    )
+      return;
+    if (this.#refused === position.view || this.#chain.length >= CHAIN_MAX) return;
+    // A draft recovered from the log may already be certified, so it is reused unchanged (hybster.md 10.2).
+    const isDraft = this.#own !== null && this.#own.certificate.length === 0;
+    if (!isDraft) {
+      this.#own = this.#describe();
+      this.#stale = false;
+      this.#views.save();
+    }
+    this.#certifying = true;
+    const { to, digest } = present(this.#own, "a ViewChange to certify");
+    const { context } = this.#views;
+    const claim = departureClaim(context.instance, { to, digest, old: null }, tableOf(context, to));
+    context.port.certify(VIEW_TICKET, claim);
+  }
+
+  /** Drafts a ViewChange that lists the base view's Prepares above the stable checkpoint. */
+  #describe(): ViewChange {
+    const { context, ordering } = this.#views;
+    const { base, anchor, stable, view } = this.#views.position;
+    const oLast = this.#lastInBase();
+    const content = {
+      sender: context.self,
+      to: view,
+      base: base.standing.view,
+      baseDigest: base.newView?.digest ?? FIRST_VIEW_DIGEST,
+      oLast,
+      anchor,
+      prepares: ordering.held.headers(stable + 1, Math.max(oLast, base.standing.maximum)),
+    };
+    return ViewChange.of({ ...content, chain: this.chain, old: NOWHERE, certificate: NOTHING }, context.hash);
+  }
+
+  /**
+   * The last slot certified in the base view. The first counter step out of the base records it exactly.
+   * Before that step, it is taken from this replica's votes.
+   */
+  #lastInBase(): SequenceNumber {
+    const [first] = this.#chain;
+    if (first === undefined) return this.#views.ordering.voting.lastCertified;
+    return first.old.view === this.#views.position.baseView ? first.old.seq : 0;
+  }
+
+  /**
+   * Handles the subsystem's answer. Returns false on a refusal, which means that the counter is already past
+   * this view and the replica has lost data.
+   */
+  complete(result: JobResult): boolean {
+    this.#certifying = false;
+    const draft = present(this.#own, "a ViewChange that we asked for");
+    if (result.type !== "certified") {
+      this.#refused = draft.to;
+      this.#own = null;
+      return false;
+    }
+    const own = draft.certified(present(result.old, "the value before"), result.certificate);
+    this.#chain.push(own.link);
+    const { position, departures, context } = this.#views;
+    // The ViewChange is void if the counter was further in the base view than `oLast` says. The next
+    // ViewChange will carry the correct value (hybster.md 10.2).
+    const isVoid = own.base === position.baseView && own.oLast !== this.#lastInBase();
+    this.#own = isVoid ? null : own;
+    if (isVoid) return true;
+    departures.add(own);
+    if (own.to === position.view) context.port.broadcast(own);
+    return true;
+  }
+
+  /** Drops the counter steps up to the new base, or all steps if its view was entered (hybster.md 6.5). */
+  rebase(view: View, entered: boolean): void {
+    this.#chain = entered ? [] : this.#chain.filter(({ to }) => to > view);
+    if (entered) this.#own = null;
+    this.#refused = 0;
+  }
+
+  recover({ own, chain }: ViewState): void {
+    this.#own = own;
+    this.#chain = [...chain];
+    if (own !== null && own.certificate.length > 0) this.#views.departures.add(own);
+  }
+}

@@ -1,0 +1,58 @@
+import type { ReplicaId, View } from "../../../kernel/ids.ts";
+import type { ViewChange } from "../../../wire/view-change.ts";
+
+/**
+ * The received ViewChanges. Keeps two per replica: its newest, and the one for the view to which this replica
+ * is changing (dqbft.md 5).
+ */
+export class ViewChangeStore {
+  readonly #oneCorrect: number;
+  readonly #newest = new Map<ReplicaId, ViewChange>();
+  readonly #current = new Map<ReplicaId, ViewChange>();
+  #target: View = 0;
+
+  constructor(oneCorrect: number) {
+    this.#oneCorrect = oneCorrect;
+  }
+
+  /**
+   * Adds an authenticated ViewChange. Of a sender's two for the same view, the one with the higher base wins.
+   */
+  add(viewChange: ViewChange): void {
+    const { sender, to, base } = viewChange;
+    const newest = this.#newest.get(sender);
+    if (newest === undefined || to > newest.to || (to === newest.to && base >= newest.base)) {
+      this.#newest.set(sender, viewChange);
+    }
+    const current = this.#current.get(sender);
+    if (to === this.#target && base >= (current?.base ?? 0)) this.#current.set(sender, viewChange);
+  }
+
+  /** Sets the view to which this replica is changing. */
+  target(view: View): void {
+    this.#target = view;
+    this.#current.clear();
+    for (const viewChange of this.#newest.values()) this.add(viewChange);
+  }
+
+  /** The ViewChanges for the target view, sorted by sender. */
+  get current(): readonly ViewChange[] {
+    return [...this.#current.values()].sort((a, b) => a.sender - b.sender);
+  }
+
+  /** The newest ViewChange of each replica that asks for `view` or a higher one, lowest view first. */
+  atLeast(view: View): readonly ViewChange[] {
+    return [...this.#newest.values()].filter(({ to }) => to >= view).sort((a, b) => a.to - b.to);
+  }
+
+  /** Whether f + 1 replicas want this view or a higher one: a correct one among them. */
+  supports(view: View): boolean {
+    return this.atLeast(view).length >= this.#oneCorrect;
+  }
+
+  /** If f + 1 replicas ask for views above `view`, the lowest of these views; otherwise null. */
+  toJoin(view: View): View | null {
+    const higher = this.atLeast(view + 1);
+    return higher.length >= this.#oneCorrect ? (higher[0]?.to ?? null) : null;
+  }
+}

@@ -1,0 +1,75 @@
+import type { Micros, TimerId } from "../kernel/ids.ts";
+import type { Port } from "./port.ts";
+
+/** The state of a proposer's queue, as passed to {@link BatchPacer.ready}. */
+export interface Waiting {
+  /** Number of items that could be proposed now. */
+  readonly count: number;
+  /** Whether the waiting items fill a proposal. */
+  readonly full: boolean;
+  /** Whether no earlier proposal is still in flight. */
+  readonly idle: boolean;
+  /** Whether the proposer is blocked for another reason. The timer then restarts after each delay. */
+  readonly held?: boolean;
+}
+
+/**
+ * Decides when a proposer stops collecting items and proposes. The proposer proposes when the items fill a
+ * proposal, when the delay has expired, or when no proposal is in flight and the queue has reached a target
+ * length. The target is the number of items in the proposals that just completed plus the number that were
+ * queued at that moment.
+ *
+ * A single client is therefore served at once. Many clients, whose next commands arrive at about the same
+ * time, share one proposal, which saves signatures.
+ */
+export class BatchPacer {
+  readonly #port: Port;
+  readonly #timer: TimerId;
+  readonly #delay: Micros;
+  /** Number of items proposed since the proposer was last idle. */
+  #underWay = 0;
+  /** The queue length at which an idle proposer proposes without waiting for the delay. */
+  #enough = 1;
+  #timing = false;
+  #overdue = false;
+
+  constructor(port: Port, timer: TimerId, delay: Micros) {
+    this.#port = port;
+    this.#timer = timer;
+    this.#delay = delay;
+  }
+
+  /**
+   * Returns whether to propose now. If not, and items are waiting, ensures that the timer is running. Call
+   * this method after every event.
+   */
+  ready(waiting: Waiting): boolean {
+    if (waiting.idle && this.#underWay > 0) {
+      this.#enough = this.#underWay + waiting.count;
+      this.#underWay = 0;
+    }
+    if (waiting.count === 0) return false;
+    const isTime = waiting.full || this.#overdue || (waiting.idle && waiting.count >= this.#enough);
+    if (isTime && waiting.held !== true) return true;
+    if (!this.#timing) {
+      this.#timing = true;
+      this.#port.setTimer(this.#timer, this.#delay);
+    }
+    return false;
+  }
+
+  /** Records a proposal of `count` items and cancels the timer. */
+  proposed(count: number): void {
+    this.#underWay += count;
+    this.#enough = Math.max(1, count);
+    this.#overdue = false;
+    if (this.#timing) this.#port.cancelTimer(this.#timer);
+    this.#timing = false;
+  }
+
+  /** Handles the expiry of the pacer's timer. */
+  expire(): void {
+    this.#timing = false;
+    this.#overdue = true;
+  }
+}

@@ -1,0 +1,310 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import { proposalWindowOf } from "../../kernel/slot-ring.ts";
+import { requestsOf } from "../../wire/batch.ts";
+import type { Check } from "../../wire/check.ts";
+import type { Contradiction } from "../../wire/contradiction.ts";
+import type { Proposal } from "../../wire/messages.ts";
+import type { Request } from "../../wire/request.ts";
+import type { Complaint } from "../../wire/suspicion.ts";
+import type { Value } from "../../wire/value.ts";
+import type { OrdererContext } from "../orderer.ts";
+import { Blame } from "../suspicion/blame.ts";
+import { type Key, Row } from "../suspicion/stopwatches.ts";
+import type { Watch, WatchAccount } from "../suspicion/watch.ts";
+import type { Assignments } from "./assignments.ts";
+import { Expectations } from "./expectations.ts";
+import type { GapFilling } from "./gap-filling.ts";
+import type { Headers } from "./headers.ts";
+import type { InstanceTable } from "./instances.ts";
+import type { OrderLog } from "./order-log.ts";
+import type { Sequencer } from "./sequencer.ts";
+
+/**
+ * O-slots that may pass without a reference to a disseminated slot: `F_O` of dqbft.md 11. After half as many,
+ * the O-primary is sent the certificate.
+ */
+const ORDER_TWIN = 64;
+/** Windows of own-view slots that may pass without a client's command: `F_D`. */
+const PROPOSAL_TWIN_WINDOWS = 4;
+
+export interface FailureDetectorOptions {
+  readonly context: OrdererContext;
+  readonly instances: InstanceTable;
+  readonly log: OrderLog;
+  readonly assignments: Assignments;
+  readonly sequencer: Pick<Sequencer, "cut">;
+  readonly gapFilling: GapFilling;
+  readonly headers: Headers;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly timer: TimerId;
+}
+
+/**
+ * Starts and stops the stopwatches for the duties of every instance's primary, following the blame table of
+ * dqbft.md 8.
+ */
+export class FailureDetector {
+  readonly #options: FailureDetectorOptions;
+  readonly #blame: Blame;
+  readonly #watches: readonly Watch[];
+  readonly #expectations: Expectations;
+  /** By D-instance: the slot that waits to be ordered, and the one that waits to be filled; 0 if none. */
+  readonly #unordered: SequenceNumber[];
+  readonly #unfilled: SequenceNumber[];
+  /** Instances whose window is full, so that one of their rows is paused. */
+  readonly #full = new Set<InstanceId>();
+
+  constructor(options: FailureDetectorOptions) {
+    this.#options = options;
+    const { context, port, jobs, timer, instances } = options;
+    const { self, faults, parameters, superior } = context;
+    const behind = (): boolean => superior.behind;
+    const { unheard } = context;
+    this.#blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard });
+    this.#watches = instances.all.map((agreement, instance) => {
+      const period =
+        instance < faults.n ? parameters.disseminationWindow : Math.max(1, parameters.checkpointPeriod);
+      const help = (row: Row, key: Key): void => this.#help(instance, row, key);
+      return this.#blame.watch({ instance, agreement, period, help });
+    });
+    this.#expectations = new Expectations(faults.n);
+    this.#unordered = new Array<SequenceNumber>(faults.n).fill(0);
+    this.#unfilled = new Array<SequenceNumber>(faults.n).fill(0);
+  }
+
+  checks(complaint: Complaint): readonly Check[] | null {
+    return this.#blame.checks(complaint);
+  }
+
+  onComplaint(complaint: Complaint): void {
+    this.#blame.receive(complaint);
+  }
+
+  /** The primary of an instance has signed two proposals for one slot. */
+  convict(proof: Contradiction): void {
+    this.#blame.convict(proof);
+  }
+
+  expire(): void {
+    this.#blame.expire();
+  }
+
+  /** The statistics of the instance's watch, for status reports. */
+  account(instance: InstanceId): WatchAccount {
+    return this.#watch(instance).account;
+  }
+
+  /** Records that the primary of this view of an instance has violated the protocol. */
+  accuse(instance: InstanceId, view: View): void {
+    this.#watch(instance).accuse(view);
+  }
+
+  /** The O-primary orders far more slowly than the D-instances decide. */
+  complainOfSlowOrder(): void {
+    this.#watch(this.#options.instances.orderInstance).complainOnce();
+  }
+
+  /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
+  get isOrderWindowFull(): boolean {
+    return this.#full.has(this.#options.instances.orderInstance);
+  }
+
+  /** The D-instance goes to a view of its home. */
+  reinstated(instance: ReplicaId): void {
+    this.#watch(instance).reinstated();
+  }
+
+  // Starts timing a request (dqbft.md 8, first row), but only in a view of the coordinator, as a substitute
+  // proposes no commands (H25).
+  expect(request: Request, coordinator: ReplicaId): void {
+    const before = this.#expectations.expect(request, coordinator);
+    if (before !== null) this.#watch(before).stop(Row.Proposal, request.client);
+    if (!this.#isHome(coordinator)) return;
+    const executed = this.#options.sequencer.cut[coordinator] ?? 0;
+    if (!this.#isProposed(coordinator, request, executed)) this.#expectFrom(coordinator, request.client);
+  }
+
+  served(client: Digest, timestamp: number): void {
+    const coordinator = this.#expectations.served(client, timestamp);
+    if (coordinator !== null) this.#watch(coordinator).stop(Row.Proposal, client);
+  }
+
+  /** A D-instance has accepted a proposal. */
+  onDisseminating(instance: ReplicaId, { value }: Proposal): void {
+    if (value === null || !this.#expectations.any(instance)) return;
+    const watch = this.#watch(instance);
+    watch.count(Row.Proposal);
+    for (const request of requestsOf(value, this.#options.context.hash)) {
+      if (this.#expectations.isMet(instance, request)) watch.stop(Row.Proposal, request.client);
+    }
+  }
+
+  /**
+   * Called after a batch was delivered. Requests of its clients that are still expected must be proposed
+   * again.
+   */
+  onExecuted(coordinator: ReplicaId, value: Value, executed: SequenceNumber): void {
+    if (!this.#expectations.any(coordinator) || !this.#isHome(coordinator)) return;
+    for (const { client } of requestsOf(value, this.#options.context.hash)) {
+      const timestamp = this.#expectations.expected(coordinator, client);
+      if (timestamp === 0 || this.#isProposed(coordinator, { client, timestamp }, executed)) continue;
+      this.#expectFrom(coordinator, client);
+    }
+  }
+
+  /** Starts timing the O-primary for a client's reassignment request. */
+  onAssignment(client: Digest): void {
+    this.#watch(this.#options.instances.orderInstance).start(Row.Assign, client);
+  }
+
+  /** Stops timing a client's reassignment request, after that request or a newer one has executed. */
+  settleAssignment(client: Digest): void {
+    this.#watch(this.#options.instances.orderInstance).stop(Row.Assign, client);
+  }
+
+  /**
+   * Called when an O-value is accepted. `served` lists the clients that it reassigns. If there are any, the
+   * stopwatches of the remaining reassignment requests restart.
+   */
+  onOrdering(served: readonly Digest[]): void {
+    const watch = this.#watch(this.#options.instances.orderInstance);
+    watch.count(Row.Order);
+    if (served.length === 0) return;
+    for (const client of served) watch.stop(Row.Assign, client);
+    watch.restart(Row.Assign);
+  }
+
+  /** Restarts the waits of an instance that has entered a view. */
+  onEntered(instance: InstanceId): void {
+    const { instances, assignments } = this.#options;
+    const watch = this.#watch(instance);
+    watch.follow();
+    if (instance === instances.orderInstance) {
+      watch.stopAll(Row.Assign);
+      for (const { client } of assignments.unproposed) watch.start(Row.Assign, client);
+      return;
+    }
+    watch.stopAll(Row.Proposal);
+    if (!this.#isHome(instance)) return;
+    for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
+  }
+
+  /** Updates an instance's stopwatches, after an event of the instance or an O-slot that refers to it. */
+  look(instance: InstanceId): void {
+    this.#watch(instance).follow();
+    if (instance === this.#options.instances.orderInstance) return this.#lookAtOrder();
+    const { context, log, instances } = this.#options;
+    const { known, low, decided } = instances.of(instance);
+    const high = low + context.parameters.disseminationWindow;
+    this.#pause(
+      instance,
+      Row.Proposal,
+      known >= low + proposalWindowOf(context.parameters.disseminationWindow),
+    );
+    const due = this.#unordered[instance] ?? 0;
+    if (due > 0 && due !== log.next(instance)) this.awaitOrder(instance);
+    const owed = Math.min(log.owed(instance), high);
+    this.#await(instance, decided < owed ? decided + 1 : 0);
+  }
+
+  #lookAtOrder(): void {
+    const { context, log, instances } = this.#options;
+    const { low } = instances.order;
+    this.#pause(
+      instances.orderInstance,
+      Row.Order,
+      log.accepted >= low + proposalWindowOf(context.parameters.orderWindow),
+    );
+  }
+
+  #pause(instance: InstanceId, row: Row, full: boolean): void {
+    if (full === this.#full.has(instance)) return;
+    if (full) {
+      this.#full.add(instance);
+      this.#watch(instance).pause(row);
+    } else {
+      this.#full.delete(instance);
+      this.#watch(instance).resume(row);
+    }
+  }
+
+  /**
+   * Starts timing the O-primary for a slot that has been decided but unordered for some time, if this replica
+   * holds the slot's certificate (H30: the same bytes at every step). This is not done at the decision
+   * itself, because in protocols whose votes are no proof the certificate has to be fetched.
+   */
+  awaitOrder(instance: ReplicaId): void {
+    const { log, instances, context } = this.#options;
+    const next = log.next(instance);
+    const agreement = instances.of(instance);
+    const due = agreement.hasDecided(next) && agreement.certificate(next) !== null ? next : 0;
+    if (due === this.#unordered[instance]) return;
+    const watch = this.#watch(instances.orderInstance);
+    watch.stop(Row.Order, instance);
+    this.#unordered[instance] = due;
+    if (due === 0) return;
+    const { referencesPerInstanceMax, orderEntriesMax } = context.parameters;
+    const { n } = context.faults;
+    const turn = Math.ceil(((n + 1) * referencesPerInstanceMax) / orderEntriesMax);
+    watch.start(Row.Order, instance, ORDER_TWIN + turn);
+  }
+
+  #await(instance: ReplicaId, slot: SequenceNumber): void {
+    if (slot === this.#unfilled[instance]) return;
+    const watch = this.#watch(instance);
+    watch.stop(Row.Fill, this.#unfilled[instance]);
+    this.#unfilled[instance] = slot;
+    if (slot > 0) watch.start(Row.Fill, slot);
+  }
+
+  /** Whether a batch above this slot contains the request, or a later one of its client. */
+  #isProposed(
+    coordinator: ReplicaId,
+    { client, timestamp }: Pick<Request, "client" | "timestamp">,
+    above: SequenceNumber,
+  ): boolean {
+    const { headers, context } = this.#options;
+    return headers.some(coordinator, above, (value) =>
+      requestsOf(value, context.hash).some(
+        (proposed) => proposed.client === client && proposed.timestamp >= timestamp,
+      ),
+    );
+  }
+
+  #expectFrom(coordinator: ReplicaId, client: Digest): void {
+    const { disseminationWindow } = this.#options.context.parameters;
+    this.#watch(coordinator).start(Row.Proposal, client, PROPOSAL_TWIN_WINDOWS * disseminationWindow);
+  }
+
+  /** Called at half of a timeout: sends the primary the data that it may lack, before it is blamed. */
+  #help(instance: InstanceId, row: Row, key: Key): void {
+    const { context, gapFilling, instances, log, assignments, port } = this.#options;
+    if (row === Row.Proposal) {
+      if (!context.superior.forward(String(key))) this.#watch(instance).stop(row, key);
+      return;
+    }
+    if (row === Row.Fill) return gapFilling.ask(instance);
+    const { primary } = instances.order;
+    if (primary === context.self) return;
+    if (row === Row.Order) {
+      const home = Number(key);
+      const evidence = instances.of(home).certificate(log.next(home));
+      if (evidence !== null) instances.port(home).send(primary, evidence.message);
+    } else if (row === Row.Assign) {
+      const reassignment = assignments.unproposed.find(({ client }) => client === key);
+      if (reassignment !== undefined) port.send(primary, reassignment);
+    }
+  }
+
+  #isHome(instance: ReplicaId): boolean {
+    return this.#options.instances.of(instance).view % this.#options.context.faults.n === 0;
+  }
+
+  #watch(instance: InstanceId): Watch {
+    return present(this.#watches[instance], "an instance of this cluster");
+  }
+}

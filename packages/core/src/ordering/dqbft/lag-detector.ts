@@ -1,0 +1,73 @@
+import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+
+/** A D-instance is slow if its latency exceeds the median by this factor. */
+const FACTOR = 8;
+/** Weight of the newest sample in the moving average. */
+const WEIGHT = 1 / 8;
+
+/**
+ * Detects D-instances that decide much later than the others, so that their slots are ordered only when
+ * decided (dqbft.md 4.2, H35). No clock is used: a slot's latency is the number of slots that all D-instances
+ * decide between its header and its decision.
+ */
+export class LagDetector {
+  readonly #n: number;
+  /** The value of `#now` at the arrival of each undecided header. At most one window per D-instance. */
+  readonly #seenAt: (Map<SequenceNumber, number> | null)[];
+  readonly #average: Float64Array;
+  /** D-slots decided here, all D-instances together. */
+  #now = 0;
+  #threshold: number;
+  #reviewAt: number;
+
+  constructor(n: number) {
+    this.#n = n;
+    this.#seenAt = new Array<null>(n).fill(null);
+    this.#average = new Float64Array(n);
+    this.#threshold = this.#least;
+    this.#reviewAt = n;
+  }
+
+  onHeader(instance: ReplicaId, seq: SequenceNumber): void {
+    const seen = this.#seenAt[instance] ?? new Map<SequenceNumber, number>();
+    this.#seenAt[instance] = seen;
+    if (!seen.has(seq)) seen.set(seq, this.#now);
+  }
+
+  onDecided(instance: ReplicaId, seq: SequenceNumber): void {
+    this.#now += 1;
+    const seen = this.#seenAt[instance];
+    const at = seen?.get(seq);
+    if (at !== undefined) {
+      seen?.delete(seq);
+      const average = this.#average[instance] ?? 0;
+      this.#average[instance] = average + (this.#now - at - average) * WEIGHT;
+    }
+    if (this.#now >= this.#reviewAt) this.#review();
+  }
+
+  /** Forgets the headers up to `low`, or by default all headers of the D-instance. */
+  forget(instance: ReplicaId, low: SequenceNumber = Number.POSITIVE_INFINITY): void {
+    const seen = this.#seenAt[instance];
+    for (const seq of seen?.keys() ?? []) if (seq <= low) seen?.delete(seq);
+  }
+
+  isSlow(instance: ReplicaId): boolean {
+    if ((this.#average[instance] ?? 0) > this.#threshold) return true;
+    // Maps keep the order of insertion: the first is the oldest that is not decided.
+    const oldest = this.#seenAt[instance]?.values().next();
+    return oldest?.done === false && this.#now - oldest.value > this.#threshold;
+  }
+
+  #review(): void {
+    this.#reviewAt = this.#now + this.#n;
+    const sorted = [...this.#average].sort((a, b) => a - b);
+    const median = sorted[sorted.length >> 1] ?? 0;
+    this.#threshold = Math.max(this.#least, FACTOR * median);
+  }
+
+  /** The lower bound of the threshold. Smaller latencies are not significant. */
+  get #least(): number {
+    return FACTOR * this.#n;
+  }
+}

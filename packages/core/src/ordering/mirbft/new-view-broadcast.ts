@@ -1,0 +1,111 @@
+import type { Port } from "../../effects/port.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Digest, Micros, ReplicaId, TimerId, View } from "../../kernel/ids.ts";
+import { NOTHING, Vote } from "../../wire/messages.ts";
+import { type Broadcastable, ReliableBroadcast } from "../reliable-broadcast.ts";
+import { MirKind } from "./messages.ts";
+
+/** Votes are kept for at most this many epochs beyond the current epoch. */
+const AHEAD_MAX = 16;
+
+export interface NewViewBroadcastOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly port: Port;
+  readonly timer: TimerId;
+  readonly delay: Micros;
+  /** The epoch that this replica is in or is changing to, and whether it has entered that epoch. */
+  readonly position: () => { readonly view: View; readonly active: boolean };
+}
+
+/**
+ * Reliably broadcasts each epoch's NewView, so that all correct replicas in an epoch have the same leaders
+ * (mirbft.md 5).
+ */
+export class NewViewBroadcast {
+  readonly #options: NewViewBroadcastOptions;
+  readonly #broadcasts = new Map<View, ReliableBroadcast<Broadcastable>>();
+  /** This replica's newest vote of each kind, kept for retransmission. */
+  readonly #own = new Map<number, Vote>();
+  #isTiming = false;
+
+  constructor(options: NewViewBroadcastOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Echoes a valid NewView. Returns whether a quorum is ready for it, so that the epoch may begin with it.
+   */
+  isAgreed(view: View, digest: Digest): boolean {
+    const broadcast = this.#at(view);
+    if (broadcast === null) return false;
+    broadcast.echo({ digest, proposer: view % this.#options.faults.n });
+    return broadcast.certified === digest;
+  }
+
+  /** Counts a vote. Returns true only if this vote completes the agreement on a NewView. */
+  receive(from: ReplicaId, { kind, view, digest }: Vote): boolean {
+    const broadcast = this.#at(view);
+    if (broadcast === null || broadcast.certified !== null) return false;
+    if (kind === MirKind.Echo) broadcast.onEcho(from, digest);
+    else broadcast.onReady(from, digest);
+    return broadcast.certified !== null;
+  }
+
+  /**
+   * Restores one of this replica's votes from the log, so that it casts no conflicting vote after a restart.
+   */
+  recover(vote: Vote): void {
+    const { kind, view, digest } = vote;
+    this.#own.set(kind, vote);
+    const broadcast = this.#broadcasts.get(view) ?? this.#begin(view);
+    if (kind === MirKind.Echo) broadcast.onEcho(this.#options.self, digest);
+    else broadcast.onReady(this.#options.self, digest);
+  }
+
+  /**
+   * Retransmits this replica's votes for an epoch that it has not entered yet, since they may have been lost.
+   */
+  tick(): void {
+    this.#isTiming = false;
+    const { port, position } = this.#options;
+    const { view, active } = position();
+    for (const vote of this.#own.values()) {
+      if (vote.view < view || (vote.view === view && active)) continue;
+      port.broadcast(vote);
+      this.#arm();
+    }
+  }
+
+  #vote(kind: number, view: View, digest: Digest): void {
+    const vote = new Vote({ kind, view, seq: 0, digest, share: NOTHING });
+    const { port } = this.#options;
+    port.persist(0, vote);
+    port.broadcast(vote);
+    this.#own.set(kind, vote);
+    this.#arm();
+  }
+
+  #arm(): void {
+    if (this.#isTiming) return;
+    this.#isTiming = true;
+    this.#options.port.setTimer(this.#options.timer, this.#options.delay);
+  }
+
+  /** The broadcast of an epoch, created if needed; null if the epoch is past or too far ahead. */
+  #at(view: View): ReliableBroadcast<Broadcastable> | null {
+    const { view: present } = this.#options.position();
+    for (const old of this.#broadcasts.keys()) if (old < present) this.#broadcasts.delete(old);
+    if (view < present || view > present + AHEAD_MAX) return null;
+    return this.#broadcasts.get(view) ?? this.#begin(view);
+  }
+
+  #begin(view: View): ReliableBroadcast<Broadcastable> {
+    const { self, faults } = this.#options;
+    const vote = (type: "echo" | "ready", digest: Digest): void =>
+      this.#vote(type === "echo" ? MirKind.Echo : MirKind.Ready, view, digest);
+    const broadcast = new ReliableBroadcast<Broadcastable>({ self, faults, vote });
+    this.#broadcasts.set(view, broadcast);
+    return broadcast;
+  }
+}

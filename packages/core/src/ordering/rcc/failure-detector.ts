@@ -1,0 +1,172 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import { COUNTER_MAX, type Digest, type InstanceId, type ReplicaId, type TimerId } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import { proposalWindowOf } from "../../kernel/slot-ring.ts";
+import { requestsOf } from "../../wire/batch.ts";
+import type { Request } from "../../wire/request.ts";
+import type { Value } from "../../wire/value.ts";
+import type { OrdererContext } from "../orderer.ts";
+import { AwaitedRequests } from "../suspicion/awaited-requests.ts";
+import { Blame } from "../suspicion/blame.ts";
+import { ITEMS_MAX, type Key, Row } from "../suspicion/stopwatches.ts";
+import type { Watch, WatchAccount } from "../suspicion/watch.ts";
+import { fillerOf } from "./contribution.ts";
+import type { Instances } from "./instances.ts";
+import type { Round } from "./lane.ts";
+import type { Rounds } from "./rounds.ts";
+
+/** Windows of slots that may pass without a client's command: `F_D` of dqbft.md 11. */
+const TWIN_WINDOWS = 4;
+
+export interface FailureDetectorOptions {
+  readonly context: OrdererContext;
+  readonly instances: Instances;
+  readonly rounds: Rounds;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly timer: TimerId;
+}
+
+/** Starts and stops the stopwatches for the duties of every instance's primary (rcc.md 5). */
+export class FailureDetector {
+  readonly blame: Blame;
+  readonly #options: FailureDetectorOptions;
+  readonly #watches: readonly Watch[];
+  /** The awaited requests of each coordinator, allocated on first use. */
+  readonly #awaited: (AwaitedRequests | null)[];
+  /** The coordinator that is expected to propose each client's requests. */
+  readonly #coordinators = new Map<Digest, ReplicaId>();
+  /** For each instance, the round that it must decide before its timeout; 0 if it is not behind. */
+  readonly #due: Round[];
+  /** The value of `decidedGoal` when all instances were last checked. */
+  #seen: Round = 0;
+
+  constructor(options: FailureDetectorOptions) {
+    this.#options = options;
+    const { context, port, jobs, timer, instances } = options;
+    const { self, faults, parameters, superior } = context;
+    const behind = (): boolean => superior.behind;
+    const { unheard } = context;
+    this.blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard });
+    this.#watches = instances.all.map((agreement, instance) =>
+      this.blame.watch({
+        instance,
+        agreement,
+        period: parameters.disseminationWindow,
+        help: (row, key) => this.#help(instance, row, key),
+      }),
+    );
+    this.#awaited = instances.all.map(() => null);
+    this.#due = instances.all.map(() => 0);
+  }
+
+  /** The statistics of the instance's watch, for status reports. */
+  account(instance: InstanceId): WatchAccount {
+    return this.#watch(instance).account;
+  }
+
+  /** The instance goes to a view of its home. */
+  reinstated(instance: ReplicaId): void {
+    this.#watch(instance).reinstated();
+  }
+
+  expect({ client, timestamp }: Request, coordinator: ReplicaId): void {
+    const before = this.#coordinators.get(client);
+    if (before !== undefined && before !== coordinator) this.served(client, COUNTER_MAX);
+    if (!this.#coordinators.has(client) && this.#coordinators.size >= ITEMS_MAX) return;
+    this.#coordinators.set(client, coordinator);
+    this.#awaitedOf(coordinator).expect(client, timestamp);
+  }
+
+  served(client: Digest, timestamp: number): void {
+    const coordinator = this.#coordinators.get(client);
+    if (coordinator === undefined) return;
+    const awaited = this.#awaitedOf(coordinator);
+    awaited.served(client, timestamp);
+    if (!awaited.expects(client)) this.#coordinators.delete(client);
+  }
+
+  onProposed(instance: ReplicaId, value: Value): void {
+    if (fillerOf(value) !== null) return;
+    this.#awaited[instance]?.onProposed(requestsOf(value, this.#options.context.hash));
+  }
+
+  onExecuted(instance: ReplicaId, value: Value): void {
+    this.#awaited[instance]?.onExecuted(requestsOf(value, this.#options.context.hash));
+  }
+
+  /** Restarts the waits of an instance that has entered a view. */
+  onEntered(instance: ReplicaId): void {
+    const watch = this.#watch(instance);
+    watch.follow();
+    watch.stopAll(Row.Proposal);
+    this.#awaited[instance]?.restart();
+    this.look(instance);
+  }
+
+  /** Updates an instance's stopwatches after an event of the instance. */
+  look(instance: ReplicaId): void {
+    const { instances, context } = this.#options;
+    const watch = this.#watch(instance);
+    watch.follow();
+    const { known, low } = instances.of(instance);
+    const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
+    if (isFull || !instances.isHome(instance)) watch.pause(Row.Proposal);
+    else watch.resume(Row.Proposal);
+    if (isFull) watch.pause(Row.Fill);
+    else watch.resume(Row.Fill);
+    this.#await(instance);
+  }
+
+  /** If a later round was decided, starts timing the instances that have not reached it. */
+  lookAhead(): void {
+    const { decidedGoal } = this.#options.rounds;
+    if (decidedGoal === this.#seen) return;
+    this.#seen = decidedGoal;
+    for (const instance of this.#due.keys()) this.#await(instance);
+  }
+
+  /** Once a round is decided somewhere, each instance has to reach it in time: by a batch, or by a filler. */
+  #await(instance: ReplicaId): void {
+    const { rounds } = this.#options;
+    const { round } = rounds.lane(instance).decided;
+    const due = this.#due[instance] ?? 0;
+    const watch = this.#watch(instance);
+    if (due > 0 && round <= due) return;
+    if (due > 0) watch.stop(Row.Fill);
+    const next = round <= rounds.decidedGoal ? rounds.decidedGoal : 0;
+    this.#due[instance] = next;
+    if (next > 0) watch.start(Row.Fill);
+  }
+
+  /**
+   * Called at half of a timeout: forwards a client's requests to the primary, or pulls undecided slots from
+   * peers.
+   */
+  #help(instance: ReplicaId, row: Row, key: Key): void {
+    const { context, instances } = this.#options;
+    if (row === Row.Proposal) {
+      if (!context.superior.forward(String(key))) this.served(String(key), COUNTER_MAX);
+      return;
+    }
+    if (row === Row.Decision) instances.of(instance).pursue(instances.of(instance).known);
+  }
+
+  #awaitedOf(coordinator: ReplicaId): AwaitedRequests {
+    const found = this.#awaited[coordinator] ?? null;
+    if (found !== null) return found;
+    const { context, rounds } = this.#options;
+    const { hash, parameters } = context;
+    const made = new AwaitedRequests(this.#watch(coordinator), TWIN_WINDOWS * parameters.disseminationWindow);
+    this.#awaited[coordinator] = made;
+    for (const value of rounds.lane(coordinator).values()) {
+      if (fillerOf(value) === null) made.onProposed(requestsOf(value, hash));
+    }
+    return made;
+  }
+
+  #watch(instance: InstanceId): Watch {
+    return present(this.#watches[instance], "an instance of this cluster");
+  }
+}

@@ -1,0 +1,56 @@
+import type { Digest, ReplicaId } from "../kernel/ids.ts";
+import { ASSIGNMENTS_MAX } from "../wire/assignments.ts";
+import type { AssignRequest } from "../wire/messages.ts";
+import type { OrdererSuperior, Routing } from "./orderer.ts";
+
+/** Maximum number of pending reassignment requests, for all clients together. */
+const REASSIGNMENTS_MAX = 1024;
+
+/**
+ * Routing in which only a client's coordinator proposes its commands, and a client that is not served asks
+ * for another coordinator. Keeps the newest reassignment request of each client until it executes.
+ */
+export class ReassignmentRouting implements Routing {
+  readonly partitioned = true;
+  readonly away: readonly ReplicaId[] = [];
+  readonly #superior: Pick<OrdererSuperior, "wants">;
+  readonly #reassignments = new Map<Digest, AssignRequest>();
+
+  constructor(superior: Pick<OrdererSuperior, "wants">) {
+    this.#superior = superior;
+  }
+
+  get any(): boolean {
+    return this.#reassignments.size > 0;
+  }
+
+  coordinatorOf(_client: Digest, assigned: ReplicaId): ReplicaId {
+    return assigned;
+  }
+
+  expect(): void {}
+  served(): void {}
+
+  reassign(request: AssignRequest): void {
+    const known = this.#reassignments.get(request.client);
+    if (known === undefined ? this.#reassignments.size >= REASSIGNMENTS_MAX : known.nonce >= request.nonce)
+      return;
+    this.#reassignments.set(request.client, request);
+  }
+
+  /**
+   * The requests for the next proposal. They are kept until executed, because the proposal may not be
+   * ordered.
+   */
+  take(): readonly AssignRequest[] {
+    for (const [client, reassignment] of this.#reassignments)
+      if (!this.#superior.wants(reassignment)) this.#reassignments.delete(client);
+    return [...this.#reassignments.values()].slice(0, ASSIGNMENTS_MAX);
+  }
+
+  /** Forgets a client's pending request when that request or a newer one has executed. */
+  settle({ client, nonce }: AssignRequest): void {
+    const known = this.#reassignments.get(client);
+    if (known !== undefined && known.nonce <= nonce) this.#reassignments.delete(client);
+  }
+}

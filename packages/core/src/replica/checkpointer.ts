@@ -1,0 +1,397 @@
+import type { Effect, Watermark } from "../effects/effects.ts";
+import type { Jobs } from "../effects/jobs.ts";
+import type { Port } from "../effects/port.ts";
+import { ConfigurationError } from "../kernel/configuration-error.ts";
+import type { FaultModel } from "../kernel/fault-model.ts";
+import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../kernel/ids.ts";
+import { InvariantViolation, invariant, present } from "../kernel/invariant.ts";
+import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import type { Orderer, Saved } from "../ordering/orderer.ts";
+import type { Parameters } from "../parameters.ts";
+import type { PagedState } from "../service/service.ts";
+import { HotNodes } from "../state-tree/hot-nodes.ts";
+import type { Branch } from "../state-tree/node.ts";
+import type { NodeStore } from "../state-tree/node-store.ts";
+import { Anchor } from "../wire/anchor.ts";
+import { CheckpointProof, CheckpointSig, type Message } from "../wire/messages.ts";
+import { DecodeError } from "../wire/reader.ts";
+import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
+import type { Hash } from "../wire/value.ts";
+import { Anchors } from "./anchors.ts";
+import { Checkpoints } from "./checkpoints.ts";
+import type { ClientTable } from "./client-table.ts";
+import { FlatForm } from "./flat-form.ts";
+import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
+import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./state-form.ts";
+import { StateForms } from "./state-forms.ts";
+import type { Collecting } from "./state-transfer/collecting.ts";
+import { indexLeft } from "./state-transfer/left-nodes.ts";
+import { Snapshots } from "./state-transfer/snapshots.ts";
+import { StateTransfer, type TransferProgress } from "./state-transfer/state-transfer.ts";
+import { TransferTrigger } from "./state-transfer/transfer-trigger.ts";
+import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
+import { isTreeOnDisk, TREE_LEAVES, TreeForm } from "./tree-form.ts";
+
+/**
+ * Bytes of a checkpoint that are hashed and written in one slice, which takes one or two milliseconds. Slices
+ * are small because a command needs many consecutive events, and a slice can delay each of them.
+ */
+const SLICE_BYTES = 131_072;
+/** The slice size for writing changes early, between checkpoints. No timer drives those slices. */
+const RELIEF_BYTES = 524_288;
+/** Queued commands of at most this size are proposed even while the disk is behind. */
+const FEW_BYTES = 16_384;
+/** Delay until the next slice, unless another event comes first. */
+const SLICE_DELAY = 1_000;
+
+export interface CheckpointerOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly parameters: Parameters;
+  readonly hash: Hash;
+  /** Where the nodes of the state's tree are. */
+  readonly nodes: NodeStore;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  /** Peers that have sent no status for two periods. */
+  readonly unheard: ReadonlySet<ReplicaId>;
+  readonly timer: TimerId;
+  /** The timer that continues a partly hashed checkpoint. */
+  readonly takingTimer: TimerId;
+  readonly clients: ClientTable;
+  readonly members: PagedState;
+  readonly service: PagedState;
+  readonly orderer: () => Orderer;
+  readonly push: (effect: Effect) => void;
+  /** Slots up to this one are covered by a stable checkpoint, and executed here. */
+  readonly covered: (seq: SequenceNumber) => void;
+  /**
+   * Called after a state transfer has set the client table and the service to their state after this slot.
+   */
+  readonly installed: (seq: SequenceNumber) => void;
+}
+
+/** A state to restart from: what an {@link Effect} of type `save-checkpoint` once saved. */
+export interface RestoredCheckpoint {
+  readonly seq: SequenceNumber;
+  readonly pages: readonly Uint8Array[];
+  /** Earlier checkpoints that the disk still holds, oldest first. */
+  readonly older?: readonly OlderCheckpoint[];
+}
+
+/** A checkpoint whose digest is not known yet. */
+interface Pending {
+  readonly seq: SequenceNumber;
+  readonly part: Uint8Array;
+  readonly taking: Taking;
+}
+
+/**
+ * The local checkpoint at the start of a transfer. It stays on the disk, as the new state reuses its nodes.
+ */
+interface Base {
+  readonly seq: SequenceNumber;
+  readonly root: Branch | null;
+}
+
+/**
+ * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
+ * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of it, and `settle` truncates the
+ * log. `Snapshots` serves saved states to peers. When `TransferTrigger` says so, `StateTransfer` fetches a state.
+ */
+export class Checkpointer {
+  readonly #options: CheckpointerOptions;
+  readonly #nodes: HotNodes;
+  readonly #forms: StateForms;
+  #pending: Pending | null = null;
+  #armed = false;
+  readonly #checkpoints: Checkpoints;
+  readonly #anchors: Anchors;
+  readonly #snapshots: Snapshots;
+  readonly #transfer: StateTransfer;
+  readonly #trigger: TransferTrigger;
+  #checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null } = { seq: 0, root: null };
+  /** The orderer's part of a restored state, until it starts from there. */
+  #restored: Uint8Array | null = null;
+  #base: Base | null = null;
+  /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
+  #lost: readonly number[];
+
+  constructor(options: CheckpointerOptions) {
+    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard } = options;
+    this.#options = options;
+    this.#lost = options.nodes.left;
+    this.#nodes = new HotNodes(hash, options.nodes);
+    this.#forms = new StateForms(this.#nodes, options);
+    this.#anchors = new Anchors(port, hash);
+    const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
+    const { orderWindow: window, checkpointPeriod: period } = parameters;
+    this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
+    const newest = (): Anchor | null => this.#anchors.newest;
+    this.#snapshots = new Snapshots({ port, newest });
+    this.#trigger = new TransferTrigger(window);
+    this.#transfer = new StateTransfer({
+      ...{ self, n: faults.n, port, timer, newest },
+      delay: parameters.pullDelay,
+      executed: () => orderer().executed,
+      abandon: ({ written }) => {
+        this.#lost = written;
+      },
+      isBehind: () => options.nodes.isBehind,
+      collect: (anchor, before) => this.#collect(anchor, before),
+      install: (anchor, collected) => this.#install(anchor, collected),
+    });
+  }
+
+  /** Newest checkpoint taken here, or installed, and its digest. */
+  get checkpoint(): { readonly seq: SequenceNumber; readonly root: Digest | null } {
+    return this.#checkpoint;
+  }
+
+  /** The newest checkpoint of ours that is stable or covered. */
+  get settled(): SequenceNumber {
+    return this.#checkpoints.settled;
+  }
+
+  get anchors(): Anchors {
+    return this.#anchors;
+  }
+
+  /** The state that is being fetched, if any. */
+  get transfer(): TransferProgress | null {
+    return this.#transfer.progress;
+  }
+
+  /** Whether a state transfer is running and has recently made progress. */
+  get isFetching(): boolean {
+    return this.#transfer.isMoving;
+  }
+
+  /** Null if no checkpoint is stable yet that was taken here, or if the service's state is no map in a tree. */
+  prove(key: Uint8Array): ProvenEntry | null {
+    const { service, hash } = this.#options;
+    const anchor = this.#anchors.newest;
+    if (service.moveInto === undefined || anchor === null) return null;
+    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), hash);
+  }
+
+  /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */
+  holds(bytes: number): boolean {
+    return bytes > FEW_BYTES && this.#options.nodes.isBehind;
+  }
+
+  /** Whether others prove that they have executed more than we. */
+  get behind(): boolean {
+    return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
+  }
+
+  /** Whether a checkpoint of ours is not stable yet. */
+  get waiting(): boolean {
+    return this.#checkpoints.waiting;
+  }
+
+  /** A slot is executed to its end, and a checkpoint is due after it. */
+  take(seq: SequenceNumber, part: Uint8Array): void {
+    this.#proceed(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
+    const form = this.#forms.at(seq);
+    if (form instanceof TreeForm) form.forget(this.#takeLost());
+    this.#pending = { seq, part, taking: form.take(part) };
+    this.#proceed(SLICE_BYTES);
+  }
+
+  /** Goes on with a checkpoint that is not hashed to its end. */
+  proceed(): void {
+    this.#armed = false;
+    this.#proceed(SLICE_BYTES);
+  }
+
+  /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
+  restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
+    const isFlat = this.#forms.current instanceof FlatForm && !isTreeOnDisk(pages);
+    const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#restoreTree(seq, pages);
+    for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
+      const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();
+      this.#snapshots.onSaved(each.seq, form.recall(each, pages));
+    }
+    this.#restored = part;
+    this.#checkpoint = { seq, root: taken.root };
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, null);
+    this.#snapshots.onSaved(seq, taken.snapshot);
+  }
+
+  /** Restores an anchor from this replica's log. */
+  recover(anchor: Anchor): void {
+    if (this.#forms.isTree(anchor.seq) && anchor.pageCount !== TREE_LEAVES) {
+      throw new ConfigurationError(
+        `the genesis says treeFrom: ${this.#options.parameters.treeFrom}, but the cluster has certified slot ${anchor.seq} without ` +
+          "it: write a slot that no replica has reached into every replica's genesis.json",
+      );
+    }
+    this.#anchors.recover(anchor);
+  }
+
+  /** Signs a share for the restored checkpoint, and returns the state that the orderer restarts from. */
+  start(): Omit<Saved, "records"> {
+    const { seq, root } = this.#checkpoint;
+    if (root !== null) this.#checkpoints.startFrom(seq, root);
+    const part = this.#restored;
+    this.#restored = null;
+    return { part, anchor: this.#anchors.newest };
+  }
+
+  /** Handles a message of checkpointing or state transfer. Returns false for any other message. */
+  receive(from: ReplicaId, message: Message): boolean {
+    if (message instanceof Anchor) this.#onAnchor(from, message);
+    else if (message instanceof CheckpointSig) this.#checkpoints.onCheckpointSig(from, message);
+    else if (message instanceof CheckpointProof) this.#checkpoints.onCheckpointProof(message);
+    else if (message instanceof FetchState || message instanceof FetchNodes)
+      this.#snapshots.onFetch(from, message);
+    else if (message instanceof StateDigests || message instanceof StatePages)
+      this.#transfer.onAnswer(from, message);
+    else return false;
+    return true;
+  }
+
+  /** An instance has moved to a stable checkpoint above what is executed. */
+  onOutrun(anchor: Anchor): void {
+    if (this.#anchors.onAnchor(anchor)) this.#trigger.onOutrun(anchor);
+  }
+
+  /** The transfer's timer has fired. */
+  tick(): void {
+    this.#transfer.tick();
+  }
+
+  /** Resends the shares of checkpoints that are not stable yet. */
+  help(): void {
+    this.#checkpoints.tick();
+  }
+
+  /** A status period has passed. */
+  renew(): void {
+    this.#trigger.tick(this.#options.orderer().executed, this.#anchors.newest);
+    this.#snapshots.tick();
+    this.#transfer.renew();
+  }
+
+  /**
+   * Runs after events, outside any call of an instance: continues hashing, truncates the log below stable
+   * checkpoints, and starts a state transfer if one is needed.
+   */
+  settle(): void {
+    this.#nodes.check();
+    this.#forms.prepare(this.#options.orderer().executed, RELIEF_BYTES);
+    if (this.#pending === null) this.#forms.current.relieve(RELIEF_BYTES);
+    else this.#proceed(SLICE_BYTES);
+    for (;;) {
+      const coverage = this.#anchors.takeCoverage();
+      if (coverage === null) break;
+      this.#retire(this.#options.orderer().stabilise(coverage.anchor, coverage.part));
+      this.#options.covered(coverage.seq);
+    }
+    if (this.#trigger.isUrgent(this.#options.orderer().executed, this.#anchors.newest))
+      this.#transfer.start();
+  }
+
+  /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */
+  #restoreFlat(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
+    const restored = this.#forms.current.restore(pages);
+    if (!this.#forms.isTree(seq)) return restored;
+    const taken = present(
+      this.#forms.at(seq).take(restored.part).advance(Number.POSITIVE_INFINITY),
+      "all of it",
+    );
+    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...taken.saved, kept: [] } });
+    return { part: restored.part, taken };
+  }
+
+  #restoreTree(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
+    if (!this.#forms.isTree(seq)) {
+      throw new ConfigurationError(
+        `the state after slot ${seq} is saved as a tree, but the genesis does not say so: write the same treeFrom into this ` +
+          "replica's genesis.json as the other replicas have",
+      );
+    }
+    return this.#forms.at(seq).restore(pages);
+  }
+
+  #proceed(bytes: number): void {
+    if (this.#pending === null) return;
+    const { seq, part, taking } = this.#pending;
+    const taken = taking.advance(bytes);
+    if (taken === null) return this.#arm();
+    this.#pending = null;
+    this.#save(seq, taken);
+    this.#checkpoints.onTaken(seq, taken.root);
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, this.#checkpoints.proof);
+  }
+
+  #arm(): void {
+    if (this.#armed) return;
+    this.#armed = true;
+    this.#options.port.setTimer(this.#options.takingTimer, SLICE_DELAY);
+  }
+
+  #save(seq: SequenceNumber, { root, saved, snapshot }: TakenState, first = false): void {
+    if (this.#transfer.progress === null) this.#base = null;
+    const kept = this.#snapshots.onSaved(seq, snapshot, this.#base?.seq ?? null);
+    this.#checkpoint = { seq, root };
+    const loose = [...this.#transfer.written];
+    const nodes = loose.length > 0 && saved.nodes !== undefined && { nodes: { ...saved.nodes, loose } };
+    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...saved, ...nodes, kept, first } });
+  }
+
+  #takeLost(): readonly number[] {
+    const lost = this.#lost;
+    this.#lost = [];
+    return lost;
+  }
+
+  /** Prepares to fetch an anchor's state. The local form is not switched yet, as execution continues. */
+  #collect(anchor: Anchor, before: Collecting | null): Collecting {
+    const root = this.#forms.current instanceof TreeForm ? this.#forms.current.saved : null;
+    if (before === null) this.#base = { seq: this.#checkpoint.seq, root };
+    const own = this.#base?.root ?? null;
+    if (this.#forms.current instanceof FlatForm && !this.#forms.isTree(anchor.seq))
+      return this.#forms.current.collect(anchor, before);
+    const ids = this.#takeLost();
+    const left = { ids, found: indexLeft(this.#options.nodes, ids, this.#options.hash) };
+    return new TreeCollecting({ anchor, before, nodes: this.#nodes, own, left });
+  }
+
+  #onAnchor(from: ReplicaId, anchor: Anchor): void {
+    if (!this.#anchors.onAnchor(anchor)) return this.#options.port.report(from, Misbehaviour.BadCertificate);
+    this.#checkpoints.onCheckpointProof(anchor.proof);
+  }
+
+  /**
+   * Every page was verified against the certified root, so nothing in here can fail but for a fault of our own. The state is
+   * saved as one, before anything that follows from it: a crash leaves the old one or the new one.
+   */
+  #install(anchor: Anchor, collected: Collecting): void {
+    const { seq, proof, part } = anchor;
+    this.#pending = null;
+    const taken = this.#replace(anchor, collected);
+    invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
+    this.#save(seq, taken, true);
+    this.#trigger.onInstalled();
+    this.#options.installed(seq);
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, proof);
+    this.#retire(this.#options.orderer().stabilise(anchor, null));
+    this.#checkpoints.onInstalled(proof);
+  }
+
+  #replace(anchor: Anchor, collected: Collecting): TakenState {
+    try {
+      return this.#forms.at(anchor.seq).install(anchor, collected);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      // f + 1 replicas certified these bytes, so the fault is in this software.
+      throw new InvariantViolation(`a certified state that this replica cannot read: ${error.message}`);
+    }
+  }
+
+  #retire(watermarks: readonly Watermark[]): void {
+    if (watermarks.length > 0) this.#options.push({ type: "retire", watermarks });
+  }
+}

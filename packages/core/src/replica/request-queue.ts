@@ -1,0 +1,218 @@
+import type { Digest } from "../kernel/ids.ts";
+import type { Request } from "../wire/request.ts";
+
+export interface IntakeLimits {
+  /** Requests of one client that may wait. */
+  readonly pipeline: number;
+  /** Bytes of all requests that may wait. */
+  readonly bytesMax: number;
+  /** Bytes at which a batch is full. */
+  readonly batchBytes: number;
+}
+
+/** Requests that wait to be proposed, and those proposed that have not executed, in the order in which they came. */
+export class RequestQueue {
+  readonly #limits: IntakeLimits;
+  #queue: Request[] = [];
+  #queuedBytes = 0;
+  #heldBytes = 0;
+  /**
+   * Requests of other coordinators' clients, oldest first, kept in case the client is assigned to this
+   * replica. They are evicted first when space runs out.
+   */
+  readonly #parked = new Set<Request>();
+  #parkedBytes = 0;
+  /** All queued, parked and proposed requests, by client and timestamp. */
+  readonly #held = new Map<Digest, Map<number, Request>>();
+
+  constructor(limits: IntakeLimits) {
+    this.#limits = limits;
+  }
+
+  /** Bytes that could be proposed now. */
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  /** Requests that could be proposed now. */
+  get queuedRequests(): number {
+    return this.#queue.length;
+  }
+
+  get empty(): boolean {
+    return this.#queue.length === 0;
+  }
+
+  /** Whether there is enough for a full batch. */
+  get full(): boolean {
+    return this.#queuedBytes >= this.#limits.batchBytes;
+  }
+
+  /**
+   * Queues a request if it is `ours`, and parks it otherwise. Returns "known" for a duplicate and "busy" if a
+   * limit is reached.
+   */
+  add(request: Request, ours: boolean): "taken" | "known" | "busy" {
+    const ofClient = this.#held.get(request.client);
+    if (ofClient?.has(request.timestamp) === true) return "known";
+    if ((ofClient?.size ?? 0) >= this.#limits.pipeline) return "busy";
+    if (this.#heldBytes - this.#parkedBytes + request.bytes.length > this.#limits.bytesMax) return "busy";
+    this.#hold(request);
+    if (ours) this.#enqueue(request);
+    else this.#park(request);
+    this.#evict();
+    return "taken";
+  }
+
+  /**
+   * Removes and returns the oldest queued requests, up to a full batch. Requests that `may` rejects are
+   * parked.
+   */
+  take(may: (request: Request) => boolean): readonly Request[] {
+    const batch: Request[] = [];
+    const later: Request[] = [];
+    let bytes = 0;
+    for (const [index, request] of this.#queue.entries()) {
+      if (bytes >= this.#limits.batchBytes) {
+        later.push(...this.#queue.slice(index));
+        break;
+      }
+      if (may(request)) {
+        batch.push(request);
+        bytes += request.bytes.length;
+      } else this.#park(request);
+    }
+    this.#queue = later;
+    this.#queuedBytes = 0;
+    for (const request of later) this.#queuedBytes += request.bytes.length;
+    return batch;
+  }
+
+  /** Forgets a client's requests up to the timestamp, which have executed or never will. */
+  settle(client: Digest, timestamp: number): void {
+    const ofClient = this.#held.get(client);
+    if (ofClient === undefined) return;
+    for (const [held, request] of ofClient) {
+      if (held > timestamp) continue;
+      this.#forget(request);
+    }
+  }
+
+  /** Calls {@link settle} for every client, with the timestamp that `last` returns. */
+  settleAll(last: (client: Digest) => number): void {
+    for (const client of [...this.#held.keys()]) this.settle(client, last(client));
+  }
+
+  /** Queues the held requests of a client that was assigned to this replica, in timestamp order. */
+  adopt(client: Digest): void {
+    const queued = new Set(this.#queue);
+    const held = [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
+    for (const request of held) {
+      if (queued.has(request)) continue;
+      this.#unpark(request);
+      this.#enqueue(request);
+    }
+  }
+
+  /** The held requests of a client, in timestamp order. */
+  of(client: Digest): readonly Request[] {
+    return [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
+  }
+
+  /** Queues the parked requests of the clients that are now `ours`, in timestamp order for each client. */
+  adoptParked(ours: (client: Digest) => boolean): void {
+    const parked = new Set([...this.#parked].map(({ client }) => client));
+    for (const client of parked) {
+      if (!ours(client)) continue;
+      for (const request of this.of(client)) {
+        if (!this.#parked.has(request)) continue;
+        this.#unpark(request);
+        this.#enqueue(request);
+      }
+    }
+  }
+
+  /** The parked requests, oldest first. */
+  parked(): Iterable<Request> {
+    return this.#parked;
+  }
+
+  /** Parks and returns the queued requests of the clients that are no longer `ours`. */
+  yield(ours: (client: Digest) => boolean): readonly Request[] {
+    const yielded = this.#queue.filter(({ client }) => !ours(client));
+    this.#queue = this.#queue.filter(({ client }) => ours(client));
+    for (const request of yielded) {
+      this.#queuedBytes -= request.bytes.length;
+      this.#park(request);
+    }
+    return yielded;
+  }
+
+  /**
+   * Takes back the requests of a batch that did not execute. Requests that `may` accepts go to the front of
+   * the queue; the others are parked and returned. The batch may have been decoded from the network, so its
+   * requests are matched by digest and not by identity.
+   */
+  giveBack(batch: readonly Request[], may: (request: Request) => boolean): readonly Request[] {
+    const left = batch.flatMap((request) => this.#find(request) ?? []);
+    if (left.length === 0) return [];
+    const queued = new Set(this.#queue);
+    const again = left.filter((request) => !queued.has(request) && may(request));
+    const parked = left.filter((request) => !may(request));
+    for (const request of parked) this.#park(request);
+    for (const request of again) {
+      this.#unpark(request);
+      this.#queuedBytes += request.bytes.length;
+    }
+    this.#queue = [...again, ...this.#queue];
+    return parked;
+  }
+
+  /** The held request with the same client, timestamp and digest. */
+  #find({ client, timestamp, digest }: Request): Request | undefined {
+    const held = this.#held.get(client)?.get(timestamp);
+    return held?.digest === digest ? held : undefined;
+  }
+
+  #holds(request: Request): boolean {
+    return this.#held.get(request.client)?.get(request.timestamp) === request;
+  }
+
+  #park(request: Request): void {
+    if (!this.#holds(request) || this.#parked.has(request)) return;
+    this.#parked.add(request);
+    this.#parkedBytes += request.bytes.length;
+  }
+
+  #unpark(request: Request): void {
+    if (this.#parked.delete(request)) this.#parkedBytes -= request.bytes.length;
+  }
+
+  #evict(): void {
+    for (const request of this.#parked) {
+      if (this.#heldBytes <= this.#limits.bytesMax) return;
+      this.#forget(request);
+    }
+  }
+
+  #forget(request: Request): void {
+    const ofClient = this.#held.get(request.client);
+    if (ofClient === undefined || !this.#holds(request)) return;
+    this.#unpark(request);
+    ofClient.delete(request.timestamp);
+    if (ofClient.size === 0) this.#held.delete(request.client);
+    this.#heldBytes -= request.bytes.length;
+  }
+
+  #hold(request: Request): void {
+    const ofClient = this.#held.get(request.client) ?? new Map<number, Request>();
+    ofClient.set(request.timestamp, request);
+    this.#held.set(request.client, ofClient);
+    this.#heldBytes += request.bytes.length;
+  }
+
+  #enqueue(request: Request): void {
+    this.#queue.push(request);
+    this.#queuedBytes += request.bytes.length;
+  }
+}

@@ -1,0 +1,53 @@
+import { hash } from "node:crypto";
+import { ModelState } from "@destiny/testkit/state/model-state";
+import { expect, test } from "vitest";
+import { TransferTrigger } from "./transfer-trigger.ts";
+
+const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
+
+const anchorAt = (seq: number): ModelState["anchor"] => new ModelState(digestOf, seq, []).anchor;
+
+test("a small lag is left to the logs, as long as they help", () => {
+  const trigger = new TransferTrigger(32);
+  for (let executed = 0; executed < 30; executed += 3) {
+    trigger.tick(executed, anchorAt(32));
+    expect(trigger.isUrgent(executed, anchorAt(32))).toBe(false);
+  }
+  expect(trigger.isUrgent(0, null)).toBe(false);
+});
+
+test("when they do not help for some periods, the state is fetched", () => {
+  const trigger = new TransferTrigger(32);
+  const urgent = Array.from({ length: 5 }, () => {
+    trigger.tick(10, anchorAt(16));
+    return trigger.isUrgent(10, anchorAt(16));
+  });
+  expect(urgent).toEqual([false, false, false, true, true]);
+  expect(trigger.isUrgent(16, anchorAt(16))).toBe(false);
+  trigger.tick(11, anchorAt(16));
+  expect(trigger.isUrgent(11, anchorAt(16))).toBe(false);
+});
+
+test("rest is no lag", () => {
+  const trigger = new TransferTrigger(32);
+  for (let i = 0; i < 10; i += 1) trigger.tick(16, anchorAt(16));
+  expect(trigger.isUrgent(16, anchorAt(24))).toBe(false);
+});
+
+test("a large lag is not left to the logs, nor is what no instance can decide any more", () => {
+  const trigger = new TransferTrigger(32);
+  expect(trigger.isUrgent(0, anchorAt(32))).toBe(false);
+  expect(trigger.isUrgent(0, anchorAt(33))).toBe(true);
+  trigger.onOutrun(anchorAt(20));
+  expect(trigger.isUrgent(19, anchorAt(20))).toBe(true);
+  expect(trigger.isUrgent(20, anchorAt(24))).toBe(false);
+});
+
+test("soon after a transfer one period without progress is enough", () => {
+  const trigger = new TransferTrigger(32);
+  trigger.onInstalled();
+  trigger.tick(16, anchorAt(24));
+  expect(trigger.isUrgent(16, anchorAt(24))).toBe(false);
+  trigger.tick(16, anchorAt(24));
+  expect(trigger.isUrgent(16, anchorAt(24))).toBe(true);
+});

@@ -1,0 +1,56 @@
+import { performance } from "node:perf_hooks";
+
+/** Shortest time over which the load is measured. */
+const PERIOD_MILLIS = 2_000;
+/** Processor utilisation above which a replica becomes crowded; it stays crowded until it falls to `FREE`. */
+const CROWDED = 0.85;
+const FREE = 0.6;
+
+/** Clocks for measuring load, in milliseconds: elapsed time, and the processor time of this process. */
+export interface LoadSource {
+  elapsed(): number;
+  processor(): number;
+  /** Milliseconds in which the event loop had something to do. */
+  active(): number;
+}
+
+const PROCESS: LoadSource = {
+  elapsed: () => performance.now(),
+  processor: () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  },
+  active: () => performance.eventLoopUtilization().active,
+};
+
+/**
+ * Detects a saturated event loop. Load is the smaller of event-loop activity and processor time: a replica
+ * that waits for a processor because other processes use them all would gain nothing from having fewer
+ * clients.
+ */
+export class OverloadDetector {
+  readonly #source: LoadSource;
+  #at: number;
+  #processor: number;
+  #active: number;
+  #crowded = false;
+
+  constructor(source: LoadSource = PROCESS) {
+    this.#source = source;
+    this.#at = source.elapsed();
+    this.#processor = source.processor();
+    this.#active = source.active();
+  }
+
+  /** Whether the load since the last measurement is high. Measured at most once per {@link PERIOD_MILLIS}. */
+  get crowded(): boolean {
+    const at = this.#source.elapsed();
+    const span = at - this.#at;
+    if (span < PERIOD_MILLIS) return this.#crowded;
+    const [processor, active] = [this.#source.processor(), this.#source.active()];
+    const busy = Math.min(processor - this.#processor, active - this.#active) / span;
+    [this.#at, this.#processor, this.#active] = [at, processor, active];
+    this.#crowded = busy > (this.#crowded ? FREE : CROWDED);
+    return this.#crowded;
+  }
+}
