@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 const compiler = fileURLToPath(new URL("../node_modules/typescript/bin/tsc", import.meta.url));
+const bundler = fileURLToPath(new URL("./compile.mjs", import.meta.url));
 const page = fileURLToPath(new URL("../packages/page/build.mjs", import.meta.url));
 const program = fileURLToPath(new URL("../packages/cli/dist/main.js", import.meta.url));
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -31,6 +32,7 @@ if (live) say();
 else process.stderr.write("building\n");
 const timer = live ? setInterval(say, 1_000) : undefined;
 await run(compiler, "-b");
+await run(bundler);
 await run(page);
 clearInterval(timer);
 if (live) process.stderr.write("\r\u001b[K");

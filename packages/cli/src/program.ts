@@ -47,10 +47,11 @@ async function programFor(args: readonly string[]): Promise<Command> {
     .commandsGroup("Help:")
     .helpCommand("help [command]", "what a command does, with examples")
     .addHelpText("after", "\nExamples:\n  destiny up\n  destiny help up");
+  const [first = ""] = args;
+  const needsAll = !Object.hasOwn(COMMANDS, first) && first !== "--version" && first !== "-V";
   for (const [heading, names] of Object.entries(COMMAND_GROUPS)) {
     for (const name of names) {
-      if (args[0] === name || !Object.hasOwn(COMMANDS, args[0] ?? ""))
-        program.addCommand((await COMMANDS[name]()).helpGroup(heading));
+      if (first === name || needsAll) program.addCommand((await COMMANDS[name]()).helpGroup(heading));
     }
   }
   setUpOutput(program);

@@ -6,7 +6,7 @@ import { KeyValueClient } from "@destiny/client/key-value-client";
 import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { isThere } from "@destiny/crypto/files/read-text";
-import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { type Command, Option } from "commander";
 import { decimal, whole } from "../commands/options.ts";

@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { isThere } from "@destiny/crypto/files/read-text";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { compactReplica } from "@destiny/node/host/compact-replica";
 import { Command } from "commander";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { isThere } from "@destiny/crypto/files/read-text";
-import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { divergences } from "@destiny/node/live/divergences";

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import { isThere } from "@destiny/crypto/files/read-text";
-import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { type RolledBack, rollBack } from "@destiny/node/host/roll-back";

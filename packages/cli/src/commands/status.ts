@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { isThere } from "@destiny/crypto/files/read-text";
 import { statusAddressOf } from "@destiny/node/cluster/fetch-status";
-import { CLUSTER_FILES } from "@destiny/node/configuration/init-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { failuresOf } from "@destiny/node/live/cluster-view";

@@ -3,7 +3,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { isThere } from "@destiny/crypto/files/read-text";
-import { CLUSTER_FILES } from "../configuration/init-cluster.ts";
+import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
 import { FILES } from "../configuration/replica-configuration.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import type { Genesis } from "../genesis/genesis.ts";

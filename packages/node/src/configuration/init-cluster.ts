@@ -15,6 +15,7 @@ import { describeCluster } from "../genesis/describe-cluster.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
 import { parseGenesis } from "../genesis/read-genesis.ts";
 import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from "./addresses.ts";
+import { CLUSTER_FILES } from "./cluster-files.ts";
 import { type DealtCluster, type DealtReplica, dealCluster } from "./deal.ts";
 import { writeClientKey, writeReplicaKey } from "./key-files.ts";
 import { FILES } from "./replica-configuration.ts";
@@ -26,12 +27,8 @@ import {
 } from "./replica-settings.ts";
 import { writeServiceMemory } from "./service-memory.ts";
 
-/** Names of the files beside the replicas' folders. */
-export const CLUSTER_FILES = {
-  genesis: "genesis.json",
-  client: "client.json",
-  clientKey: "client.key",
-} as const;
+/** @public Released programs import the names of the files from here. */
+export { CLUSTER_FILES };
 
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
 const LIST_REPLICAS_MAX = 9;

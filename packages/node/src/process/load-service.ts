@@ -47,13 +47,18 @@ async function importModule(path: string): Promise<Record<string, unknown>> {
 
 /** Where in the user's files an error arose, if that can be told. */
 function placeOf(error: unknown, path: string): string {
-  const frames = error instanceof Error ? (error.stack ?? "") : "";
-  const frame = /\bfile:\/\/\S+?:\d+/.exec(frames)?.[0];
-  if (frame !== undefined && !frame.includes(import.meta.url)) return ` (${fileOf(frame)})`;
+  const [frame, file] = firstFrameOf(error);
+  const [, ownFile] = firstFrameOf(new Error("the place of this function"));
+  if (frame !== undefined && file !== ownFile) return ` (${fileOf(frame)})`;
   // A syntax error has no stack frame in the user's file, but `node --check` prints the line.
   const { stderr } = spawnSync(process.execPath, ["--check", path], { encoding: "utf8" });
   const line = /^\S+:\d+$/m.exec(stderr)?.[0];
   return line === undefined ? "" : ` (${fileOf(line)})`;
+}
+
+/** The first stack frame that lies in a file, as `URL:line` and as the URL alone. Empty if there is none. */
+function firstFrameOf(error: unknown): readonly (string | undefined)[] {
+  return /\b(file:\/\/\S+?):\d+/.exec(error instanceof Error ? (error.stack ?? "") : "") ?? [];
 }
 
 function fileOf(place: string): string {

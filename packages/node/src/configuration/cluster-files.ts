@@ -1,0 +1,6 @@
+/** Names of the files beside the replicas' folders. */
+export const CLUSTER_FILES = {
+  genesis: "genesis.json",
+  client: "client.json",
+  clientKey: "client.key",
+} as const;

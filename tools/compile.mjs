@@ -1,0 +1,107 @@
+// Writes the JavaScript of all packages into their dist folders; tsc only checks the types and writes the declarations.
+//
+// Node takes about a millisecond to load a module, and a replica has 450. So the modules that a program needs are merged into a
+// few files, `dist/merged-*.js`. Every source file still has a file of its own name in dist, which re-exports from the merged file,
+// so there is one instance of each module however it is imported.
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { isAbsolute, join, posix, relative, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build } from "rolldown";
+import { SHIPPED } from "./shipped-packages.mjs";
+
+const PACKAGES = fileURLToPath(new URL("../packages", import.meta.url));
+
+/** A module is merged with the modules of its package for the first of these programs that imports it. */
+const PROGRAMS = {
+  signer: "crypto/src/trusted/main.ts",
+  client: "destiny/src/index.ts",
+  command: "cli/src/cluster/find-cluster.ts",
+  replica: "node/src/process/main.ts",
+  checker: "check/src/campaign/worker-main.ts",
+};
+
+/** Zod has 95 modules, so it is the one dependency that is merged too. */
+const ZOD = "node/dist/merged-zod";
+const ZOD_LICENSE = new URL("../node_modules/zod/LICENSE", import.meta.url);
+
+const pathOf = (id) => relative(PACKAGES, id).replaceAll(sep, posix.sep);
+const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
+
+/** The source files of a package. The files for browsers are bundled by packages/destiny/bundle-browser.mjs. */
+function sourcesOf(name) {
+  return readdirSync(join(PACKAGES, name, "src"), { recursive: true })
+    .map((file) => `${name}/src/${file.replaceAll(sep, posix.sep)}`)
+    .filter((path) => /(?<!\.test|\.d)\.ts$/.test(path) && !path.startsWith("destiny/src/browser/"));
+}
+
+/** The first program that imports each module, directly or indirectly, by the module's id. */
+function programsOfModules(graph) {
+  const programs = new Map();
+  const visit = (id, program) => {
+    for (const imported of graph.getModuleInfo(id)?.importedIds ?? []) {
+      if (programs.has(imported)) continue;
+      programs.set(imported, program);
+      visit(imported, program);
+    }
+  };
+  for (const [program, path] of Object.entries(PROGRAMS)) visit(join(PACKAGES, path), program);
+  return programs;
+}
+
+let programs;
+function mergedFileOf(id, graph) {
+  if (id.includes("node_modules")) return ZOD;
+  programs ??= programsOfModules(graph);
+  return programs.has(id) ? `${pathOf(id).split("/")[0]}/dist/merged-${programs.get(id)}` : null;
+}
+
+/** Keeps `import.meta.url` the URL of the module's own file in dist, from which the module finds other files. */
+const ownUrl = {
+  name: "own-url",
+  transform: {
+    filter: { code: "import.meta.url" },
+    handler: (code, id) => ({
+      code: code.replaceAll(
+        "import.meta.url",
+        `new URL("<own ${outputOf(pathOf(id))}.js>", import.meta.url).href`,
+      ),
+      map: null,
+    }),
+  },
+  renderChunk: (code, { fileName }) => ({
+    code: code.replaceAll(/<own (\S+?)>/g, (_, path) => `./${posix.relative(posix.dirname(fileName), path)}`),
+    map: null,
+  }),
+};
+
+const sources = SHIPPED.flatMap(sourcesOf);
+const { output } = await build({
+  input: Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
+  platform: "node",
+  resolve: { conditionNames: ["source", "import"] },
+  external: (id) => !/^(\.|@destiny\/|zod$)/.test(id) && !isAbsolute(id),
+  plugins: [ownUrl],
+  transform: { target: "node20.19" },
+  preserveEntrySignatures: "allow-extension",
+  checks: { ineffectiveDynamicImport: false, pluginTimings: false },
+  output: {
+    dir: PACKAGES,
+    banner: ({ name }) => (name === ZOD ? `/*! Zod\n${readFileSync(ZOD_LICENSE, "utf8")}*/` : ""),
+    sourcemap: true,
+    sourcemapExcludeSources: true,
+    minifyInternalExports: false,
+    chunkFileNames: ({ name, moduleIds }) =>
+      name.includes("/") ? `${name}.js` : `${outputOf(pathOf(moduleIds.at(-1)))}-shared.js`,
+    codeSplitting: { groups: [{ name: mergedFileOf }], includeDependenciesRecursively: false },
+  },
+});
+
+// Files of sources that were deleted or renamed would otherwise be packed.
+const written = new Set(output.map(({ fileName }) => fileName));
+for (const name of SHIPPED) {
+  for (const file of readdirSync(join(PACKAGES, name, "dist"), { recursive: true })) {
+    const path = `${name}/dist/${file.replaceAll(sep, posix.sep)}`;
+    const isForBrowsers = /^(node\/dist\/page\/|destiny\/dist\/browser\.js)/.test(path);
+    if (/\.js(\.map)?$/.test(path) && !written.has(path) && !isForBrowsers) rmSync(join(PACKAGES, path));
+  }
+}
