@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -51,6 +51,12 @@ function ask(seq: number, text: string, kind: CertifyRequest["kind"] = "independ
 
 // The process runs what was compiled: `npm test` builds first.
 describe.skipIf(!existsSync(entry))("a signer in its own process", () => {
+  test("the folder of a socket outside its directory is removed when it stops", async () => {
+    socketPath = join(parent, "elsewhere", "socket");
+    await (await start()).close();
+    expect(readdirSync(parent)).toEqual(["signer"]);
+  });
+
   test("killed at any moment, it remembers what it certified, and certifies the same again bit for bit", async () => {
     const first = await start();
     const requests = [ask(1, "a"), ask(2, "b"), ask(3, "c", "continuing")];

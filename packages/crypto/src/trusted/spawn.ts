@@ -1,5 +1,7 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
+import { rmdir } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Countdown } from "../time/running-time.ts";
@@ -66,6 +68,7 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
       const late = new Countdown(STOP_MILLIS, () => child.kill("SIGKILL"));
       await exited;
       late.stop();
+      await removeSocketFolder(options.socketPath, directory);
     };
     return Object.assign(connection, { pid: child.pid ?? 0, exited, close });
   } catch (error) {
@@ -74,6 +77,11 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
   } finally {
     clearInterval(reminder);
   }
+}
+
+/** Removes the folder that was made for a socket outside the signer's directory. A folder that is not empty stays. */
+async function removeSocketFolder(socketPath: string, directory: string): Promise<void> {
+  if (dirname(socketPath) !== directory) await rmdir(dirname(socketPath)).catch(() => undefined);
 }
 
 function endOf(code: number | null, last: string): string {
