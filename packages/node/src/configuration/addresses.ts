@@ -9,9 +9,8 @@ import type { ListenAddresses } from "./replica-settings.ts";
 const PORTS_EACH = 3;
 /** Default first port on other machines, where free ports cannot be probed. */
 const REMOTE_BASE_PORT = 7_100;
-/** The range searched for free ports lies above the well-known ports and below the ephemeral ports. */
-const LOCAL_PORT_MIN = 10_000;
-const LOCAL_PORT_MAX = 30_000;
+/** The range searched for free ports lies above the ports that browsers refuse, and below the ephemeral ports. */
+const LOCAL_PORTS = "10100-30000";
 const PORT_MAX = 65_535;
 const ATTEMPTS_MAX = 64;
 
@@ -106,12 +105,23 @@ async function chooseBase(hosts: readonly string[]): Promise<number> {
   if (!isLoopback(host) || hosts.some((other) => other !== host)) return REMOTE_BASE_PORT;
   // The ports of the status listeners follow the other ports of all replicas.
   const count = (PORTS_EACH + 1) * hosts.length;
+  const [first, last] = portRange(count);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     // The start is random, because another cluster may be searching for ports at the same time.
-    const base = randomInt(LOCAL_PORT_MIN, LOCAL_PORT_MAX - count);
+    const base = randomInt(first, last - count + 2);
     if (await areFree(host, base, count)) return base;
   }
   throw new ConfigurationError(`no ${count} consecutive ports are free on ${host}: give a first port`);
+}
+
+/** The first and the last port of the range to search, which has at least `count` ports. */
+function portRange(count: number): readonly [number, number] {
+  const range = process.env["DESTINY_PORT_RANGE"]?.trim() || LOCAL_PORTS;
+  const [first = 0, last = 0] = /^(\d+)\s*-\s*(\d+)$/.exec(range)?.slice(1).map(Number) ?? [];
+  if (first >= 1 && last <= PORT_MAX && last - first + 1 >= count) return [first, last];
+  throw new ConfigurationError(
+    `DESTINY_PORT_RANGE is "${range}": give a range of at least ${count} ports, such as ${LOCAL_PORTS}`,
+  );
 }
 
 async function areFree(host: string, base: number, count: number): Promise<boolean> {

@@ -127,6 +127,18 @@ test("ports are free if they were not given", async () => {
   await expect(planAddresses({ hosts, basePort: 65_531, http: "loopback" })).rejects.toThrow(/too few/);
 });
 
+test("DESTINY_PORT_RANGE says where free ports are searched, and a range that cannot serve is named", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const plan = { hosts: ["127.0.0.1"], http: "loopback" } as const;
+  vi.stubEnv("DESTINY_PORT_RANGE", "31000-31099");
+  const [first] = await planAddresses(plan);
+  expect(Math.floor((first?.listen.mesh.port ?? 0) / 100)).toBe(310);
+  for (const range of ["31000-31002", "31000", "65000-70000"]) {
+    vi.stubEnv("DESTINY_PORT_RANGE", range);
+    await expect(planAddresses(plan)).rejects.toThrow(/DESTINY_PORT_RANGE .* at least 4 ports/);
+  }
+});
+
 test("an empty volume takes a cluster, and stays the same folder: one that is mounted cannot be replaced", async () => {
   const directory = join(mkdtempSync(join(tmpdir(), "destiny-volume-")), "data");
   mkdirSync(join(directory, "lost+found"), { recursive: true });
