@@ -48,6 +48,12 @@ export default defineConfig({
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
           exclude: [...IGNORED, ...LONG, ...FULL],
           ...ONE_FILE_AT_A_TIME,
+          // These tests mostly wait for one process or a timer.
+          fileParallelism: true,
+          maxWorkers: 2,
+          maxConcurrency: 2,
+          sequence: { groupOrder: 1 },
+          setupFiles: "tests/support/port-range.ts",
         },
       },
       {

@@ -60,7 +60,7 @@ test("help lists every command, and every command helps with an example", async 
   }
 });
 
-test.each<[string[], RegExp]>([
+test.concurrent.each<[string[], RegExp]>([
   [["frob"], /unknown command 'frob'/],
   [["statu"], /Did you mean status\?/],
   [["up", "--replcas", "3"], /Did you mean --replicas\?/],

@@ -9,6 +9,9 @@ const folder = mkdtempSync(join(tmpdir(), "dt-"));
 /** Vitest calls this before all tests: what they leave in the system's temporary folder is in one folder, */
 export function setup() {
   process.env["TMPDIR"] = folder;
+  // With this variable every Node process parses all root certificates at its start, for a tenth of a second. Only the tests
+  // that download packages need it.
+  if (process.env["DESTINY_FULL_TESTS"] === undefined) delete process.env["NODE_EXTRA_CA_CERTS"];
 }
 
 /** which goes when they have ended. */

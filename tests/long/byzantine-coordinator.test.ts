@@ -15,12 +15,12 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { openMesh } from "../support/byzantine-peer.ts";
 import { Load } from "../support/load.ts";
 import { keyOf, requestOf } from "../support/raw-client.ts";
-import { TestCluster } from "../support/test-cluster.ts";
+import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
-/** The one of five that we play: everything in it is ours but the inside of its trusted signer. */
-const BYZANTINE = 4;
-const HONEST = [0, 1, 2, 3];
+/** The replica that the test plays. The test controls everything in it but the inside of its trusted signer. */
+const BYZANTINE = LAST;
+const HONEST = OTHERS;
 
 let cluster: TestCluster;
 let load: Load;
@@ -28,8 +28,7 @@ let mesh: Mesh;
 let signer: SpawnedSigner;
 
 beforeEach(async () => {
-  cluster = await TestCluster.start();
-  await cluster.local.kill(BYZANTINE);
+  cluster = await TestCluster.start({}, HONEST);
   load = await Load.start(cluster, { homes: HONEST, pipeline: 2 });
   mesh = await openMesh(cluster, BYZANTINE);
   await until("all links", () => HONEST.every((id) => mesh.linked(id)));

@@ -1,11 +1,12 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
-import { TestCluster } from "../support/test-cluster.ts";
+import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { pause } from "../support/until.ts";
 
-/** How long a replica is held: a few seconds for every change, thirty every night. */
-const SUSPENDED_MILLIS = process.env["DESTINY_NIGHTLY"] === undefined ? 5_000 : 30_000;
+/** How long a replica is suspended. */
+const SUSPENDED_MILLIS = IS_FULL_RUN ? 30_000 : 5_000;
 
 let cluster: TestCluster;
 
@@ -15,15 +16,15 @@ beforeEach(async () => {
 afterEach(() => cluster.close());
 
 test("a replica that missed more than 1,000 commands and several checkpoints catches up from its peers' logs", async () => {
-  const load = await Load.start(cluster, { homes: [0, 1, 2, 3] });
+  const load = await Load.start(cluster, { homes: OTHERS });
   await load.more(50);
-  await cluster.local.kill(4);
+  await cluster.local.kill(LAST);
   const before = await cluster.local.status(0);
   await load.more(1_100);
   const after = await cluster.local.status(0);
   expect(after.commands - before.commands).toBeGreaterThan(1_000);
   expect(after.stable - before.stable).toBeGreaterThan(3 * 16);
-  await cluster.local.startReplica(4);
+  await cluster.local.startReplica(LAST);
   await load.sealed();
   await load.stop();
   const { checkpoint } = await cluster.converged();
@@ -33,7 +34,7 @@ test("a replica that missed more than 1,000 commands and several checkpoints cat
 
 test("while one replica is held by SIGSTOP the others commit, its own clients too, and then it catches up", async () => {
   // Not replica 0: it orders, and the view change takes a share of the time (see reinstatement.test.ts).
-  const held = 3;
+  const held = LAST;
   const load = await Load.start(cluster);
   await load.more(100);
   cluster.suspend(held);

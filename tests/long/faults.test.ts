@@ -5,7 +5,7 @@ import { FaultScene } from "../support/fault-scene.ts";
 import { whileUndisseminated } from "../support/undisseminated.ts";
 
 /** These protocols run with f = 2, and the other protocols with f = 1. */
-const LARGER = ["destiny", "single-linear-hybster"];
+const LARGER = IS_FULL_RUN ? ["destiny", "single-linear-hybster"] : ["destiny"];
 
 function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: number; f: number } {
   const smallest = faults(4).kind === "hybrid" ? 3 : 4;
@@ -74,12 +74,11 @@ const USUAL = {};
 
 /**
  * Where the O-primary and a coordinator alone are no quorum: else nothing is ordered that is not disseminated. On a busy
- * machine the large values keep SBFT's collectors from their shares for longer than suspicion lasts here: that one at night.
+ * machine the large values keep SBFT's collectors from their shares for longer than suspicion lasts here: only a full run has `dqsbft`.
  */
-const DISSEMINATING = COMPOSED.filter(({ replicas, protocol }) => {
-  const isByDay = protocol !== "dqsbft" || process.env["DESTINY_NIGHTLY"] !== undefined;
-  return replicas > 3 && isByDay;
-});
+const DISSEMINATING = COMPOSED.filter(
+  ({ replicas, protocol }) => replicas > 3 && (protocol !== "dqsbft" || IS_FULL_RUN),
+);
 
 describe.each(DISSEMINATING)("$protocol, $replicas replicas", ({ protocol, replicas, f }) => {
   test("SIGKILL of a coordinator with commands ordered but not disseminated, and its restart", async () => {

@@ -13,7 +13,7 @@ const BYZANTINE = [3, 4];
 const HONEST = [0, 1, 2];
 const FLOOD_MILLIS = 12_000;
 const LOOK_MILLIS = 500;
-const CALM_MILLIS = 4_000;
+const CALM_MILLIS = 1_500;
 const MEBIBYTE = 1_048_576;
 /** What the load of the test can come to, and more. */
 const SERVICE_BYTES = 16 * MEBIBYTE;
@@ -31,8 +31,7 @@ let cluster: TestCluster;
 let flooders: Flooder[] = [];
 
 beforeEach(async () => {
-  cluster = await TestCluster.start({ parameters: PARAMETERS });
-  await Promise.all(BYZANTINE.map((id) => cluster.local.kill(id)));
+  cluster = await TestCluster.start({ replicas: 5, parameters: PARAMETERS }, HONEST);
 });
 afterEach(async () => {
   for (const flooder of flooders) await flooder.close();

@@ -27,8 +27,7 @@ let mesh: Mesh | undefined;
 let before: Record<string, number>;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start();
-  await cluster.local.kill(BYZANTINE);
+  cluster = await TestCluster.start({ replicas: 5 }, HONEST);
   load = await Load.start(cluster, { homes: HONEST, pipeline: 2 });
   await load.more(100);
 });

@@ -1,6 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
+import { isTested } from "@destiny/testkit/test-scope";
 import { afterEach, expect, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
 import { until } from "../support/until.ts";
@@ -35,10 +36,12 @@ function loseSigner(id: number): void {
   rmSync(join(scene.cluster.local.replicaDirectory(id), FILES.signer), { recursive: true });
 }
 
-test.each([
+const CLUSTERS: [protocol: string, n: number][] = [
   ["destiny", 3],
   ["single-linear-hybster", 5],
-])(
+];
+
+test.each(CLUSTERS.filter(([protocol]) => isTested(protocol)))(
   "%s, n = %i: a replica whose signer is wiped is admitted again, and its vote is needed then",
   async (protocol, n) => {
     scene = await FaultScene.start(protocol, n);

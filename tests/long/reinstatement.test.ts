@@ -1,9 +1,10 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterEach, expect, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
+import { CLUSTER_SIZE, LAST } from "../support/test-cluster.ts";
 import { pause, until } from "../support/until.ts";
 
-const COORDINATOR = 3;
+const COORDINATOR = LAST;
 /** Several times the suspicion delay of the scene. */
 const SUSPENDED_MILLIS = 2_500;
 /** Clients that go to another coordinator sooner than the others suspect their own leave nothing that it owes. */
@@ -36,7 +37,7 @@ async function serves(id: number): Promise<void> {
 }
 
 test("a coordinator that is stopped for longer than it may be silent loses its role, and gets it back", async () => {
-  scene = await FaultScene.start("destiny", 5, { retryMillis: PATIENT_CLIENTS_MILLIS });
+  scene = await FaultScene.start("destiny", CLUSTER_SIZE, { retryMillis: PATIENT_CLIENTS_MILLIS });
   await scene.strike("a coordinator is suspended", async () => scene.cluster.suspend(COORDINATOR));
   await pause(SUSPENDED_MILLIS);
   const { instances } = await scene.cluster.local.status(1);
@@ -50,7 +51,7 @@ test("a coordinator that is stopped for longer than it may be silent loses its r
 
 // Its clients are gone at once, as their connections are: there may be nothing that anybody waits for in its instance.
 test("a coordinator that was killed has its role again after its restart", async () => {
-  scene = await FaultScene.start("destiny", 5);
+  scene = await FaultScene.start("destiny", CLUSTER_SIZE);
   await scene.strike("a coordinator is killed", () => scene.kill(COORDINATOR));
   await pause(SUSPENDED_MILLIS);
   await scene.strike("it is restarted", () => scene.restart(COORDINATOR));
@@ -60,7 +61,7 @@ test("a coordinator that was killed has its role again after its restart", async
 });
 
 test("a primary of the order that is stopped for longer than it may be silent is replaced, and follows again", async () => {
-  scene = await FaultScene.start("destiny", 5);
+  scene = await FaultScene.start("destiny", CLUSTER_SIZE);
   const { primary, view } = await scene.order();
   await scene.strike("the primary of the order is suspended", async () => scene.cluster.suspend(primary));
   await pause(SUSPENDED_MILLIS);

@@ -3,11 +3,11 @@ import { KeyValueClient } from "@destiny/client/key-value-client";
 import { resourceUse } from "@destiny/node/cluster/resource-use";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { greet } from "../support/byzantine-peer.ts";
-import { TestCluster } from "../support/test-cluster.ts";
+import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
-const BYZANTINE = 4;
-const HONEST = [0, 1, 2, 3];
+const BYZANTINE = LAST;
+const HONEST = OTHERS;
 const VALUE = new Uint8Array(200_000);
 /** More than what the system's buffers hold for one connection. */
 const PUTS = 100;
@@ -17,8 +17,7 @@ let cluster: TestCluster;
 let sockets: TLSSocket[] = [];
 
 beforeEach(async () => {
-  cluster = await TestCluster.start();
-  await cluster.local.kill(BYZANTINE);
+  cluster = await TestCluster.start({}, HONEST);
 });
 afterEach(async () => {
   for (const socket of sockets) socket.destroy();

@@ -3,16 +3,16 @@ import { join } from "node:path";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
-import { TestCluster } from "../support/test-cluster.ts";
+import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
 /** History so small that it holds a few slots only: 64 KiB. */
 const HISTORY_BYTES = 65_536;
-const LATE: ReplicaId = 4;
+const LATE: ReplicaId = LAST;
 
 let cluster: TestCluster;
 
-/** Five replicas that hardly keep any history for those who come late. */
+/** Replicas that hardly keep any history for those who come late. */
 beforeEach(async () => {
   cluster = await TestCluster.make({ checkpointPeriod: 16 });
   for (const id of cluster.local.genesis.replicas.keys()) {
@@ -56,7 +56,7 @@ async function expectRejoined(load: Load): Promise<void> {
 }
 
 test("a replica whose data directory was deleted fetches the state from its peers under load", async () => {
-  const load = await Load.start(cluster, { homes: [0, 1, 2, 3], valueBytes: 400 });
+  const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
   await leaveBehind(load);
   rmSync(join(cluster.local.replicaDirectory(LATE), "data"), { recursive: true });
   await expectRejoined(load);
@@ -67,7 +67,7 @@ test("a replica whose data directory was deleted fetches the state from its peer
 });
 
 test("one that was away for longer than histories reach back does too, and starts again from what it fetched", async () => {
-  const load = await Load.start(cluster, { homes: [0, 1, 2, 3], valueBytes: 400 });
+  const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
   await leaveBehind(load);
   await expectRejoined(load);
   const { checkpoint } = await cluster.local.status(LATE);

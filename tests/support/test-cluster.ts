@@ -11,7 +11,15 @@ import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit, LOG_FILE } from "@destiny/node/cluster/replica-process";
 import { type ClusterPlan, initCluster } from "@destiny/node/configuration/init-cluster";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "./until.ts";
+
+/** The size of a cluster unless a test chooses one: f = 2 in a full run, and f = 1 otherwise. */
+export const CLUSTER_SIZE: number = IS_FULL_RUN ? 5 : 3;
+/** The id of the last replica of such a cluster. */
+export const LAST: ReplicaId = CLUSTER_SIZE - 1;
+/** The ids of its other replicas. */
+export const OTHERS: readonly ReplicaId[] = Array.from({ length: LAST }, (_, id) => id);
 
 /** What a test chooses of its cluster. */
 export interface TestPlan extends Partial<ClusterPlan> {
@@ -46,12 +54,12 @@ export class TestCluster {
     this.n = this.local.genesis.replicas.length;
   }
 
-  /** Makes a cluster of five, unless the plan says otherwise, without starting it. */
+  /** Makes a cluster without starting it. */
   static async make(plan: TestPlan = {}): Promise<TestCluster> {
     const { checkpointPeriod = 16, program: _, module: __, runtimeOptions: ___, ...rest } = plan;
     const folder = mkdtempSync(join(tmpdir(), "destiny-e2e-"));
     const parameters = { checkpointPeriod, ...plan.parameters };
-    const full = { replicas: 5, directory: join(folder, "cluster"), ...rest, parameters };
+    const full = { replicas: CLUSTER_SIZE, directory: join(folder, "cluster"), ...rest, parameters };
     try {
       const { directory } = await initCluster(full, () => undefined);
       return new TestCluster(folder, directory, plan);
@@ -61,11 +69,12 @@ export class TestCluster {
     }
   }
 
-  /** Makes one and starts all its replicas. */
-  static async start(plan: TestPlan = {}): Promise<TestCluster> {
+  /** Makes a cluster and starts these replicas, or all. */
+  static async start(plan: TestPlan = {}, ids?: readonly ReplicaId[]): Promise<TestCluster> {
     const cluster = await TestCluster.make(plan);
+    const { local } = cluster;
     try {
-      await cluster.local.start();
+      await (ids === undefined ? local.start() : Promise.all(ids.map((id) => local.startReplica(id))));
     } catch (error) {
       await cluster.close();
       throw error;
