@@ -29,7 +29,7 @@ export function Log({ replicas, chosen, choose }: LogProps): JSX.Element {
       <p class="hint">
         {newest === undefined
           ? "Nothing is executed yet."
-          : `All replicas execute these batches in this order, now up to slot ${newest.seq.toLocaleString("en")}. The numbers say who proposed them. Choose one to follow it.`}
+          : `All replicas execute these batches in this order, now up to slot ${newest.seq.toLocaleString("en")}. A higher bar has more commands, and the label below it names the replica that proposed it. Choose one to follow it.`}
       </p>
       <div
         class="log"

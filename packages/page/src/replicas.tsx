@@ -43,6 +43,9 @@ export function Replicas({ view, rates, controls }: ReplicasProps): JSX.Element 
               Executed
             </th>
             <th scope="col" class="number">
+              Behind
+            </th>
+            <th scope="col" class="number">
               Checkpoint
             </th>
             {controls && (
@@ -97,7 +100,10 @@ function Replica({ replica, furthest, rate, share, controls }: ReplicaProps): JS
         <i style={{ width: `${60 * share}%` }} />
       </td>
       <td data-label="Executed" class="number">
-        {behind > 0 && <small>{numberOf(behind)} behind</small>} {numberOf(executed)}
+        {numberOf(executed)}
+      </td>
+      <td data-label="Behind" class="number">
+        {numberOf(executed === null ? null : behind)}
       </td>
       <td data-label="Checkpoint" class="number">
         {numberOf(stable)}
