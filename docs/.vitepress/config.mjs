@@ -1,0 +1,109 @@
+// The manual's site. `npm run docs` builds it into docs/.vitepress/dist, and fails on a dead link.
+import { fileURLToPath } from "node:url";
+import { defineConfig } from "vitepress";
+import { collectPages } from "./pages.mjs";
+
+const PAGES = fileURLToPath(new URL("../build", import.meta.url));
+collectPages(PAGES);
+
+const links = (pages) => Object.entries(pages).map(([text, link]) => ({ text, link }));
+const group = (text, pages) => ({ text, items: links(pages) });
+
+const MANUAL = [
+  group("Build", {
+    "Quick start": "/quick-start",
+    Concepts: "/concepts",
+    "Writing a service": "/services",
+    Clients: "/clients",
+    Examples: "/repository/examples/",
+  }),
+  group("Operate", {
+    Deployment: "/deployment",
+    "A gateway behind a proxy": "/proxy",
+    Security: "/repository/SECURITY",
+    Monitoring: "/monitoring",
+    "Recovery and upgrades": "/recovery",
+    Troubleshooting: "/troubleshooting",
+  }),
+  group("Reference", {
+    Commands: "/reference/commands",
+    Settings: "/reference/settings",
+    Limits: "/reference/limits",
+    Errors: "/reference/errors",
+    Metrics: "/reference/metrics",
+    Performance: "/performance",
+    Glossary: "/repository/GLOSSARY",
+    Changelog: "/repository/CHANGELOG",
+  }),
+];
+
+const EXPERIMENTS = [
+  group("The paper", {
+    Experiments: "/experiments/",
+    Evaluation: "/experiments/evaluation",
+    Claims: "/experiments/claims",
+    "Error of the model": "/experiments/model-error",
+  }),
+  group(
+    "Figures",
+    Object.fromEntries(
+      [2, 3, 7, 8, 9, 10].map((number) => [`Figure ${number}`, `/experiments/fig${number}`]),
+    ),
+  ),
+];
+
+const MAINTAINERS = [
+  group("For maintainers", {
+    Architecture: "/repository/ARCHITECTURE",
+    Contributing: "/repository/CONTRIBUTING",
+    Protocols: "/protocols/",
+    "Tests of the protocols": "/protocols/tests",
+    Reliability: "/reliability",
+    "Decision records": "/adr/",
+  }),
+];
+
+/** The paths of the parts that stand apart from the manual. Each has its own sidebar, and the search leaves them out. */
+const APART = {
+  "/experiments/": EXPERIMENTS,
+  "/repository/experiments/": EXPERIMENTS,
+  "/adr/": MAINTAINERS,
+  "/protocols/": MAINTAINERS,
+  "/reliability": MAINTAINERS,
+  "/repository/ARCHITECTURE": MAINTAINERS,
+  "/repository/CONTRIBUTING": MAINTAINERS,
+  "/repository/packages/": MAINTAINERS,
+  "/repository/tests/": MAINTAINERS,
+};
+
+const isSearched = (page) =>
+  !page.endsWith("-source.md") && !Object.keys(APART).some((path) => `/${page}`.startsWith(path));
+
+/** Names headings as sites for repositories do, so that one link works in both places. */
+const slugify = (heading) =>
+  heading
+    .trim()
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N}\-_ ]/gu, "")
+    .replaceAll(" ", "-");
+
+// biome-ignore lint/style/noDefaultExport: VitePress reads the default export
+export default defineConfig({
+  title: "Destiny",
+  description: "Byzantine fault-tolerant state-machine replication",
+  srcDir: PAGES,
+  markdown: { html: false, attrs: { disable: true }, anchor: { slugify } },
+  themeConfig: {
+    nav: links({ Manual: "/", "The paper": "/experiments/", "For maintainers": "/repository/ARCHITECTURE" }),
+    sidebar: { ...APART, "/": MANUAL },
+    outline: [2, 3],
+    search: {
+      provider: "local",
+      options: {
+        detailedView: true,
+        _render: (source, page, markdown) =>
+          isSearched(page.relativePath) ? markdown.render(source, page) : "",
+      },
+    },
+  },
+});
