@@ -39,7 +39,8 @@ export async function run(args: readonly string[]): Promise<number> {
   }
 }
 
-async function programFor(args: readonly string[]): Promise<Command> {
+/** Builds the command line with the command that the arguments name, or with all commands. The reference is generated from it. @public */
+export async function programFor(args: readonly string[]): Promise<Command> {
   const program = new Command("destiny")
     .description("Byzantine fault-tolerant replication: clusters, clients, measurements.")
     .version(VERSION)

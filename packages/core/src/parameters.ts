@@ -7,15 +7,18 @@ import { invariant } from "./kernel/invariant.ts";
  * are valid.
  */
 export interface Parameters {
-  /** Window of a D-instance, in slots: `W_D` of dqbft.md 11. */
+  /** Window of a D-instance, in slots: `W_D` of dqbft.md 11. A replica accepts at most 512. */
   readonly disseminationWindow: number;
-  /** Window of the O-instance or of a single instance, in slots: `W_O`. */
+  /** Window of the O-instance or of a single instance, in slots: `W_O`. A replica accepts at most 512. */
   readonly orderWindow: number;
-  /** Checkpoint period, in slots of the global order: `K`. */
+  /** Checkpoint period, in slots of the global order: `K`. At most half of `orderWindow`. */
   readonly checkpointPeriod: number;
   /** Entries in one O-value: `B_O`. */
   readonly orderEntriesMax: number;
-  /** References to one D-instance in one O-value: `b`. Bounds what one slot may execute (dqbft.md H21). */
+  /**
+   * References to one D-instance in one O-value: `b`. Bounds what one slot may execute (dqbft.md H21). At most
+   * half of `disseminationWindow`, plus one.
+   */
   readonly referencesPerInstanceMax: number;
   /** Assignments that a correct O-primary puts into one O-value: `a`. */
   readonly assignmentsMax: number;
@@ -64,7 +67,7 @@ export interface Parameters {
    * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it.
    */
   readonly treeFrom?: SequenceNumber | undefined;
-  /** Which changes to results, digests and messages apply: see `kernel/features.ts`. Versions before 0.3.0 wrote no level. */
+  /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
   readonly featureLevel?: number | undefined;
 }
 

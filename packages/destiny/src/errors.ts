@@ -16,11 +16,11 @@ import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 export type ErrorCode =
   /** No cluster was named. */
   | "NO_CLUSTER"
-  /** The description of the cluster, a key or an option is not as it must be. */
+  /** The description of the cluster, a key or an option is invalid. */
   | "BAD_CONFIGURATION"
   /** No replica, or no gateway, could be reached. */
   | "UNREACHABLE"
-  /** No reply that could be verified came in time. {@link DestinyError.mayHaveExecuted} says whether to look before trying again. */
+  /** No verified reply came in time. {@link DestinyError.mayHaveExecuted} says whether to look before trying again. */
   | "TIMEOUT"
   /** The cluster takes commands only from the clients that its genesis names. */
   | "NOT_ADMITTED"
@@ -38,9 +38,9 @@ export type ErrorCode =
   | "SERVICE_FAILED"
   /** The cluster's service has no such command or query: it runs another service, or another version of it. */
   | "UNKNOWN_OPERATION"
-  /** The value is not text. */
+  /** The value is not text: read it with `getBytes`. */
   | "NOT_TEXT"
-  /** The cluster's replies come without proofs. */
+  /** The cluster's protocol makes no proofs. The command has executed. */
   | "NO_PROOF";
 
 /** Everything that a call rejects with. The message says what to do; `cause` has the particulars. */

@@ -69,7 +69,7 @@ export function experimentCommand(): Command {
     .addOption(
       new Option("--jobs <n>", "runs at a time")
         .argParser(whole(1, JOBS_MAX))
-        .default(availableParallelism()),
+        .default(availableParallelism(), "the number of processors"),
     )
     .addOption(new Option("--protocols <names>", "run these alone, separated by commas").argParser(protocols))
     .addOption(

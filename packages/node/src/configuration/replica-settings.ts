@@ -33,18 +33,23 @@ export interface ReplicaLimits {
 
 /** On which addresses of its machine a replica listens. */
 export interface ListenAddresses {
+  /** The listener for the other replicas. */
   readonly mesh: HostPort;
+  /** The listener for the client library. */
   readonly client: HostPort;
-  /** The gateway. Anyone who can connect to this address can submit commands. */
+  /** The gateway, or `null` for none. Anyone who can connect to this address can submit commands. */
   readonly http: HostPort | null;
-  /** The status listener, which gives read-only access to the replica's status. */
+  /** The status listener, which gives read-only access to the replica's status, or `null` for none. */
   readonly status: HostPort | null;
 }
 
 /** The contents of `replica.json`. Paths are relative to the file's folder. */
 export interface ReplicaSettings {
+  /** Version of the file's format. */
   readonly format: typeof SETTINGS_FORMAT;
+  /** The replica's number in the genesis. */
   readonly id: ReplicaId;
+  /** Path of `genesis.json`. */
   readonly genesis: string;
   /** On which addresses of this machine to listen; port 0 takes any free one. */
   readonly listen: ListenAddresses;
@@ -56,7 +61,9 @@ export interface ReplicaSettings {
   readonly data: string;
   /** Folder of the trusted signer. */
   readonly signer: string;
+  /** The least severe level that is logged. */
   readonly logLevel: LogLevel;
+  /** Resource limits of this replica. */
   readonly limits: ReplicaLimits;
 }
 
@@ -116,7 +123,8 @@ const hostName = z
     "must be a host name without scheme, port or wildcard, such as destiny.example.org",
   );
 
-const settings: z.ZodType<ReplicaSettings> = z.strictObject({
+/** The schema of `replica.json`. The reference takes ranges and defaults from it. @public */
+export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   format: z.literal(SETTINGS_FORMAT, "must be 1: a later program made this file"),
   id: z
     .int()
@@ -139,5 +147,5 @@ const settings: z.ZodType<ReplicaSettings> = z.strictObject({
 
 /** Reads a `replica.json`. Throws {@link ConfigurationError} for anything that is not right in it. */
 export function readSettings(file: string): ReplicaSettings {
-  return readJsonFile(file, settings, REMEDY);
+  return readJsonFile(file, settingsShape, REMEDY);
 }

@@ -7,6 +7,7 @@ import {
 } from "@destiny/client/errors";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
+import type { GatewayErrorCode, PageErrorCode } from "./error-codes.ts";
 
 /** An HTTP error response: a status, a machine-readable code and a human-readable message. */
 export class HttpError extends Error {
@@ -15,7 +16,12 @@ export class HttpError extends Error {
   readonly code: string;
   readonly headers: Readonly<Record<string, string>>;
 
-  constructor(status: number, code: string, message: string, headers: Readonly<Record<string, string>> = {}) {
+  constructor(
+    status: number,
+    code: GatewayErrorCode | PageErrorCode,
+    message: string,
+    headers: Readonly<Record<string, string>> = {},
+  ) {
     super(message);
     this.status = status;
     this.code = code;

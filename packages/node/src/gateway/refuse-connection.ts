@@ -1,4 +1,5 @@
 import type { Duplex } from "node:stream";
+import type { GatewayErrorCode } from "./error-codes.ts";
 import { jsonText } from "./routes.ts";
 
 /** Bytes that a request line and headers have at most. */
@@ -11,7 +12,7 @@ export const HEADER_BYTES_MAX = 16_384;
 const LINGER_MILLIS = 2_000;
 
 /** An error response to input that cannot be handled as a request. */
-type Refusal = readonly [status: string, code: string, message: string];
+type Refusal = readonly [status: string, code: GatewayErrorCode, message: string];
 
 const NOT_HTTP: Refusal = ["400 Bad Request", "bad-request", "This is not HTTP/1.1."];
 

@@ -23,9 +23,16 @@ export interface Metrics extends HostRecorder {
   readonly contentType: string;
 }
 
-/** Makes the metrics of one replica. `processMetrics` adds memory, processor time and event-loop lag of the process. */
-export function createMetrics(options: { readonly processMetrics: boolean }): Metrics {
-  const registry = new Registry();
+interface MetricsOptions {
+  /** Whether to add memory, processor time and event-loop lag of the process. */
+  readonly processMetrics: boolean;
+  /** Where the metrics are registered; a new registry by default. */
+  readonly registry?: Registry;
+}
+
+/** Makes the metrics of one replica. */
+export function createMetrics(options: MetricsOptions): Metrics {
+  const { registry = new Registry() } = options;
   if (options.processMetrics) addProcessMetrics(registry);
   const samples = new Samples(registry);
   let source: (() => MetricsSource) | undefined;
@@ -94,8 +101,8 @@ function spanRecorders(registry: Registry): SpanRecorders {
     return values;
   };
   const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BYTES);
-  const certify = histogram("destiny_certify_seconds", "Time to make our own shares, per group", SECONDS);
-  const certifyCount = counter("destiny_certified_total", "Own shares made");
+  const certify = histogram("destiny_certify_seconds", "Time to sign one group of shares", SECONDS);
+  const certifyCount = counter("destiny_certified_total", "Certificate shares that this replica signed");
   const combine = histogram("destiny_combine_seconds", "Time to combine shares into a certificate", SECONDS);
   const verify = histogram("destiny_verify_seconds", "Time to check a message, queueing included", SECONDS);
   const verifyCount = counter("destiny_verified_total", "Certificates and signatures checked");
@@ -132,7 +139,7 @@ function spanRecorders(registry: Registry): SpanRecorders {
 }
 
 function refusalRecorder(registry: Registry): Pick<Metrics, "refused"> {
-  const options = { name: "destiny_refusals_total", help: "Requests refused", labelNames: ["code"] };
+  const options = { name: "destiny_refusals_total", help: "Client requests refused", labelNames: ["code"] };
   const refusals = new Counter({ ...options, registers: [registry] });
   return { refused: (code) => refusals.inc({ code: REFUSALS.get(code) ?? "unknown" }) };
 }

@@ -24,7 +24,7 @@ const REPLICA: readonly Reading<ReplicaStatus>[] = [
   ["taken_checkpoint", "Slot of the newest checkpoint taken here", (replica) => replica.checkpoint.seq],
   [
     "lag_slots",
-    "Slots by which we are behind what any peer has spoken of; not a number while too few peers speak",
+    "Slots behind the furthest slot that a peer has reported; NaN while too few peers are heard",
     ({ lag }) => lag ?? Number.NaN,
   ],
   [
@@ -32,23 +32,31 @@ const REPLICA: readonly Reading<ReplicaStatus>[] = [
     "Pages of state to fetch from peers; not a number while that is unknown",
     ({ transfer }) => (transfer === null ? 0 : transfer.pages || Number.NaN),
   ],
-  ["transfer_done_pages", "Of those, pages that have come", ({ transfer }) => transfer?.pagesDone ?? 0],
-  ["state_transfers_total", "States that came whole from peers", ({ transfers }) => transfers],
+  [
+    "transfer_done_pages",
+    "Pages of the current state transfer that have arrived",
+    ({ transfer }) => transfer?.pagesDone ?? 0,
+  ],
+  ["state_transfers_total", "Completed state transfers", ({ transfers }) => transfers],
   ["clients", "Clients that have executed anything", (replica) => replica.clients],
   ["queued_bytes", "Bytes of requests that wait to be proposed", (replica) => replica.queuedBytes],
 ];
 
 const INSTANCE: readonly Reading<InstanceStatus>[] = [
-  ["instance_decided", "Every slot up to this one is decided here", ({ decided }) => decided],
-  ["instance_known", "Highest slot that was heard of", ({ known }) => known],
-  ["instance_low", "Low watermark", ({ low }) => low],
-  ["instance_view", "View", ({ view }) => view],
+  ["instance_decided", "Slot up to which this replica has decided the instance", ({ decided }) => decided],
+  ["instance_known", "Highest slot of the instance that this replica knows of", ({ known }) => known],
+  ["instance_low", "Low watermark of the instance", ({ low }) => low],
+  ["instance_view", "Current view of the instance", ({ view }) => view],
   [
     "instance_primary",
     "Primary of the view; not a number where no replica leads",
     ({ primary }) => primary ?? Number.NaN,
   ],
-  ["instance_active", "1 if it is in the view, 0 while it changes views", ({ active }) => (active ? 1 : 0)],
+  [
+    "instance_active",
+    "1 while the instance is in a view, 0 during a view change",
+    ({ active }) => (active ? 1 : 0),
+  ],
   [
     "instance_probation_slots",
     "Slots of probation that are left",
@@ -62,7 +70,7 @@ const INSTANCE: readonly Reading<InstanceStatus>[] = [
   ["view_changes_total", "Views entered since the start", ({ viewChanges }) => viewChanges],
   [
     "reinstatements_total",
-    "Of those, views of the replica at home in the instance",
+    "View changes that returned the instance to its home replica",
     ({ reinstatements }) => reinstatements,
   ],
   ["complaints_total", "Views that this replica complained about", ({ complaints }) => complaints],
@@ -83,15 +91,15 @@ const PEER: readonly Reading<PeerStatistics>[] = [
 ];
 
 const STORE: readonly Reading<StoreStatistics>[] = [
-  ["store_live_records", "Records that no stable checkpoint stands for", (store) => store.liveRecords],
+  ["store_live_records", "Records that no stable checkpoint covers yet", (store) => store.liveRecords],
   ["store_history_bytes", "Bytes kept for replicas that are behind", (store) => store.historyBytes],
   ["store_pending_bytes", "Bytes that are not durable yet", (store) => store.pendingBytes],
-  ["store_file_bytes", "Size of the file", (store) => store.fileBytes],
-  ["store_groups_total", "Groups made durable", (store) => store.groups],
+  ["store_file_bytes", "Size of the store's file", (store) => store.fileBytes],
+  ["store_groups_total", "Groups of records made durable", (store) => store.groups],
 ];
 
 const HOST: readonly Reading<MetricsSource>[] = [
-  ["held_effects", "What waits for the disk before it may leave", ({ held }) => held],
+  ["held_effects", "Messages and other effects that wait for a write to become durable", ({ held }) => held],
   ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];
 
@@ -109,7 +117,7 @@ interface Refused {
 const CLIENTS: readonly Reading<ClientServerStatistics>[] = [
   ["client_connections", "Connections of clients", (clients) => clients.connections],
   ["client_names", "Clients with a connection", (clients) => clients.clients],
-  ["client_accepted_total", "Connections accepted", (clients) => clients.accepted],
+  ["client_accepted_total", "Connections of clients accepted", (clients) => clients.accepted],
   ["client_under_way_bytes", "Bytes of requests that are being checked", (clients) => clients.underWayBytes],
   ["client_received_bytes_total", "Bytes from clients", (clients) => clients.bytesIn],
   ["client_sent_bytes_total", "Bytes to clients", (clients) => clients.bytesOut],
