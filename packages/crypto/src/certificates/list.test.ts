@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { present } from "@destiny/core/kernel/invariant";
+import { InvariantViolation, present } from "@destiny/core/kernel/invariant";
 import { expect, test } from "vitest";
 import { CheckQueue } from "../bls/check-queue.ts";
 import { openBls } from "../bls/open.ts";
@@ -91,4 +91,12 @@ test("keys that fit every message, and groups that are too large, are refused", 
   const many = Array.from({ length: LIST_SIGNERS_MAX + 1 }, () => generateListKey(randomBytes).publicKey);
   const large = openScheme(backend, queue, { kind: "list", threshold: 2, keys: many });
   await expect(large).rejects.toThrow("multi-signatures");
+});
+
+test.each<[string, Share[]]>([
+  ["too few shares", [shareOf(0), shareOf(1)]],
+  ["two shares of one signer", [shareOf(0), shareOf(1), shareOf(1)]],
+  ["a share of an unknown signer", [shareOf(0), shareOf(1), { ...shareOf(2), signer: N, own: true }]],
+])("combining %s violates an invariant, and makes no invalid certificate", async (_, shares) => {
+  await expect((await open()).combine(statement, shares)).rejects.toThrow(InvariantViolation);
 });

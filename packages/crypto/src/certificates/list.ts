@@ -1,3 +1,4 @@
+import { invariant } from "@destiny/core/kernel/invariant";
 import { openEd25519, SIGNATURE_BYTES } from "../signatures/ed25519.ts";
 import { SignatureVerifier } from "../signatures/verifier.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
@@ -32,6 +33,10 @@ export class ListScheme implements CertificateScheme {
   }
 
   async combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined> {
+    const signers = new Set(shares.map(({ signer }) => signer));
+    const known = shares.every(({ signer }) => this.#keys[signer] !== undefined);
+    invariant(known && signers.size === shares.length, "shares of distinct signers of the group");
+    invariant(shares.length >= this.threshold, "enough shares to combine");
     const chosen = shares.slice(0, this.threshold);
     const first = await this.#verdicts(statement, chosen);
     if (first.every((good) => good)) return { certificate: this.#join(chosen) };
