@@ -34,7 +34,7 @@ export const PrimeKind = {
 
 const Tag = { Batch: 0x5042, Summary: 0x5053 } as const; // "PB", "PS"
 /** Maximum number of acknowledgements in one message. */
-const ACKS_MAX = 16 * REPLICAS_MAX;
+export const ACKS_MAX: number = 16 * REPLICAS_MAX;
 const ACK_BYTES = 41;
 const WANTED_BYTES = 8;
 

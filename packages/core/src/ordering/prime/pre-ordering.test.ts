@@ -213,3 +213,13 @@ test("prime.md 8: a number is disputed if others have another batch, and it stay
   stage.ack(own, [1, 3]);
   expect(stage.repair.isDisputed(1)).toBe(false);
 });
+
+test("prime.md 7: a pull request that names a coordinator many times is answered once", () => {
+  const stage = new Stage();
+  const batch = batchOf(2, 1);
+  stage.preOrdering.onBatch(2, batch);
+  stage.take();
+  const name = { coordinator: 2, number: 1 };
+  stage.repair.onPull(3, new PrimePull(new Array(1_000).fill(name), false));
+  expect(stage.take()).toEqual([[3, new PrimeAcks([{ ...name, digest: batch.digest, isCertified: false }])]]);
+});

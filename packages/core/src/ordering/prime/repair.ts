@@ -2,7 +2,7 @@ import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { peersOf, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
 import { covers, type Numbers, numberOf } from "./eligibility.ts";
-import { type BatchAck, type BatchName, PrimeAcks, PrimePull } from "./messages.ts";
+import { ACKS_MAX, type BatchAck, type BatchName, PrimeAcks, PrimePull } from "./messages.ts";
 import type { PreOrdering } from "./pre-ordering.ts";
 import type { Summaries } from "./summaries.ts";
 
@@ -83,12 +83,15 @@ export class Repair {
     return stream?.find(next)?.isDisputed === true;
   }
 
+  /** Answers once for each coordinator, as a correct peer asks. The acknowledgements then fit into one message. */
   onPull(from: ReplicaId, { wanted, values }: PrimePull): void {
-    const { port, ports, preOrdering } = this.#options;
+    const { faults, port, ports, preOrdering } = this.#options;
+    const countMax = Math.min(ANSWERED_MAX, Math.floor(ACKS_MAX / faults.n));
+    const firstWanted = new Map(wanted.map(({ coordinator, number }) => [coordinator, number]));
     const words: BatchAck[] = [];
     let room = values ? ANSWER_BYTES_MAX : 0;
-    for (const { coordinator, number } of wanted) {
-      for (const slot of preOrdering.streams[coordinator]?.from(number, ANSWERED_MAX) ?? []) {
+    for (const [coordinator, number] of firstWanted) {
+      for (const slot of preOrdering.streams[coordinator]?.from(number, countMax) ?? []) {
         words.push(...slot.words(coordinator));
         if (room <= 0 || slot.batch === null) continue;
         ports[coordinator]?.send(from, slot.batch);
