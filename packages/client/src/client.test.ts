@@ -6,7 +6,7 @@ import type { Request } from "@destiny/core/wire/request";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica, type Script } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { type Client, connect } from "./client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { ClosedError, ConnectError, DeadlineError } from "./errors.ts";
@@ -323,4 +323,15 @@ test("clients that share connections get each its own replies, over breaks too, 
   await second.submit(Uint8Array.of(3));
   await second.close();
   await expect.poll(() => defaultCoordinator?.connections).toBe(0);
+});
+
+test("after the verifier has failed, the replica's next proof is accepted and nobody is blamed", async () => {
+  const failing = new ProofVerifier(cluster.scheme, cluster.preamble);
+  const prove = vi.spyOn(failing, "prove").mockRejectedValueOnce(new Error("the thread has ended"));
+  const fakes = await replicas();
+  for (const fake of fakes) fake.script = honest(fake.id, () => fake.id === HOME);
+  const client = await connectTo(fakes, { proofs: failing });
+  expect((await client.submit(Uint8Array.of(1), { deadlineMillis: 4_000 })).outcomes).toHaveLength(1);
+  expect(prove).toHaveBeenCalledTimes(2);
+  expect(client.misbehaviour.size).toBe(0);
 });

@@ -290,13 +290,14 @@ export class Client {
 
   async #verify(job: ProofJob): Promise<void> {
     const { reply, root } = job;
+    let aggregate: Uint8Array | null;
     try {
-      const aggregate = (await this.#parts.proofs?.prove(reply, root, reply.aggregate)) ?? null;
-      this.#session.verified(job, aggregate, now());
+      aggregate = (await this.#parts.proofs?.prove(reply, root, reply.aggregate)) ?? null;
     } catch {
-      // The verifier failed, for example because it was closed before this client. The replica is not blamed,
-      // and the submission still ends at its deadline.
+      // The verifier failed, for example because it was closed before this client.
+      return this.#session.verificationFailed(job);
     }
+    this.#session.verified(job, aggregate, now());
   }
 
   #settle(ticket: number, settlement: Settlement): void {

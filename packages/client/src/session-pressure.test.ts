@@ -52,3 +52,14 @@ test("a request that a busy replica refuses until its deadline fails with the na
   stage.pass(500);
   expect(String(stage.error(ticket))).toContain("intakeBytesMax");
 });
+
+test("a verification that has failed no longer delays the refusals of a request", () => {
+  const stage = afterRestart();
+  const ticket = stage.submit(2);
+  const request = stage.takeRequest();
+  stage.submit(3);
+  stage.session.receive(0, stage.cluster.proven(request), stage.now);
+  stage.failVerifications();
+  for (const from of [1, 0]) stage.reply(from, stage.cluster.refusal(request, RefusalCode.TimestampUsed));
+  expect(String(stage.error(ticket))).toContain("its reply is not kept");
+});

@@ -1,7 +1,7 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Notice } from "@destiny/core/wire/client-link";
-import { encodeClientMessage, encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
   type PlainReply,
   type ProvenReply,
@@ -17,6 +17,7 @@ import { ClosedError, SupersededError } from "./errors.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
+import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
@@ -39,6 +40,7 @@ export class Session {
   readonly #links: Links;
   readonly #submissions: Submissions;
   readonly #coordination: Coordination;
+  readonly #sender: RequestSender;
   readonly #schedule: RetrySchedule;
   readonly #pause: BusyPause;
   readonly #past: PastTimestamps;
@@ -54,6 +56,7 @@ export class Session {
     this.#links = new Links(options.faults.n, port);
     this.#submissions = new Submissions(options, port);
     this.#coordination = new Coordination(options.faults);
+    this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#schedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
     this.#pause = new BusyPause(signer.client.charCodeAt(0));
     this.#past = new PastTimestamps(options.faults);
@@ -117,7 +120,7 @@ export class Session {
     this.#greetedBy = Number.POSITIVE_INFINITY;
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
-    if (serves || this.#schedule.step >= RetryStep.Broadcast) this.#sendAllTo(replica);
+    if (serves || this.#schedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
     this.#advance(now);
   }
 
@@ -166,6 +169,11 @@ export class Session {
     this.#advance(now);
   }
 
+  /** Ends a {@link SessionPort.verify} that gave no verdict. The replica is not blamed, and may send its proof again. */
+  verificationFailed({ submission, from }: ProofJob): void {
+    submission.forgetProof(from);
+  }
+
   /** Handles the timer requested by {@link SessionPort.wake}. Early or extra calls are harmless. */
   tick(now: Micros): void {
     if (this.#closed) return;
@@ -176,7 +184,7 @@ export class Session {
     }
     if (now >= this.#pause.until) {
       this.#pause.end();
-      if (this.coordinator !== null) this.#sendAllTo(this.coordinator);
+      if (this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
     }
     if (now >= this.#schedule.at && this.#submissions.underWay) this.#retry(now);
     this.#advance(now);
@@ -273,7 +281,7 @@ export class Session {
     }
     if (!this.#coordination.hint(from, named)) return false;
     this.#links.dial(named);
-    this.#sendAllTo(named);
+    this.#sender.sendAllTo(named);
     this.#schedule.again(now);
     return true;
   }
@@ -298,15 +306,13 @@ export class Session {
   #moveTo(next: ReplicaId): void {
     const assign = this.#signer.assign(next);
     this.#coordination.moveBy(assign);
-    for (const replica of this.#links.up()) {
-      this.#port.send(replica, encodeClientMessage({ type: "assign", assign }));
-    }
+    this.#sender.announce(assign);
   }
 
   #retry(now: Micros): void {
     const step = this.#schedule.advance(now);
-    if (step === RetryStep.Resend && this.coordinator !== null) this.#sendAllTo(this.coordinator);
-    else if (step <= RetryStep.Broadcast) this.#broadcast();
+    if (step === RetryStep.Resend && this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
+    else if (step <= RetryStep.Broadcast) this.#sender.broadcast();
     else this.#reassign();
   }
 
@@ -314,12 +320,7 @@ export class Session {
   #goAround(now: Micros): void {
     if (this.#schedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
     this.#schedule.advance(now, RetryStep.Broadcast);
-    this.#broadcast();
-  }
-
-  #broadcast(): void {
-    this.#links.dialAll();
-    for (const replica of this.#links.up()) this.#sendAllTo(replica);
+    this.#sender.broadcast();
   }
 
   /** Requests assignment to the next reachable coordinator, and broadcasts the requests in flight. */
@@ -331,29 +332,12 @@ export class Session {
       if (this.#coordination.askedAllInVain) this.#signer.timestamps.leap();
       this.#coordination.requestReassignment(this.#signer.assign(next));
     }
-    this.#broadcast();
+    this.#sender.broadcast();
   }
 
-  /**
-   * Sends the pending assignment request and all requests in flight to a replica. Requests go oldest first,
-   * because a coordinator must receive them in timestamp order.
-   */
-  #sendAllTo(replica: ReplicaId): void {
-    if (!this.#links.isUp(replica)) return;
-    const { reassignment } = this.#coordination;
-    if (reassignment !== null)
-      this.#port.send(replica, encodeClientMessage({ type: "assign", assign: reassignment }));
-    for (const { message } of this.#submissions.signed()) {
-      if (message !== null) this.#port.send(replica, message);
-    }
-  }
-
-  #dispatch({ message }: Submission): void {
+  #dispatch(submission: Submission): void {
     const everybody = this.#schedule.step >= RetryStep.Broadcast;
-    for (const replica of everybody ? this.#links.up() : [this.coordinator]) {
-      if (replica !== null && message !== null && this.#links.isUp(replica))
-        this.#port.send(replica, message);
-    }
+    this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
   }
 
   /**

@@ -70,4 +70,10 @@ export class Submission {
     this.#proofsFrom.add(from);
     return true;
   }
+
+  /** Forgets a proof that could not be verified, so that the replica's next proof is admitted. */
+  forgetProof(from: ReplicaId): void {
+    this.proofsUnderWay -= 1;
+    this.#proofsFrom.delete(from);
+  }
 }

@@ -112,6 +112,11 @@ export class SessionStage {
     }
   }
 
+  /** Ends all pending verifications without a verdict. */
+  failVerifications(): void {
+    for (const job of this.#jobs.splice(0)) this.session.verificationFailed(job);
+  }
+
   /** Lets time pass, waking the session whenever it asked for. */
   pass(millis: number): void {
     const end = this.now + millis * MILLI;

@@ -1,0 +1,65 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import type { Coordination } from "./coordination.ts";
+import type { Links } from "./links.ts";
+import type { SessionPort } from "./session-port.ts";
+import type { Submission } from "./submission.ts";
+import type { Submissions } from "./submissions.ts";
+
+type Assignment = NonNullable<Coordination["reassignment"]>;
+
+/** Sends a session's requests over the links that are up. The session decides when, and to which replicas. */
+export class RequestSender {
+  readonly #port: Pick<SessionPort, "send">;
+  readonly #links: Links;
+  readonly #submissions: Submissions;
+  readonly #coordination: Coordination;
+
+  constructor(
+    port: Pick<SessionPort, "send">,
+    links: Links,
+    submissions: Submissions,
+    coordination: Coordination,
+  ) {
+    this.#port = port;
+    this.#links = links;
+    this.#submissions = submissions;
+    this.#coordination = coordination;
+  }
+
+  /** Sends one signed request. Null stands for a coordinator that is not known yet. */
+  sendOne({ message }: Submission, replicas: readonly (ReplicaId | null)[]): void {
+    for (const replica of replicas) {
+      if (replica !== null && message !== null && this.#links.isUp(replica))
+        this.#port.send(replica, message);
+    }
+  }
+
+  /**
+   * Sends the pending assignment request and all requests in flight to a replica. Requests go oldest first,
+   * because a coordinator must receive them in timestamp order.
+   */
+  sendAllTo(replica: ReplicaId): void {
+    if (!this.#links.isUp(replica)) return;
+    const { reassignment } = this.#coordination;
+    if (reassignment !== null) this.#sendAssignment(replica, reassignment);
+    for (const { message } of this.#submissions.signed()) {
+      if (message !== null) this.#port.send(replica, message);
+    }
+  }
+
+  /** Dials all replicas, and calls {@link sendAllTo} for those that are linked already. */
+  broadcast(): void {
+    this.#links.dialAll();
+    for (const replica of this.#links.up()) this.sendAllTo(replica);
+  }
+
+  /** Sends an assignment request to all linked replicas. */
+  announce(assign: Assignment): void {
+    for (const replica of this.#links.up()) this.#sendAssignment(replica, assign);
+  }
+
+  #sendAssignment(replica: ReplicaId, assign: Assignment): void {
+    this.#port.send(replica, encodeClientMessage({ type: "assign", assign }));
+  }
+}
