@@ -1,4 +1,4 @@
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { beforeAll, expect, test } from "vitest";
@@ -6,7 +6,7 @@ import {
   loadReplicaConfiguration,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { originOf, pastOfSigner } from "./old-folder.ts";
+import { confirmSigner, originOf, pastOfSigner } from "./old-folder.ts";
 
 const FIRST = 0;
 const LATER = 1;
@@ -44,3 +44,17 @@ test.each([
     expect(originOf(configuration, storeOf(records), { past, bootEpoch: first + later })).toEqual({ lost });
   },
 );
+
+test("a new signer counts as new after a crash in its first start, until the replica's log says so durably", async () => {
+  const own = { ...configuration, dataDirectory: join(configuration.directory, "other-data") };
+  mkdirSync(own.dataDirectory);
+  const isLost = (bootEpoch: number) => originOf(own, storeOf(9), { past: "started", bootEpoch }).lost;
+  const working = { barrier: () => 1, whenDurable: () => Promise.resolve() };
+  const crashing = { barrier: () => 1, whenDurable: () => Promise.reject(new Error("crash")) };
+  await confirmSigner(own, working, 7);
+  expect([isLost(7), isLost(8)]).toEqual([false, true]);
+  await expect(confirmSigner(own, crashing, 8)).rejects.toThrow("crash");
+  expect(isLost(8)).toBe(true);
+  await confirmSigner(own, working, 8);
+  expect(isLost(8)).toBe(false);
+});

@@ -7,6 +7,7 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
 import type { Store } from "../store/store.ts";
+import { readLastSigner, recordLastSigner } from "./last-signer.ts";
 
 /** What the signer in a replica's folder did before this start. */
 export type SignerPast = "missing" | "never-started" | "started";
@@ -26,15 +27,28 @@ export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerP
  * new replica, or a copy that never ran.
  */
 export function originOf(
-  { genesis, id }: ReplicaConfiguration,
+  { genesis, id, dataDirectory }: ReplicaConfiguration,
   store: Pick<Store, "statistics" | "loadCheckpoint">,
   { past, bootEpoch }: { readonly past: SignerPast; readonly bootEpoch: number },
 ): MemoryOrigin {
   const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
-  const hasNewSigner = past === "missing" || (past === "never-started" && !isFirstSigner);
+  // A new signer has "started" if the replica crashed after the signer's first start and before its own first record.
+  const isOtherSigner = (readLastSigner(dataDirectory) ?? bootEpoch) !== bootEpoch;
+  const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);
   const mayBeCopy = faultsOfGenesis(genesis).kind === "hybrid" && past === "never-started" && isFirstSigner;
   const isEmpty = store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined;
   return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
+}
+
+/** Ends the time in which {@link originOf} takes the signer for new. To be called after the replica has started. */
+export async function confirmSigner(
+  { dataDirectory }: ReplicaConfiguration,
+  store: Pick<Store, "barrier" | "whenDurable">,
+  bootEpoch: number,
+): Promise<void> {
+  if (readLastSigner(dataDirectory) === bootEpoch) return;
+  await store.whenDurable(store.barrier());
+  recordLastSigner(dataDirectory, bootEpoch);
 }
 
 /** The error that stops a replica when its peers prove that it runs on an old copy of its folder. */

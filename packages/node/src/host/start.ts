@@ -31,7 +31,7 @@ import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes
 import { Mesh } from "../mesh/mesh.ts";
 import { Store } from "../store/store.ts";
 import { KeyTables } from "./key-tables.ts";
-import { originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
+import { confirmSigner, originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
 import { openReplayCheck } from "./open-replay-check.ts";
 import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
@@ -99,9 +99,7 @@ async function assemble(
   const subsystem = present(signer, "the signer that keeps the store's records");
   checkSubsystem(genesis, id, subsystem.description);
   const memory = originOf(configuration, store, { past, bootEpoch: subsystem.description.bootEpoch });
-  const identities = canReadmit(genesis)
-    ? { genesis: membersOf(genesis), own: await introduce(subsystem) }
-    : undefined;
+  const identities = await readmissionOf(genesis, subsystem);
 
   const checked = openReplayCheck(node, configuration, { store, service, log });
   const links: { mesh: Mesh | null } = { mesh: null };
@@ -131,9 +129,15 @@ async function assemble(
 
   links.mesh = await openMesh(node, configuration, driver, log);
   driver.start();
+  await confirmSigner(configuration, store, subsystem.description.bootEpoch);
   replies.server = await openClientServer(node, configuration, driver);
   node.run({ driver, store, mesh: links.mesh, clients: replies.server, subsystem: subsystem.description });
   log("info", "serving", { replica: id, client: `${self.client.host}:${replies.server.port}` });
+}
+
+/** The identities that readmission needs; undefined if the cluster has no readmission. */
+async function readmissionOf(genesis: Genesis, signer: SpawnedSigner): Promise<ReplicaOptions["identities"]> {
+  return canReadmit(genesis) ? { genesis: membersOf(genesis), own: await introduce(signer) } : undefined;
 }
 
 async function startSigner(

@@ -1,0 +1,27 @@
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { syncDirectory } from "@destiny/crypto/files/writing";
+import { withAdvice } from "../store/opening-errors.ts";
+
+const FILE = "signer-epoch";
+
+/** The boot epoch of the signer with which this data last served. Null for new data, and for data of versions before 0.3.0. */
+export function readLastSigner(dataDirectory: string): number | null {
+  const path = join(dataDirectory, FILE);
+  if (!existsSync(path)) return null;
+  const text = withAdvice(path, () => readFileSync(path, "utf8"));
+  return /^\d+\n$/.test(text) ? Number(text) : null;
+}
+
+/**
+ * Records the signer of this data. Must be called only when the log holds the consequences of a new signer durably, so that a start
+ * that ends earlier is repeated as a start with a new signer.
+ */
+export function recordLastSigner(dataDirectory: string, bootEpoch: number): void {
+  const path = join(dataDirectory, FILE);
+  withAdvice(path, () => {
+    writeFileSync(`${path}.new`, `${bootEpoch}\n`, { mode: 0o600, flush: true });
+    renameSync(`${path}.new`, path);
+    syncDirectory(dataDirectory);
+  });
+}
