@@ -1,13 +1,20 @@
-// Prints the public interface of a built checkout, one name on each line: exports and their members, commands and flags, HTTP routes,
-// the fields of /status, and metrics. Usage: node tools/public-interface.mjs [CHECKOUT]
+// Prints the public interface of a built checkout, one fact on each line: exports with their members and types, commands, flags and
+// --json fields, HTTP routes, the fields of /status, and metrics. Usage: node tools/public-interface.mjs [--quick] [CHECKOUT]
+// --quick leaves out the --json fields of init and sim.
 // tests/released/ holds the output for each released version.
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
 import ts from "typescript";
+import { shapeOfValue } from "./type-shapes.mjs";
 
-const checkout = resolve(process.argv[2] ?? ".");
+const { values, positionals } = parseArgs({
+  options: { quick: { type: "boolean" } },
+  allowPositionals: true,
+});
+const checkout = resolve(positionals[0] ?? ".");
 const built = (path) => join(checkout, "packages", path.replace("/", "/dist/"));
 const load = (path) => import(pathToFileURL(built(`${path}.js`)).href);
 
@@ -40,6 +47,11 @@ const ROUTES = [
   ...["GET /", "GET /status", "GET /metrics", "GET /livez", "GET /readyz", "GET /live", "POST /relay"],
 ];
 
+/** Commands whose --json output is reported, and the levels of fields that are. */
+const CLUSTER_COMMANDS = ["put KEY VALUE", "get KEY", "get KEY --proof", "del KEY", "status"];
+const SIMULATION = "sim -n 3 -c 2 -d 1";
+const FIELD_DEPTH = 2;
+
 function* exportedNames() {
   const modules = MODULES.map(([name, path]) => [name, built(`${path}.d.ts`)]).filter(([, file]) =>
     existsSync(file),
@@ -61,7 +73,7 @@ function* exportedNames() {
 
 function* namesOfExport(checker, exported, name) {
   const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
-  if (symbol.flags & ts.SymbolFlags.Value) yield `value ${name}`;
+  if (symbol.flags & ts.SymbolFlags.Value) yield* [`value ${name}`, ...shapeOfValue(checker, symbol, name)];
   if (symbol.flags & ts.SymbolFlags.Class)
     yield* membersOf(checker.getTypeOfSymbol(symbol), `static ${name}`);
   if (!(symbol.flags & ts.SymbolFlags.Type)) return;
@@ -82,7 +94,8 @@ function* membersOf(type, name) {
   }
 }
 
-async function commandNames() {
+/** The factories of the commands that are not subcommands, by name. */
+async function loadCommands() {
   const files = readdirSync(built("cli/commands")).filter((file) => file.endsWith(".js"));
   const modules = await Promise.all(
     files.map((file) => load(`cli/commands/${file.slice(0, -".js".length)}`)),
@@ -92,9 +105,8 @@ async function commandNames() {
     .filter(([name, make]) => /Command$/.test(name) && make.length === 0);
   const commands = factories.map(([, make]) => make());
   const nested = new Set(commands.flatMap((command) => command.commands.map((each) => each.name())));
-  return commands
-    .filter((command) => !nested.has(command.name()))
-    .flatMap((command) => [...namesOfCommand(command, "destiny")]);
+  const named = factories.map(([, make], index) => [commands[index].name(), make]);
+  return new Map(named.filter(([name]) => !nested.has(name)));
 }
 
 function* namesOfCommand(command, parent) {
@@ -107,8 +119,41 @@ function* namesOfCommand(command, parent) {
   for (const subcommand of command.commands) yield* namesOfCommand(subcommand, name);
 }
 
-/** Starts a cluster of the checkout and asks one of its gateways. */
-async function gatewayNames() {
+/** Runs a command in this process, and returns the fields of the JSON value that it prints. */
+async function jsonFields(line, ...rest) {
+  const [name, ...args] = line.split(" ");
+  const { write } = process.stdout;
+  let output = "";
+  process.stdout.write = (text) => {
+    output += text;
+    return true;
+  };
+  try {
+    await commands
+      .get(name)()
+      .parseAsync([...args, ...rest, "--json"], { from: "user" });
+  } catch (error) {
+    // `status` prints its value and then fails while a replica is not ready.
+    if (output === "") throw error;
+  } finally {
+    process.stdout.write = write;
+  }
+  return [...fieldsOf(JSON.parse(output), "")].map((field) => `json destiny ${line} ${field}`);
+}
+
+/** The paths of the fields in a JSON value. Items of lists are merged, and numeric keys are left out. */
+function* fieldsOf(value, path) {
+  if (typeof value !== "object" || value === null) return;
+  for (const [key, member] of Object.entries(value)) {
+    const isItem = /^\d/.test(key);
+    if (!isItem) yield `${path}.${key}`;
+    if (path.split(".").length <= FIELD_DEPTH - 1 || isItem)
+      yield* fieldsOf(member, isItem ? `${path}[]` : `${path}.${key}`);
+  }
+}
+
+/** Starts a cluster of the checkout, and asks one of its gateways and the command line. */
+async function clusterNames() {
   const { initCluster } = await load("node/configuration/init-cluster");
   const { LocalCluster } = await load("node/cluster/local-cluster");
   const folder = mkdtempSync(join(tmpdir(), "destiny-interface-"));
@@ -120,7 +165,9 @@ async function gatewayNames() {
   try {
     await cluster.start();
     const { host, port } = cluster.genesis.replicas[0].http;
-    return await askGateway(`http://${host}:${port}`);
+    const names = await askGateway(`http://${host}:${port}`);
+    for (const line of CLUSTER_COMMANDS) names.push(...(await jsonFields(line, "--dir", directory)));
+    return names;
   } finally {
     await cluster.stop();
     rmSync(folder, { recursive: true, force: true });
@@ -144,5 +191,23 @@ async function askGateway(gateway) {
   ];
 }
 
-const names = [...exportedNames(), ...(await commandNames()), ...(await gatewayNames())];
+async function slowFields() {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-interface-"));
+  try {
+    return [
+      ...(await jsonFields("init", "--dir", join(folder, "cluster"))),
+      ...(await jsonFields(SIMULATION)),
+    ];
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+const commands = await loadCommands();
+const names = [
+  ...exportedNames(),
+  ...[...commands.values()].flatMap((make) => [...namesOfCommand(make(), "destiny")]),
+  ...(values.quick ? [] : await slowFields()),
+  ...(await clusterNames()),
+];
 process.stdout.write(`${[...new Set(names)].sort().join("\n")}\n`);

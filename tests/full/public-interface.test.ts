@@ -1,0 +1,7 @@
+import { expect, test } from "vitest";
+import { currentLines, REPORTS, releasedLines } from "../support/released-interface.ts";
+
+test("every released line still exists, with the --json fields of init and sim", async () => {
+  const current = await currentLines();
+  expect(REPORTS.flatMap(releasedLines).filter((line) => !current.has(line))).toEqual([]);
+});
