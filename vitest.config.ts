@@ -18,6 +18,14 @@ const FULL = ["tests/full/**/*.test.ts"];
 /** A cluster of real processes fills a small machine, so one file runs at a time. */
 const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookTimeout: 120_000 };
 
+/** Node loads the modules itself. Vite would transform them on every run. `vi.mock` needs Vite and is not available. */
+const NATIVE_MODULES = {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // Simulations make much short-lived garbage, and the other processor is busy with another worker.
+  execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
+  setupFiles: ["tools/typescript-sources.mjs"],
+};
+
 export default defineConfig({
   resolve: { conditions },
   ssr: { resolve: { conditions } },
@@ -39,6 +47,9 @@ export default defineConfig({
           // Vitest leaves one processor free, which is half of a small machine.
           maxWorkers: "100%",
           testTimeout: 60_000,
+          // The default of one second is too short for a disk on a busy machine.
+          expect: { poll: { timeout: 30_000 } },
+          ...NATIVE_MODULES,
         },
       },
       {
@@ -62,7 +73,13 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: "campaigns", include: CAMPAIGNS, maxConcurrency: 2, ...ONE_FILE_AT_A_TIME },
+        test: {
+          name: "campaigns",
+          include: CAMPAIGNS,
+          maxConcurrency: 2,
+          ...ONE_FILE_AT_A_TIME,
+          ...NATIVE_MODULES,
+        },
       },
       { extends: true, test: { name: "full", include: FULL, ...ONE_FILE_AT_A_TIME } },
     ],

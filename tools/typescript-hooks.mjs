@@ -1,44 +1,43 @@
-// Transpiles TypeScript as it is loaded, for tools that must run the sources as they stand: nothing is built, no type is
-// checked. What was transpiled is kept in the temporary folder under the hash of its source.
+// Removes the types from TypeScript as it is loaded, for tests and tools that run the sources without a build. Blanks take the place
+// of the types, so positions stay the same and no source map is needed. Results are cached under the hash of the source.
 import { createHash, randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { patchedSource } from "./typescript-patches.mjs";
 
-const VERSION = "1";
-const folder = join(tmpdir(), `destiny-sources-${process.getuid?.() ?? 0}`);
+const require = createRequire(import.meta.url);
+const { version } = require("@swc/wasm-typescript/package.json");
+const folder = fileURLToPath(new URL(`../node_modules/.cache/destiny-sources-${version}`, import.meta.url));
 
-async function transpile(path, source) {
-  const key = createHash("sha256").update(`${VERSION} ${path} ${source}`).digest("hex");
-  const cached = join(folder, key);
+function withoutTypes(path, source) {
+  const cached = join(folder, createHash("sha256").update(source).digest("hex"));
   try {
     return readFileSync(cached, "utf8");
-  } catch {
-    // Not there yet.
+  } catch (error) {
+    if (error.code !== "ENOENT") throw error;
   }
-  const { default: typescript } = await import("typescript");
-  const { outputText } = typescript.transpileModule(source, {
-    fileName: path,
-    compilerOptions: {
-      target: typescript.ScriptTarget.ES2023,
-      module: typescript.ModuleKind.ESNext,
-      verbatimModuleSyntax: true,
-      inlineSourceMap: true,
-      inlineSources: true,
-    },
-  });
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const code = strip(path, source);
+  mkdirSync(folder, { recursive: true });
   const draft = `${cached}-${randomBytes(6).toString("hex")}`;
-  writeFileSync(draft, outputText);
-  renameSync(draft, cached); // Others may be at it at the same time.
-  return outputText;
+  writeFileSync(draft, code);
+  renameSync(draft, cached); // Another process may write the same file at the same time.
+  return code;
+}
+
+function strip(path, source) {
+  try {
+    return require("@swc/wasm-typescript").transformSync(source, { mode: "strip-only", filename: path }).code;
+  } catch (cause) {
+    // The library throws plain objects.
+    throw new SyntaxError(`${path}:${cause.startLine}: ${cause.message}`, { cause });
+  }
 }
 
 /** Node calls it for every module. @public */
-export async function load(url, context, next) {
-  if (!url.startsWith("file:") || !url.endsWith(".ts")) return next(url, context);
+export function load(url, context, next) {
+  if (!url.startsWith("file:") || !new URL(url).pathname.endsWith(".ts")) return next(url, context);
   const path = fileURLToPath(url);
-  return { format: "module", source: await transpile(path, patchedSource(path)), shortCircuit: true };
+  return { format: "module", source: withoutTypes(path, patchedSource(path)), shortCircuit: true };
 }

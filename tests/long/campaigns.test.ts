@@ -1,8 +1,9 @@
-import { isTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, isAlwaysTested, isTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
 const HANG_MILLIS = 900_000;
+const LARGER_SEEDS = IS_FULL_RUN ? 10 : 4;
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
@@ -13,19 +14,19 @@ async function expectNoViolation(protocol: string, seeds: number, ...options: st
 }
 
 test.concurrent.each(TESTED_PROTOCOLS)(
-  "$name: a hundred random simulations with faults show no violation",
-  ({ name }) => expectNoViolation(name, 100),
+  "$name: random simulations with faults show no violation",
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN || isAlwaysTested(name) ? 100 : 20),
   HANG_MILLIS,
 );
 
 test.concurrent.each(TESTED_PROTOCOLS)(
-  "$name: ten simulations with five replicas show no violation",
-  ({ name }) => expectNoViolation(name, 10, "--replicas", "5"),
+  "$name: simulations with five replicas show no violation",
+  ({ name }) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "5"),
   HANG_MILLIS,
 );
 
 test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
-  "%s: ten simulations in which one of six replicas is slow show no violation",
-  (name) => expectNoViolation(name, 10, "--replicas", "6", "--slow", "1"),
+  "%s: simulations in which one of six replicas is slow show no violation",
+  (name) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "6", "--slow", "1"),
   HANG_MILLIS,
 );

@@ -1,13 +1,13 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { valueIn } from "@destiny/core/ordering/batch-gate";
 import { expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
+import { TESTED_PROTOCOLS } from "./test-scope.ts";
 
 /** Longer than a command takes from its client into execution everywhere, in any protocol. */
 const SPAN_MICROS = 90_000;
 const MOMENTS = 15;
 
-test.each(CATALOGUE)(
+test.each(TESTED_PROTOCOLS)(
   "$name: all replicas stop at once, at any moment, and go on where they were",
   ({ name }) => {
     const n = 4;

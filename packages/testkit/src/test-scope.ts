@@ -30,12 +30,24 @@ function commitHash(): string {
   return status === 0 ? stdout.trim() : "0";
 }
 
+const COMMIT = commitHash();
+
 /** The protocols that the slow tests cover in this run. */
-export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN
-  ? CATALOGUE
-  : protocolsForCommit(commitHash());
+export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsForCommit(COMMIT);
 
 /** Whether the slow tests cover the protocol with this name in this run. */
 export function isTested(name: string): boolean {
   return TESTED_PROTOCOLS.some((protocol) => protocol.name === name);
+}
+
+/** Whether every run covers the protocol with this name. */
+export function isAlwaysTested(name: string): boolean {
+  return ALWAYS_TESTED.includes(name);
+}
+
+/** Every `stride`-th of these similar cases, from a start that follows from the hash of the commit. A full run takes all cases. */
+export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
+  if (IS_FULL_RUN) return cases;
+  const start = Number.parseInt(COMMIT.slice(-8), 16) % Math.min(stride, cases.length);
+  return cases.filter((_, index) => index % stride === start);
 }

@@ -1,4 +1,4 @@
-import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { isAlwaysTested, sampleOf, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
@@ -11,7 +11,8 @@ test.each(TESTED_PROTOCOLS)(
   { timeout: HANG_MILLIS },
   (protocol) => {
     const subject = { protocol, n: 4 };
-    for (const [index, behaviour] of BEHAVIOUR_NAMES.entries()) {
+    const stride = isAlwaysTested(protocol.name) ? 1 : 4;
+    for (const [index, behaviour] of sampleOf([...BEHAVIOUR_NAMES.entries()], stride)) {
       const plan = planOf(subject, 1 + index);
       const commands = plan.decisions.filter(({ kind }) => kind === "command");
       // Replica 0 leads first, where a replica leads.

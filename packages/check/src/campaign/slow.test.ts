@@ -57,7 +57,7 @@ test("without slow replicas a seed is what it was, and with them another run", (
   const { protocol } = subjectOf({ protocol: "single-sbft", n: 6, slow: 0 });
   const hash = (slow?: number): string => {
     const subject = slow === undefined ? { protocol, n: 6 } : { protocol, n: 6, slow };
-    return playPlan(subject, planOf(subject, 3)).traceHash;
+    return playPlan(subject, planOf(subject, 1)).traceHash;
   };
   expect(hash(0)).toBe(hash());
   expect(hash(1)).not.toBe(hash());

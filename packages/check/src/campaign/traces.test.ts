@@ -1,4 +1,5 @@
-import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { readFileSync } from "node:fs";
+import { IS_FULL_RUN, isAlwaysTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { playSeed } from "./subject.ts";
 
@@ -15,14 +16,17 @@ test.each(TESTED_PROTOCOLS)(
   async (protocol) => {
     const lines: string[] = [];
     const smallest = protocol.faults(LARGER).kind === "hybrid" ? 3 : 4;
-    for (const n of [smallest, LARGER]) {
+    const isWhole = IS_FULL_RUN || isAlwaysTested(protocol.name);
+    for (const n of isWhole ? [smallest, LARGER] : [smallest]) {
       for (const seed of SEEDS) {
         const { finding, traceHash } = playSeed({ protocol, n }, seed);
         expect(finding, `${n} replicas, seed ${seed}`).toBeNull();
         lines.push(`${protocol.name} n=${n} seed=${seed}: ${traceHash}\n`);
       }
     }
-    await expect(lines.join("")).toMatchFileSnapshot(`traces/${protocol.name}.txt`);
+    const file = `traces/${protocol.name}.txt`;
+    if (isWhole) await expect(lines.join("")).toMatchFileSnapshot(file);
+    else expect(readFileSync(new URL(file, import.meta.url), "utf8")).toContain(lines.join(""));
   },
   300_000,
 );

@@ -1,5 +1,6 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
@@ -7,13 +8,13 @@ import type { RunResult } from "../run/run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const SEEDS = 4;
+const SEEDS: readonly number[] = [0, 1, 2, 3];
 /** After it, two replicas suffice again. */
 const AT = 2_500_000;
 
-function play(name: string, n: number, faults: readonly Decision[]): RunResult[] {
+function play(name: string, n: number, faults: readonly Decision[], seeds = SEEDS): RunResult[] {
   const subject: Subject = { protocol: present(findProtocol(name), "a protocol"), n };
-  return Array.from({ length: SEEDS }, (_, seed) => {
+  return seeds.map((seed) => {
     const plan = planOf(subject, seed);
     const commands = plan.decisions.filter(({ kind }) => kind === "command");
     return playPlan(subject, { ...plan, decisions: [...commands, ...faults] });
@@ -31,13 +32,13 @@ test("a host that asks two copies of its trusted subsystem is seen at it, and do
   const hybrid = play("single-linear-hybster", 3, twin);
   expect(hybrid.map(({ finding }) => finding)).toEqual(hybrid.map(() => null));
   expect(sightings(hybrid)).toContain("S9 trusted counter");
-  const byzantine = play("single-pbft", 4, twin);
+  const byzantine = play("single-pbft", 4, twin, sampleOf(SEEDS, 4));
   expect(byzantine.map(({ finding, sighting }) => finding ?? sighting)).toEqual(byzantine.map(() => null));
 });
 
 test("without a copy the same host is refused", () => {
   const liar: Decision = { kind: "byzantine", replica: 0, behaviour: "equivocator", from: 0, seed: 1 };
-  const outcomes = play("single-linear-hybster", 3, [liar]);
+  const outcomes = play("single-linear-hybster", 3, [liar], sampleOf(SEEDS, 4));
   expect(outcomes.map(({ finding, sighting }) => finding ?? sighting)).toEqual(outcomes.map(() => null));
 });
 
@@ -46,7 +47,7 @@ test.each([
   ["dqpbft", 4],
 ])("%s of %i: an old disk put back under a replica harms nobody else", (name, n) => {
   const old: Decision = { kind: "rollback", replica: 0, what: "disk", from: 1_000_000, at: AT };
-  const outcomes = play(name, n, [old]);
+  const outcomes = play(name, n, [old], sampleOf(SEEDS, 4));
   expect(outcomes.map(({ finding, sighting }) => finding ?? sighting)).toEqual(outcomes.map(() => null));
 });
 

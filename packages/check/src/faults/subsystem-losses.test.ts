@@ -1,6 +1,7 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Forward } from "@destiny/core/wire/forward";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -9,7 +10,7 @@ import { type RunResult, run } from "../run/run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const SEEDS = 3;
+const SEEDS = IS_FULL_RUN ? 3 : 1;
 
 function play(
   name: string,

@@ -74,12 +74,12 @@ test("below stays below, and reaches everything about equally often", () => {
 
 test("a chance comes as often as it says, never at 0 and always at 1", () => {
   const random = new Random(2);
-  let hits = 0;
+  let [hits, wrong] = [0, 0];
   for (let i = 0; i < 100_000; i += 1) {
     if (random.chance(0.3)) hits += 1;
-    expect(random.chance(0)).toBe(false);
-    expect(random.chance(1)).toBe(true);
+    if (random.chance(0) || !random.chance(1)) wrong += 1;
   }
+  expect(wrong).toBe(0);
   expect(Math.abs(hits - 30_000)).toBeLessThan(600);
 });
 

@@ -1,3 +1,4 @@
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { COUNTER_MAX } from "./ids.ts";
@@ -70,7 +71,7 @@ test("holds what a map would hold, also far beyond 32 bits", () => {
         pair.check(size);
       }
     }),
-    { numRuns: 300 },
+    { numRuns: IS_FULL_RUN ? 300 : 50 },
   );
 });
 

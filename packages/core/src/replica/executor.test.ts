@@ -107,10 +107,10 @@ test("the commands of a request execute in order, once, and its reply is kept wi
     { client: b, timestamp: 1 },
   ]);
   expect(stage.executor.commands).toBe(3);
-  for (const of of [a, b]) {
-    const kept = stage.clients.reply(of, 1);
+  for (const client of [a, b]) {
+    const kept = stage.clients.reply(client, 1);
     expect(kept).toMatchObject({ seq: 1, entry: 2, count: 2 });
-    const proof = { type: "proven", client: of, aggregate: new Uint8Array(0), ...kept } as ProvenReply;
+    const proof = { type: "proven", client, aggregate: new Uint8Array(0), ...kept } as ProvenReply;
     expect(rootOfReply(proof, digestOf)).toBe(execution?.root);
   }
 });

@@ -53,7 +53,7 @@ test("a page from which a reply was forgotten is saved anew", () => {
 
 test("however many clients there are, what is kept of their replies has one bound", () => {
   const replies = new KeptReplies();
-  for (let number = 0; number < 2_000; number += 1) {
+  for (let number = 0; number < (3 * KEPT_BYTES_MAX) / 1_000_000; number += 1) {
     replies.add(client(number), reply(1, number, 1_000_000));
     while (replies.takeExcess() !== null);
     expect(replies.bytes).toBeLessThanOrEqual(KEPT_BYTES_MAX);

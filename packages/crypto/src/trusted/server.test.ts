@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Counter } from "@destiny/core/wire/statement";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { connectSigner } from "./client.ts";
 import { encodeHello } from "./protocol.ts";
 import type { CertifyOutcome, CertifyRequest } from "./request.ts";
@@ -35,6 +35,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
+  vi.restoreAllMocks();
   await server?.close();
   server = undefined;
   rmSync(directory, { recursive: true });
@@ -150,6 +151,9 @@ test("a socket that a dead signer left is replaced; a living signer's, a file, a
   expect(existsSync(stale)).toBe(true);
   await listen();
   const again = (at: string) => SignerServer.listen(at, signer, () => {});
+  // A signer waits 15 s for its predecessor to end. This clock advances by half a second at each reading.
+  let now = performance.now();
+  vi.spyOn(performance, "now").mockImplementation(() => (now += 500));
   await expect(again(path)).rejects.toThrow(/already listening/);
 
   writeFileSync(join(directory, "file"), "");

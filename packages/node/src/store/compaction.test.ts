@@ -24,7 +24,7 @@ let dir: string;
 beforeEach(() => {
   parent = mkdtempSync(join(tmpdir(), "compaction-"));
   dir = join(parent, "store");
-  // Unit tests share loaded modules, so `vi.mock` would not reach a store that an earlier file has imported.
+  // Node loads the modules of unit tests itself, so `vi.mock` is not available.
   fs.renameSync = (from, to) => {
     hooks.beforeRename();
     renameSync(from, to);

@@ -1,18 +1,18 @@
-import { fdatasync, mkdtempSync, rmSync } from "node:fs";
+import fs, { mkdtempSync, rmSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
-vi.mock("node:fs", async (original) => {
-  const fs = await original<typeof import("node:fs")>();
-  return { ...fs, fdatasync: vi.fn(fs.fdatasync) };
-});
-
-// Loaded anew: another test's module has the functions that are not replaced.
-vi.resetModules();
-const { SealedDatabase } = await import("./sealed-database.ts");
-// Later test files must not get the modules that hold the replaced functions.
-afterAll(() => void vi.resetModules());
+// The module keeps the function that it finds when it loads. The query makes Node load a copy that no other test gets.
+const COPY = "./sealed-database.ts?counted";
+const original = fs.fdatasync;
+const fdatasync = vi.fn(original);
+Object.assign(fs, { fdatasync });
+syncBuiltinESMExports();
+const { SealedDatabase }: typeof import("./sealed-database.ts") = await import(COPY);
+fs.fdatasync = original;
+syncBuiltinESMExports();
 
 const GIB = 2 ** 30;
 const platform = process.platform;
@@ -29,12 +29,12 @@ afterEach(() => {
 
 /** Flushes beside LMDB's own for two commits on this platform. */
 async function flushesOn(name: NodeJS.Platform): Promise<number> {
-  vi.mocked(fdatasync).mockClear();
+  fdatasync.mockClear();
   Object.defineProperty(process, "platform", { value: name });
   const database = new SealedDatabase(join(dir, "data.mdb"), { mapBytes: GIB });
   for (const value of [1, 2]) await database.commit([{ key: Buffer.of(1), value: Uint8Array.of(value) }]);
   await database.close();
-  return vi.mocked(fdatasync).mock.calls.length;
+  return fdatasync.mock.calls.length;
 }
 
 test("on macOS each commit is flushed out of the disk's cache, which LMDB does not do there", async () => {

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataFile } from "./data-file.ts";
@@ -25,7 +26,7 @@ type Change = { readonly key: number; readonly bytes: number | null };
 
 test("whatever is put, replaced and removed, in one group or in many, the file is never called damaged", async () => {
   const groups = fc.array(group, { minLength: 1, maxLength: 25 });
-  await fc.assert(fc.asyncProperty(groups, play), { seed: 1, numRuns: 60 });
+  await fc.assert(fc.asyncProperty(groups, play), { seed: 1, numRuns: IS_FULL_RUN ? 60 : 15 });
 });
 
 async function play(groups: readonly (readonly Change[])[]): Promise<void> {

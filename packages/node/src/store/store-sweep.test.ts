@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { Random } from "@destiny/core/kernel/random";
 import { DamageSubject } from "@destiny/testkit/node/damage-subject";
+import { IS_FULL_RUN, sampleOf } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 const PAGE_BYTES = 4_096;
@@ -11,6 +12,8 @@ const PAGE_HEADER_BYTES = 24;
 /** By day, of what lies between. */
 const STRIDE = 64;
 const CUT_STRIDE = 61;
+/** A normal run damages one in so many of these places. */
+const SAMPLE_STRIDE = IS_FULL_RUN ? 1 : 5;
 /** Every opening leaves some memory behind in LMDB's binding: a process bears so many. */
 const OPENINGS_MAX = 4_000;
 const NIGHTLY = process.env["DESTINY_NIGHTLY"] !== undefined;
@@ -70,10 +73,11 @@ test(
   async () => {
     const random = new Random(7);
     const verdicts = { refused: 0, unharmed: 0 };
-    for (const offset of offsets()) verdicts[await subject.flip(offset, random.below(8))] += 1;
+    for (const offset of sampleOf(offsets(), SAMPLE_STRIDE))
+      verdicts[await subject.flip(offset, random.below(8))] += 1;
     process.stdout.write(`flips: ${JSON.stringify(verdicts)} in ${subject.used} bytes\n`);
-    expect(verdicts.refused).toBeGreaterThan(700);
-    expect(verdicts.unharmed).toBeGreaterThan(100);
+    expect(verdicts.refused).toBeGreaterThan(700 / SAMPLE_STRIDE);
+    expect(verdicts.unharmed).toBeGreaterThan(100 / SAMPLE_STRIDE);
   },
   DAY_MILLIS,
 );
@@ -85,7 +89,7 @@ test(
       return [-1, 0, 1].map((byte) => page * PAGE_BYTES + byte);
     });
     const strided = [...Array(Math.floor(subject.used / CUT_STRIDE)).keys()].map((at) => at * CUT_STRIDE);
-    for (const length of [...nextToPages, ...strided]) {
+    for (const length of [...nextToPages, ...sampleOf(strided, SAMPLE_STRIDE)]) {
       if (length >= 0)
         expect(await subject.cut(length), `${length} of ${subject.used} bytes`).toBe("refused");
     }

@@ -6,6 +6,7 @@ import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
 import { Request } from "@destiny/core/wire/request";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { Links } from "../network/links.ts";
 import { openWan } from "../network/wan.ts";
@@ -71,10 +72,12 @@ function serviceOf(execute: (command: number) => void): Service {
   };
 }
 
+const MANY = IS_FULL_RUN ? 49 : 19;
+
 test.each(["dqpbft", "dqhybster"])(
-  "%s of 49: votes counted for their receivers lead to the same commits, at the same microsecond",
+  `%s of ${MANY}: votes counted for their receivers lead to the same commits, at the same microsecond`,
   (name) => {
-    const [exact, aggregated] = [play(name, 49, false), play(name, 49, true)];
+    const [exact, aggregated] = [play(name, MANY, false), play(name, MANY, true)];
     expect(exact.log[0]?.length).toBe(60);
     expect(aggregated.log).toEqual(exact.log);
   },

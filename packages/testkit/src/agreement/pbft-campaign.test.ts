@@ -5,6 +5,7 @@ import { MessageKind, type Vote } from "@destiny/core/wire/messages";
 import type { PbftNewView } from "@destiny/core/wire/pbft";
 import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
+import { IS_FULL_RUN } from "../test-scope.ts";
 import { runAgreementCampaign } from "./agreement-campaign.ts";
 import type { AgreementCluster } from "./agreement-cluster.ts";
 
@@ -57,7 +58,7 @@ function expectKept(cluster: AgreementCluster, quorum: number): number {
   return newViews.length;
 }
 
-const SEEDS = 6;
+const SEEDS = IS_FULL_RUN ? 6 : 2;
 const cases = ([4, 5, 7] as const).flatMap((n) =>
   (["mac", "signature"] as const).map((how) => [n, how] as const),
 );

@@ -6,6 +6,7 @@ import type { PbftNewView } from "@destiny/core/wire/pbft";
 import { Reader } from "@destiny/core/wire/reader";
 import type { SbftShare } from "@destiny/core/wire/sbft";
 import { expect, test } from "vitest";
+import { IS_FULL_RUN } from "../test-scope.ts";
 import { runAgreementCampaign } from "./agreement-campaign.ts";
 import type { AgreementCluster } from "./agreement-cluster.ts";
 
@@ -54,7 +55,7 @@ function expectKept(cluster: AgreementCluster): number {
   return newViews.length;
 }
 
-const SEEDS = 6;
+const SEEDS = IS_FULL_RUN ? 6 : 2;
 
 test.each([
   [4, 0],

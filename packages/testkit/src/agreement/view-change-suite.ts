@@ -3,6 +3,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId, View } from "@destiny/core/kernel/ids";
 import type { MessageKind } from "@destiny/core/wire/messages";
 import { expect } from "vitest";
+import { sampleOf } from "../test-scope.ts";
 import type { AgreementCluster } from "./agreement-cluster.ts";
 import { AgreementStage, texts } from "./agreement-stage.ts";
 
@@ -329,7 +330,9 @@ export function viewChangeSuite(
       ...Array.from({ length: 14 }, (_, i) => 10_030 + 50 * i),
       ...Array.from({ length: 10 }, (_, i) => 20_030 + 50 * i),
     ];
-    for (const moment of moments) {
+    // Destiny and DQPBFT are built on these two protocols.
+    const isWhole = ["linear-hybster", "pbft"].includes(protocol.name) && cluster.n === sizes[0];
+    for (const moment of sampleOf(moments, isWhole ? 1 : 8)) {
       for (const victims of [[0], [1], [2], cluster.replicas]) {
         const run = open(cluster.n, moment);
         run.propose(...texts(2));

@@ -1,4 +1,4 @@
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Parameters } from "@destiny/core/parameters";
@@ -362,7 +362,7 @@ test("a source that repeats itself without end, or sends what nobody asked for, 
 });
 
 /** With one instance and with many, with trusted counters and without: more protocols would take the same ways. */
-const DIFFERENT = CATALOGUE.filter(({ name }) => ["destiny", "single-pbft", "rcc"].includes(name));
+const DIFFERENT = TESTED_PROTOCOLS.filter(({ name }) => ["destiny", "single-pbft", "rcc"].includes(name));
 
 test.each(DIFFERENT)("$name: a source that vanishes when almost all has come is replaced", (protocol) => {
   const [name, n] = [protocol.name, smallest(protocol)];
