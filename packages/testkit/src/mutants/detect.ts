@@ -1,27 +1,35 @@
 import { editsOf, type PlantedBug } from "./planted-bug.ts";
 import type { PlayedSeed } from "./play-seeds.ts";
-import { playSeeds, runUnitTest } from "./run-patched.ts";
+import { runSeeds } from "./run-seeds.ts";
+import type { TestRunner } from "./test-runner.ts";
+import { assertHealthy, failureIn, type TestRun } from "./verdict.ts";
 
 /** What came of looking for a bug. */
 export interface Finding {
   readonly bug: PlantedBug;
   /** What noticed it, in a few words; null if nothing did. */
   readonly noticed: string | null;
-  /** Seeds that it took, the last one included; null if a unit test was to notice it. */
-  readonly seeds: number | null;
+  /** The seed that noticed it, or the last one tried; null if a unit test was to notice it. */
+  readonly seed: number | null;
   readonly seconds: number;
 }
 
 export interface DetectOptions {
+  readonly runner: TestRunner;
+  /** All bugs of this run: the healthy sources run the tests of one file together. */
+  readonly bugs: readonly PlantedBug[];
   readonly seedsMax: number;
+  /** The seed that noticed the bug last time, which is tried first. */
+  readonly recordedSeed: number | undefined;
   /** Told of every seed that was played with the bug. */
   readonly played: (played: PlayedSeed) => void;
   /** Told of a seed that the healthy product does not pass either. */
   readonly sick: (seed: number) => void;
 }
 
-/** What noticed something in the healthy sources, by what was run: a test or a seed serves several bugs. */
-const controls = new Map<string, Promise<string | null>>();
+/** Runs of the healthy sources: a test file or a seed serves several bugs. */
+const healthyFiles = new Map<string, Promise<TestRun>>();
+const healthySeeds = new Map<string, Promise<PlayedSeed>>();
 
 /**
  * Plants the bug in a process of its own, and looks whether what has to notice it does. The same run of the healthy sources
@@ -29,37 +37,53 @@ const controls = new Map<string, Promise<string | null>>();
  */
 export async function detect(bug: PlantedBug, options: DetectOptions): Promise<Finding> {
   const begin = performance.now();
-  const found = bug.test === undefined ? await simulate(bug, options) : await runTest(bug, bug.test);
+  const found = await (bug.test === undefined ? simulate(bug, options) : runTest(bug, bug.test, options));
   return { bug, ...found, seconds: (performance.now() - begin) / 1000 };
 }
 
-type Found = Pick<Finding, "noticed" | "seeds">;
+type Found = Pick<Finding, "noticed" | "seed">;
 
-async function simulate(bug: PlantedBug, { seedsMax, played, sick }: DetectOptions): Promise<Found> {
-  for (let first = 1; first <= seedsMax; ) {
-    const { seed, noticed } = await playSeeds(editsOf(bug), bug, { first, last: seedsMax }, played);
+async function simulate(bug: PlantedBug, options: DetectOptions): Promise<Found> {
+  const { seedsMax, recordedSeed = 1 } = options;
+  const isWorthTrying = recordedSeed > 1 && recordedSeed <= seedsMax;
+  const again = isWorthTrying ? await search(bug, recordedSeed, recordedSeed, options) : null;
+  return again ?? (await search(bug, 1, seedsMax, options)) ?? { noticed: null, seed: seedsMax };
+}
+
+/** The first seed of a range that fails with the bug and passes without it. */
+async function search(
+  bug: PlantedBug,
+  from: number,
+  last: number,
+  options: DetectOptions,
+): Promise<Found | null> {
+  for (let first = from; first <= last; ) {
+    const { seed, noticed } = await runSeeds(editsOf(bug), bug, { first, last }, options.played);
     if (noticed === null) break;
-    const seeds = { first: seed, last: seed };
-    const healthy = await control([bug.protocol, bug.replicas, seed], async () => {
-      return (await playSeeds([], bug, seeds)).noticed;
-    });
-    if (healthy === null) return { noticed, seeds: seed };
-    sick(seed);
+    const key = `${bug.protocol} ${bug.replicas} ${seed}`;
+    const healthy = await shared(healthySeeds, key, () => runSeeds([], bug, { first: seed, last: seed }));
+    if (healthy.noticed === null) return { noticed, seed };
+    options.sick(seed);
     first = seed + 1;
   }
-  return { noticed: null, seeds: seedsMax };
+  return null;
 }
 
-async function runTest(bug: PlantedBug, test: NonNullable<PlantedBug["test"]>): Promise<Found> {
-  const noticed = await runUnitTest(editsOf(bug), test);
-  const healthy = noticed === null ? null : await control(test, () => runUnitTest([], test));
-  if (healthy !== null) throw new Error(`the healthy sources fail too: ${healthy}`);
-  return { noticed, seeds: null };
+async function runTest(
+  bug: PlantedBug,
+  [file, name]: NonNullable<PlantedBug["test"]>,
+  { runner, bugs }: DetectOptions,
+): Promise<Found> {
+  const noticed = failureIn(await runner.run(editsOf(bug), file, [name]));
+  if (noticed !== null) {
+    const names = bugs.flatMap(({ test }) => (test?.[0] === file ? [test[1]] : []));
+    assertHealthy(await shared(healthyFiles, file, () => runner.run([], file, names)), name);
+  }
+  return { noticed, seed: null };
 }
 
-function control(what: readonly unknown[], run: () => Promise<string | null>): Promise<string | null> {
-  const key = JSON.stringify(what);
-  const known = controls.get(key) ?? run();
-  controls.set(key, known);
+function shared<T>(runs: Map<string, Promise<T>>, key: string, run: () => Promise<T>): Promise<T> {
+  const known = runs.get(key) ?? run();
+  runs.set(key, known);
   return known;
 }

@@ -1,30 +1,35 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { cpus } from "node:os";
-import { dirname, resolve } from "node:path";
+import { availableParallelism } from "node:os";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PLANTED_BUGS } from "./catalogue.ts";
-import { detect, type Finding } from "./detect.ts";
+import { detect } from "./detect.ts";
+import { describeFinding, FindingsPage } from "./findings-page.ts";
+import { misfitOf } from "./fit.ts";
+import { ROOT } from "./patch.ts";
 import type { PlantedBug } from "./planted-bug.ts";
-import { ROOT } from "./run-patched.ts";
+import type { PlayedSeed } from "./play-seeds.ts";
+import { TestRunner } from "./test-runner.ts";
 
-const USAGE = `npm run mutants -- [--only ID[,ID...]] [--by WHAT] [--seeds N] [--jobs N] [--simulate] [--write FILE [--new]]
+const USAGE = `npm run mutants -- [--fit] [--only ID[,ID...]] [--by WHAT] [--seeds N] [--jobs N] [--simulate] [--write FILE [--new]]
 
-Plants one bug after the other into the sources, each in a process of its own, and looks whether it is noticed.
+Checks that the bugs fit the sources. Then plants one after the other, each in a process of its own, and looks whether it is noticed.
+  --fit       only check that the bugs fit the sources
   --only      these bugs, or those whose id begins so
   --by        those that this has to notice: simulation or test
   --seeds     random simulations at most, 2000 if absent
   --jobs      bugs looked for at the same time
   --simulate  by the random simulation, also those bugs that a test is for
-  --write     a page with the table, as Markdown; bugs that are not looked for keep the rows that they have there
-  --new       bugs alone that have no row there
+  --write     a page with the table, as Markdown, written after each bug; bugs that are not looked for keep their rows
+  --new       only bugs that the page does not list as noticed: this continues an interrupted run
 `;
 
 const { values } = parseArgs({
   options: {
+    fit: { type: "boolean", default: false },
     only: { type: "string" },
     by: { type: "string" },
     seeds: { type: "string", default: "2000" },
-    jobs: { type: "string", default: `${cpus().length}` },
+    jobs: { type: "string", default: `${availableParallelism()}` },
     simulate: { type: "boolean", default: false },
     write: { type: "string" },
     new: { type: "boolean", default: false },
@@ -32,93 +37,76 @@ const { values } = parseArgs({
   },
 });
 
-function chosen(known: ReadonlyMap<string, string>): PlantedBug[] {
+const recorded = new FindingsPage(`${ROOT}packages/testkit/src/mutants/findings.md`);
+const page = values.write === undefined ? null : new FindingsPage(resolve(ROOT, values.write));
+
+function chosen(): PlantedBug[] {
   const prefixes = values.only?.split(",");
   const bugs = PLANTED_BUGS.filter(({ id, test }) => {
-    if (values.new && known.has(id)) return false;
+    if (values.new && page?.isNoticed(id)) return false;
     const by = test === undefined ? "simulation" : "test";
     return (prefixes?.some((prefix) => id.startsWith(prefix)) ?? true) && (values.by ?? by) === by;
   });
   return values.simulate ? bugs.map(({ test: _, ...bug }) => bug) : bugs;
 }
 
-/** Looks for one bug after the other. One that cannot even be planted has no finding. */
-async function work(queue: PlantedBug[], findings: Finding[]): Promise<void> {
-  for (let bug = queue.shift(); bug !== undefined; bug = queue.shift()) {
-    const { id, protocol, replicas } = bug;
-    const played = ({ seed, noticed }: { seed: number; noticed: string | null }): void => {
-      if (noticed === null && seed % 100 === 0) process.stderr.write(`  ${id}: nothing in ${seed} seeds\n`);
-    };
-    const sick = (seed: number): void => {
-      process.exitCode = 2;
-      process.stderr.write(`  ${protocol}, n = ${replicas}, seed ${seed}: fails without the bug too\n`);
-    };
-    try {
-      const finding = await detect(bug, { seedsMax: Number(values.seeds), played, sick });
-      findings.push(finding);
-      process.stdout.write(`${describe(finding)}\n`);
-    } catch (error) {
-      process.exitCode = 2;
-      process.stdout.write(`? ${id}: ${error instanceof Error ? error.message : String(error)}\n`);
-    }
+/** Names the bugs that do not fit the sources, and says whether all fit. */
+function checkFit(bugs: readonly PlantedBug[]): boolean {
+  const misfits = bugs.flatMap((bug) => {
+    const reason = misfitOf(bug, ROOT);
+    return reason === null ? [] : [`? ${bug.id}: ${reason}\n`];
+  });
+  process.stdout.write(
+    `${misfits.join("")}${bugs.length - misfits.length} of ${bugs.length} fit the sources\n`,
+  );
+  return misfits.length === 0;
+}
+
+/** Looks for one bug, and says whether it was noticed. A bug whose run is inconclusive has no finding. */
+async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: TestRunner): Promise<boolean> {
+  const { id, protocol, replicas } = bug;
+  const played = ({ seed, noticed }: PlayedSeed): void => {
+    if (noticed === null && seed % 100 === 0) process.stderr.write(`  ${id}: nothing up to seed ${seed}\n`);
+  };
+  const sick = (seed: number): void => {
+    process.exitCode = 2;
+    process.stderr.write(`  ${protocol}, n = ${replicas}, seed ${seed}: fails without the bug too\n`);
+  };
+  try {
+    const seeds = { seedsMax: Number(values.seeds), recordedSeed: page?.seedOf(id) ?? recorded.seedOf(id) };
+    const finding = await detect(bug, { runner, bugs, ...seeds, played, sick });
+    page?.record(finding);
+    process.stdout.write(`${describeFinding(finding)}\n`);
+    if (finding.noticed === null) process.exitCode ??= 1;
+    return finding.noticed !== null;
+  } catch (error) {
+    process.exitCode = 2;
+    page?.forget(id);
+    process.stdout.write(`? ${id}: ${error instanceof Error ? error.message : String(error)}\n`);
+    return false;
   }
 }
 
 async function main(): Promise<void> {
   if (values.help) return void process.stdout.write(USAGE);
-  const file = values.write === undefined ? null : resolve(ROOT, values.write);
-  const rows = rowsOf(file);
-  const queue = chosen(rows);
-  const order = queue.map(({ id }) => id);
-  const findings: Finding[] = [];
-  await Promise.all(Array.from({ length: Number(values.jobs) }, () => work(queue, findings)));
-  findings.sort((a, b) => order.indexOf(a.bug.id) - order.indexOf(b.bug.id));
-  const missed = findings.filter(({ noticed }) => noticed === null);
-  process.stdout.write(`${findings.length - missed.length} of ${order.length} noticed\n`);
-  if (missed.length > 0) process.exitCode = 1;
-  if (file === null) return;
-  for (const finding of findings) rows.set(finding.bug.id, describeInRow(finding));
-  const known = PLANTED_BUGS.map(({ id }) => rows.get(id)).filter((row) => row !== undefined);
-  mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `${[TITLE, ...known].join("\n")}\n`);
-}
+  const bugs = chosen();
+  if (!checkFit(bugs)) process.exitCode = 2;
+  if (values.fit || process.exitCode === 2) return;
 
-/** One line for people. */
-function describe({ bug, noticed, seeds, seconds }: Finding): string {
-  const mark = noticed === null ? "- MISSED" : "+";
-  const after = seeds === null ? detectorOf(bug) : `${seeds} seeds`;
-  return `${mark} ${bug.id}: ${bug.title} | ${after}, ${seconds.toFixed(1)} s | ${shorten(noticed ?? "nothing noticed it")}`;
-}
-
-const TITLE = `# Planted bugs: how each was last noticed
-
-Written by \`npm run mutants -- --write packages/testkit/src/mutants/findings.md\`, not by hand. [How it works](../../../../docs/reliability.md#planted-bugs).
-
-| Bug | What the product then does | Source | Run | Caught by | Seeds | Seconds | How it showed |
-| --- | --- | --- | --- | --- | ---: | ---: | --- |`;
-
-/** What a page says of each bug, by its id. */
-function rowsOf(file: string | null): Map<string, string> {
-  if (file === null || !existsSync(file)) return new Map();
-  const rows = readFileSync(file, "utf8").matchAll(/^\| `([^`]+)` .*$/gm);
-  return new Map(Array.from(rows, ([row, id]) => [id as string, row]));
-}
-
-function describeInRow({ bug, noticed, seeds, seconds }: Finding): string {
-  const { id, title, source, protocol, replicas } = bug;
-  const how = noticed === null ? "**not caught**" : shorten(noticed);
-  const run = [`${protocol}, ${replicas}`, detectorOf(bug), seeds ?? "-", seconds.toFixed(1), how];
-  const cells = [`\`${id}\``, title, source, ...run];
-  return `| ${cells.map((cell) => `${cell}`.replaceAll("|", "\\|").replaceAll("\n", " ")).join(" | ")} |`;
-}
-
-function detectorOf({ test }: PlantedBug): string {
-  return test === undefined ? "simulation" : `test "${test[1]}"`;
-}
-
-function shorten(text: string): string {
-  const line = text.split("\n")[0] ?? "";
-  return line.length > 110 ? `${line.slice(0, 107)}...` : line;
+  const queue = [...bugs];
+  const runners = Array.from({ length: Number(values.jobs) }, () => new TestRunner());
+  // The runners have process groups of their own, which Ctrl-C does not reach.
+  for (const runner of runners) process.on("exit", () => runner.close());
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(2));
+  let noticed = 0;
+  const work = async (runner: TestRunner): Promise<void> => {
+    for (let bug = queue.shift(); bug !== undefined; bug = queue.shift()) {
+      if (await lookFor(bug, bugs, runner)) noticed += 1;
+    }
+    runner.close();
+  };
+  await Promise.all(runners.map(work));
+  process.stdout.write(`${noticed} of ${bugs.length} noticed\n`);
 }
 
 await main();
