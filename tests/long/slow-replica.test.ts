@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KeyValueClient } from "@destiny/client/key-value-client";
+import { isTested } from "@destiny/testkit/test-scope";
 import { expect, onTestFinished, test } from "vitest";
 import { DelayingProxy } from "../support/delaying-proxy.ts";
 import { Load } from "../support/load.ts";
@@ -19,9 +20,14 @@ async function putsPerSecond(load: Load): Promise<number> {
   return ((load.acknowledged.size - before) * 1_000) / (performance.now() - start);
 }
 
-test.each([["destiny", 5]])(
-  "%s: a slow O-primary is replaced, and then does not delay the clients of other replicas",
-  async (protocol, replicas) => {
+const CLUSTERS = [
+  { protocol: "destiny", replicas: 5 },
+  { protocol: "dqsbft", replicas: 4 },
+];
+
+test.each(CLUSTERS.filter(({ protocol }) => isTested(protocol)))(
+  "$protocol: a slow O-primary is replaced, and then does not delay the clients of other replicas",
+  async ({ protocol, replicas }) => {
     const cluster = await TestCluster.make({ protocol, replicas, parameters: PARAMETERS });
     const proxy = await DelayingProxy.before(cluster, SLOW);
     onTestFinished(() => cluster.close().finally(() => proxy.close()));

@@ -26,7 +26,7 @@ describe("single-sbft", () => {
     expect(cluster.executed(0)).toEqual(during);
     expect(cluster.count(SbftFast)).toBe(0);
     expect(cluster.count(SbftSlow)).toBeGreaterThanOrEqual(3 * during.length);
-    // Nobody left the view, and by the end hardly anybody waits for who does not come.
+    // Nobody left the view, and by the end no collector waits for the silent replica.
     for (const replica of [0, 1, 2]) {
       expect(
         cluster
@@ -35,8 +35,7 @@ describe("single-sbft", () => {
           .instances.map(({ view }) => view),
       ).toEqual([0]);
     }
-    const median = (of: readonly number[]): number => [...of].sort((a, b) => a - b)[of.length >> 1] ?? 0;
-    expect(median(waits.slice(-8))).toBeLessThan(median(waits.slice(0, 8)));
+    expect(Math.max(...waits.slice(-8))).toBeLessThan(waits[0] ?? 0);
 
     cluster.release();
     cluster.sent.length = 0;

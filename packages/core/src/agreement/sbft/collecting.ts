@@ -51,10 +51,11 @@ export class Collecting {
     if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
     // A repeated share means that the sender has not learned the decision.
     if (counted === "known") return this.#answer(from, slot);
-    this.#noticeLateness(from, slot, slot.collection);
+    this.#noticeLateness(from, slot);
     if (slot.proof !== null || message.view < this.#instance.view) return;
     this.#compare(from, slot, message);
     this.#noticeExistence(slot, slot.collection);
+    this.#addOwnShare(slot, slot.collection);
     this.collect(slot);
   }
 
@@ -76,12 +77,18 @@ export class Collecting {
    * Updates whether a share's sender is late. The primary is exempt: its share travels with its proposal, so
    * it is in time however slow the primary is.
    */
-  #noticeLateness(from: ReplicaId, { proof }: Slot, { afterManyMisses }: Collection): void {
+  #noticeLateness(from: ReplicaId, { proof }: Slot): void {
     const instance = this.#instance;
     if (from === instance.self || from === instance.primaryOf(instance.view)) return;
 
     if (proof === null) this.#patience.late.delete(from);
-    else if (afterManyMisses) this.#patience.late.add(from);
+    else if (proof.kind === MessageKind.SbftSlow) this.#patience.late.add(from);
+  }
+
+  /** A primary that gets shares counts its own too. It may not know yet that the slot's collector is late. */
+  #addOwnShare({ vote }: Slot, { shares }: Collection): void {
+    const { isPrimary, self, view } = this.#instance;
+    if (isPrimary && vote?.view === view) shares.add(self, vote);
   }
 
   /**
@@ -123,8 +130,7 @@ export class Collecting {
   }
 
   /** A slot was decided, here or by another collector. */
-  onDecided({ prepared, collection }: Slot, { kind, view }: Certificate): void {
-    if (collection !== null) collection.afterManyMisses = this.#patience.mostlyMisses;
+  onDecided({ prepared }: Slot, { kind, view }: Certificate): void {
     if (kind !== MessageKind.SbftFast) return this.#patience.missed();
     // A late replica is in time for its own proposals, which says nothing about other slots.
     if (this.#patience.late.has(this.#instance.primaryOf(view))) return;
@@ -229,7 +235,7 @@ export class Collecting {
     const { view } = this.#instance;
     if (collection.hurriedView === view) return true;
     if (collection.waitingView === view) return false;
-    if (!this.#patience.waits()) {
+    if (this.#needsLateReplica(collection) || !this.#patience.waits()) {
       collection.hurriedView = view;
       return true;
     }
@@ -237,6 +243,14 @@ export class Collecting {
     this.#waiting.set(slot.seq, 0);
     this.#time();
     return false;
+  }
+
+  /** Whether the fast path needs the share of a late replica. Such a share is not worth a wait. */
+  #needsLateReplica({ shares }: Collection): boolean {
+    const { n, fastQuorum } = this.#instance.context.faults;
+    let missing = 0;
+    for (const replica of this.#patience.late) if (!shares.has(replica)) missing += 1;
+    return n - missing < fastQuorum;
   }
 
   #combinePrepare(slot: Slot, collection: Collection, subject: SlotDigest): void {

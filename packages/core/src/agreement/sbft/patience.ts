@@ -12,8 +12,9 @@ const LONG_WAITS_PER_TRIAL = 12;
 
 /**
  * Decides whether, and how long, a collector with a quorum of shares waits for the fast path (sbft.md 4,
- * 10.9). It counts slots and ticks and reads no clock. One slow replica delays eight slots and then one slot
- * in eight, until a slot is decided on the fast path again. Slots of other collectors adjust the wait too, in
+ * 10.9). It counts slots and ticks and reads no clock. No slot waits for a replica that is known to be
+ * late. Any other cause delays eight slots and then one slot in eight, until a slot is decided on the fast
+ * path again. Slots of other collectors adjust the wait too, in
  * both directions: among hundreds of collectors, each collects too rarely to adapt by itself. All instances
  * of one replica share one `Patience` ({@link patienceOf}).
  */
@@ -21,8 +22,6 @@ export class Patience {
   /** Peers that were overdue as collectors or whose share arrived after the whole slow path, until a share of theirs is in time. */
   readonly late: Set<ReplicaId> = new Set();
   #misses = 0;
-  /** Recent misses less recent hits. */
-  #surplus = 0;
   #asked = 0;
   #ticks = 1;
   #longWaits = 0;
@@ -32,11 +31,6 @@ export class Patience {
     if (this.#misses < MISSES_MAX) return true;
     this.#asked = (this.#asked + 1) % MISSES_MAX;
     return this.#asked === 0;
-  }
-
-  /** Whether most recent slots have missed the fast path. Not all need to: a slow collector has every share of its slots. */
-  get mostlyMisses(): boolean {
-    return this.#surplus >= MISSES_MAX;
   }
 
   /**
@@ -55,7 +49,6 @@ export class Patience {
 
   /** Records that a slot was decided on the fast path. */
   hit(): void {
-    this.#surplus = Math.max(0, this.#surplus - 1);
     this.#misses = 0;
     this.#asked = 0;
   }
@@ -67,7 +60,6 @@ export class Patience {
 
   /** A slot was decided by the slow path. */
   missed(): void {
-    this.#surplus = Math.min(2 * MISSES_MAX, this.#surplus + 1);
     this.#misses = Math.min(MISSES_MAX, this.#misses + 1);
     this.#ticks = Math.max(1, this.#ticks / 2);
   }

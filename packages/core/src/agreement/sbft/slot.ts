@@ -9,8 +9,6 @@ type Product = "fast" | "prepare" | "commit";
 
 /** A collector's state for one sequence number. */
 export class Collection {
-  /** Whether the slot was decided when most recent slots had missed the fast path. */
-  afterManyMisses = false;
   /** Ticks for which the fast path has lacked exactly one share. */
   ticksForLastShare = 0;
   readonly shares: Votes<SbftShare> = new Votes();

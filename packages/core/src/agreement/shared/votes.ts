@@ -49,6 +49,11 @@ export class Votes<Vote extends Ballot> {
     return this.#size;
   }
 
+  /** Whether a vote of this sender is counted, in any view. */
+  has(sender: ReplicaId): boolean {
+    return this.#tallyOf(sender) !== null;
+  }
+
   /** Adds a vote. A sender's first vote in a view stands, until a vote of a later view replaces it. */
   add(from: ReplicaId, vote: Vote): Counted {
     const first = this.#first;
