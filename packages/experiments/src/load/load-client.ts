@@ -1,3 +1,4 @@
+import type { Comparison } from "@destiny/client/coordinator-choice";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
@@ -32,6 +33,8 @@ export interface LoadClientOptions {
   readonly patience: Micros;
   /** Whether it may ask for another coordinator. */
   readonly mayLeave: boolean;
+  /** The real client's rule for leaving a slow coordinator; null if this client stays with one. */
+  readonly comparison: Comparison | null;
   readonly listener: ClientListener;
   /** Where it works; takes no time if null. */
   readonly clientProcessor: ClientProcessor | null;
@@ -90,6 +93,7 @@ export class LoadClient implements Party {
     request.replies += 1;
     if (reply.type === "plain" && request.replies < this.#options.faults.oneCorrect) return;
     this.#underWay.delete(reply.timestamp);
+    this.#compareCoordinators(request);
     const due = this.#waiting.shift();
     if (due !== undefined) this.#send(due);
     const { clientProcessor, world, listener } = this.#options;
@@ -142,16 +146,30 @@ export class LoadClient implements Party {
       request.attempts += 1;
       request.sent = now;
     }
-    if (mayLeave && late.some(({ attempts }) => attempts > ATTEMPTS_BEFORE_LEAVING)) this.#leave();
+    if (mayLeave && late.some(({ attempts }) => attempts > ATTEMPTS_BEFORE_LEAVING))
+      this.#moveTo((this.#target + 1) % faults.n);
     for (const { request } of late) for (let to = 0; to < faults.n; to += 1) this.#ask(to, request);
     if (this.#underWay.size > 0) this.#watch();
   }
 
-  /** Asks for the next coordinator (DQBFT 3.2.6). */
-  #leave(): void {
+  /** Times an answered request, and moves to the coordinator that the comparison advises. */
+  #compareCoordinators({ sent }: UnderWay): void {
+    const { comparison, world, faults } = this.#options;
+    if (comparison === null) return;
+    const advice = comparison.answered(this.#target, sent, world.engine.now);
+    if (advice === null) return;
+    if (advice !== "another") return this.#moveTo(advice);
+    const next = ((comparison.tried ?? this.#target) + 1) % faults.n;
+    const other = next === this.#target ? (next + 1) % faults.n : next;
+    comparison.try(other);
+    this.#moveTo(other);
+  }
+
+  /** Asks for another coordinator (DQBFT 3.2.6). */
+  #moveTo(coordinator: ReplicaId): void {
     const { n } = this.#options.faults;
     this.#nonce += 1;
-    this.#target = (this.#target + 1) % n;
+    this.#target = coordinator;
     const reassignment = {
       client: this.key,
       coordinator: this.#target,

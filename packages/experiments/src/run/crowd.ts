@@ -1,3 +1,4 @@
+import { Comparison } from "@destiny/client/coordinator-choice";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { RegionLoad } from "../load/load.ts";
@@ -68,6 +69,9 @@ function populate(scene: CrowdScene, region: number): Population {
   const targets = targetsOf(region, wan, candidatesOf(scene));
   const closed = load.type === "closed";
   const count = closed ? share(load.clientsPerRegion, region) : targets.length * OPEN_CLIENTS_PER_REPLICA;
+  // The authors' clients never leave a coordinator that answers. Only the clients of a lagging replica compare
+  // coordinators, so that all others behave as in a run without the lag.
+  const lagging = scenario.events.flatMap((event) => (event.type === "lag" ? event.replicas : []));
   let next: (client: LoadClient) => void = () => undefined;
   const listener = {
     answered: (client: LoadClient, due: number) => {
@@ -91,6 +95,7 @@ function populate(scene: CrowdScene, region: number): Population {
       inFlight: closed ? cluster.parameters.pipeline : OPEN_IN_FLIGHT,
       patience: PATIENCE * cluster.parameters.suspicionDelay,
       mayLeave: cluster.mayLeave,
+      comparison: cluster.mayLeave && lagging.includes(target) ? new Comparison(index) : null,
       clientProcessor: cluster.clientProcessor,
     });
     cluster.links.placeClient(client.address, region);

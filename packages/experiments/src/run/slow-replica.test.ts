@@ -16,7 +16,8 @@ function throughput(protocol: string, events: readonly ScenarioEvent[], from = 3
     ...{ protocol, replicas: 7, seed: 1, wan: WAN, profile: "paper-2022", without: [], exact: false },
     ...{ batch: 200, bundle: 200, payloadBytes: 512, load: closedLoad(12, 1, WAN), events },
     ...{ warmUp: from, duration: from + 2 * SECOND, loadFrom: 0 },
-    parameters: { suspicionDelay: 4 * SECOND },
+    // With the usual 50 ms, so few clients fall into step with the O-primary, at a pace that depends on the seed.
+    parameters: { suspicionDelay: 4 * SECOND, orderBatchDelay: 5 * MILLISECOND },
   });
   expect(result.violations).toEqual([]);
   return result.throughput;
@@ -31,6 +32,10 @@ test("destiny: a slow coordinator does not slow the clients of other coordinator
   for (const events of [[lag(3, 100)], [lag(3, 1_000)], changing]) {
     expect(throughput("destiny", events)).toBeGreaterThan(least);
   }
+});
+
+test("destiny: the clients of a slow coordinator move to another coordinator", () => {
+  expect(throughput("destiny", [lag(3, 300)], 10 * SECOND)).toBeGreaterThan(0.95 * throughput("destiny", []));
 });
 
 test("destiny: an O-primary that is slow but causes no time-out is replaced", () => {
