@@ -1,7 +1,7 @@
 import { defineConfig } from "vitest/config";
 
-// Tests run from the sources: the "source" condition of every package's exports leads there.
-const conditions = ["source"];
+/** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
+const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { conditions: ["source"] } } };
 
 const IGNORED = ["**/node_modules/**", "**/dist/**"];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
@@ -26,9 +26,10 @@ const NATIVE_MODULES = {
   setupFiles: ["tools/typescript-sources.mjs"],
 };
 
+/** Tests of real processes use the built packages, as those processes do. */
+const OF_PROCESSES = { ...ONE_FILE_AT_A_TIME, server: { deps: { external: [/\/dist\//] } } };
+
 export default defineConfig({
-  resolve: { conditions },
-  ssr: { resolve: { conditions } },
   test: {
     exclude: IGNORED,
     globalSetup: "tools/temporary-folder.mjs",
@@ -38,6 +39,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        ...FROM_SOURCES,
         test: {
           name: "unit",
           include: ["packages/*/src/**/*.test.ts"],
@@ -58,7 +60,7 @@ export default defineConfig({
           name: "e2e",
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
           exclude: [...IGNORED, ...LONG, ...FULL],
-          ...ONE_FILE_AT_A_TIME,
+          ...OF_PROCESSES,
           // These tests mostly wait for one process or a timer.
           fileParallelism: true,
           maxWorkers: 2,
@@ -69,10 +71,11 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: "long", include: LONG, exclude: [...IGNORED, ...CAMPAIGNS], ...ONE_FILE_AT_A_TIME },
+        test: { name: "long", include: LONG, exclude: [...IGNORED, ...CAMPAIGNS], ...OF_PROCESSES },
       },
       {
         extends: true,
+        ...FROM_SOURCES,
         test: {
           name: "campaigns",
           include: CAMPAIGNS,
@@ -81,7 +84,7 @@ export default defineConfig({
           ...NATIVE_MODULES,
         },
       },
-      { extends: true, test: { name: "full", include: FULL, ...ONE_FILE_AT_A_TIME } },
+      { extends: true, test: { name: "full", include: FULL, ...OF_PROCESSES } },
     ],
   },
 });
