@@ -5,16 +5,22 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { EtcdClient } from "./etcd-client.ts";
 
 const MEMBERS = 3;
 const START_MILLIS = 60_000;
 const MISSING =
-  "etcd is not on the PATH. Install it (Debian: apt-get install etcd-server; others: https://etcd.io/docs/latest/install/).";
+  "etcd and h2load must be on the PATH. Debian: apt-get install etcd-server nghttp2-client; others: https://etcd.io and https://nghttp2.org";
 
-/** The version of the etcd on the PATH. Throws, with what to do, if there is none. */
+/** The part of a member's status that is used here. */
+interface Status {
+  readonly header: { readonly member_id: string; readonly revision: string };
+  readonly leader: string;
+}
+
+/** The version of the etcd on the PATH. Throws, with what to do, if etcd or its client is missing. */
 export function etcdVersion(): string {
   try {
+    execFileSync("h2load", ["--version"]);
     const [line = ""] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");
     return line.replace("etcd Version: ", "");
   } catch {
@@ -24,15 +30,14 @@ export function etcdVersion(): string {
 
 /** Three etcd members on this machine, with etcd's own defaults: every write is synced by a majority. */
 export class EtcdCluster {
-  readonly #folder: string;
+  readonly folder: string;
+  /** The URL at which the leader serves clients. */
+  leader = "";
   readonly #members: readonly ChildProcess[];
-  /** The leader's connection first. */
-  readonly clients: readonly EtcdClient[];
 
-  private constructor(folder: string, members: readonly ChildProcess[], clients: readonly EtcdClient[]) {
-    this.#folder = folder;
+  private constructor(folder: string, members: readonly ChildProcess[]) {
+    this.folder = folder;
     this.#members = members;
-    this.clients = clients;
   }
 
   get pids(): readonly number[] {
@@ -53,11 +58,10 @@ export class EtcdCluster {
         ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ]);
     });
-    const clients = ports.slice(0, MEMBERS).map((port) => new EtcdClient(`127.0.0.1:${port}`));
-    const cluster = new EtcdCluster(folder, members, clients);
+    const cluster = new EtcdCluster(folder, members);
     try {
-      const leader = await leaderOf(clients);
-      return new EtcdCluster(folder, members, [leader, ...clients.filter((each) => each !== leader)]);
+      cluster.leader = await leaderOf(urls.slice(0, MEMBERS));
+      return cluster;
     } catch (error) {
       const log = readFileSync(join(folder, "member-0.log"), "utf8").slice(-1000);
       await cluster.stop();
@@ -65,15 +69,19 @@ export class EtcdCluster {
     }
   }
 
+  /** The number of the newest write. */
+  async revision(): Promise<number> {
+    return Number((await statusOf(this.leader)).header.revision);
+  }
+
   async stop(): Promise<void> {
-    for (const client of this.clients) client.close();
     const running = this.#members.filter(
       ({ exitCode, signalCode }) => exitCode === null && signalCode === null,
     );
     const exits = running.map((member) => once(member, "exit"));
     for (const member of running) member.kill("SIGKILL");
     await Promise.all(exits);
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.folder, { recursive: true, force: true });
   }
 }
 
@@ -85,13 +93,20 @@ function launch(path: string, args: readonly string[]): ChildProcess {
 }
 
 /** Waits until all members answer and one of them leads. */
-async function leaderOf(clients: readonly EtcdClient[]): Promise<EtcdClient> {
+async function leaderOf(urls: readonly string[]): Promise<string> {
   for (const end = performance.now() + START_MILLIS; performance.now() < end; await sleep(100)) {
-    const leads = await Promise.all(clients.map((client) => client.isLeader())).catch((): boolean[] => []);
-    const leader = clients[leads.indexOf(true)];
+    const statuses = await Promise.all(urls.map(statusOf)).catch((): Status[] => []);
+    const leader = urls[statuses.findIndex((status) => status.leader === status.header.member_id)];
     if (leader !== undefined) return leader;
   }
   throw new Error(`not all members answered, or none led, after ${START_MILLIS / 1000} s`);
+}
+
+async function statusOf(url: string): Promise<Status> {
+  const signal = AbortSignal.timeout(START_MILLIS);
+  const answer = await fetch(`${url}/v3/maintenance/status`, { method: "POST", body: "{}", signal });
+  if (!answer.ok) throw new Error(`etcd answered ${answer.status}`);
+  return (await answer.json()) as Status;
 }
 
 /** Ports that are free now, all different. */

@@ -28,5 +28,6 @@ export async function runDestiny(cluster: DestinyCluster, workload: Workload): P
     p50: report.latencyMs.p50,
     throughput: report.throughput,
     cpuMillis: (report.cpuSeconds.replicas * 1_000) / report.executed,
+    clientCpuMillis: (report.cpuSeconds.clients * 1_000) / report.executed,
   };
 }
