@@ -32,6 +32,7 @@ test.each([
   [3, "fail();"],
   [3, "(async () => { await null; await null; fail(); })();"],
   [3, "process.nextTick(() => { state.n = 1; });"],
+  [3, 'process.nextTick(() => { throw new Error("late"); });'],
 ])("a late error of a service is logged and does not end the process: level %i, %s", (level, body) => {
   expect(runCommand(level, body)).toMatchObject({ status: 0, stdout: "error\n" });
 });

@@ -29,6 +29,7 @@ test.each([
   [Object.create({ ifMatch: "1" }), 'no option "ifMatch"'],
   ["NX", "must be an object"],
   [60, "must be an object"],
+  [null, "must be an object"],
   [AbortSignal.abort(), "must be an object"],
 ])("a call with the unknown option %o is refused, and nothing is sent", async (unknown, text) => {
   const { db, execute } = stubConnection();

@@ -57,7 +57,7 @@ async function answer<T>(
     executed = await transport.execute(operation, options);
   } catch (error) {
     // The signal's reason may be the error of another call, whose flag says nothing about this call.
-    throw error === options.signal?.reason
+    throw error === options?.signal?.reason
       ? withMayHaveExecuted(toDestinyError(error))
       : toDestinyError(error);
   }

@@ -25,6 +25,7 @@ export function surviveLateErrors(hostLog: HostLog): void {
     servicePromises.add(promise);
     followContinuations();
   });
+  catchErrorsOfTicks();
   process.on("unhandledRejection", (reason, promise) => {
     if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) report(reason);
     else if (process.listenerCount("unhandledRejection") === 1) throw reason;
@@ -33,6 +34,21 @@ export function surviveLateErrors(hostLog: HostLog): void {
     if (error instanceof StateOutsideCommandError) report(error);
     else if (process.listenerCount("uncaughtException") === 1) exitWith(error);
   });
+}
+
+/** A service's `process.nextTick` cannot be refused like a timer, because `console.log` uses it. So its callbacks' errors are caught. */
+function catchErrorsOfTicks(): void {
+  const { nextTick } = process;
+  process.nextTick = (callback, ...args) => {
+    if (!isInContinuation && currentScope() === "replica") return nextTick(callback, ...args);
+    nextTick(() => {
+      try {
+        callback(...args);
+      } catch (error) {
+        report(error);
+      }
+    });
+  };
 }
 
 /** These hooks slow every promise of the process, so they are installed only once the service has created a promise. */
