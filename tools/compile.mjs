@@ -14,6 +14,7 @@ const PACKAGES = fileURLToPath(new URL("../packages", import.meta.url));
 /** A module is merged with the modules of its package for the first of these programs that imports it. */
 const PROGRAMS = {
   signer: "crypto/src/trusted/main.ts",
+  loader: "destiny/src/typescript.ts",
   client: "destiny/src/index.ts",
   command: "cli/src/cluster/find-cluster.ts",
   replica: "node/src/process/main.ts",
