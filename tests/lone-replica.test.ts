@@ -1,8 +1,10 @@
 import { once } from "node:events";
-import { mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { hasAddon } from "@destiny/crypto/native-addon";
 import { LOG_FILE } from "@destiny/node/cluster/replica-process";
 import { childrenOf } from "@destiny/node/cluster/resource-use";
+import { RUNTIME_OPTIONS } from "@destiny/node/cluster/runtime-options";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command } from "./support/command.ts";
 import { processesWith } from "./support/processes.ts";
@@ -41,6 +43,19 @@ test("a replica that is started alone serves without waiting for the others", as
   expect(await answer.json()).toMatchObject({ replica: 0, links: [] });
   expect((await command.interrupt()).code).toBe(0);
 });
+
+test.runIf(process.platform === "linux" && hasAddon())(
+  "destiny start gives its own process V8's heap options, and the status says that native code is in use",
+  async () => {
+    const { command, pid, http } = await start();
+    const args = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
+    const status = await (await fetch(`${http}/status`)).json();
+    expect((await command.interrupt()).code).toBe(0);
+    expect(pid).toBe(command.child.pid);
+    expect(args).toEqual(expect.arrayContaining([...RUNTIME_OPTIONS]));
+    expect(status).toMatchObject({ nativeCode: true });
+  },
+);
 
 test.runIf(process.platform === "linux")(
   "signals to all its processes at once, and a log on a full disk, do not keep it from a clean end",

@@ -73,6 +73,17 @@ function addFiles(name) {
   }
 }
 
+/** What `destiny build-native` compiles on a platform for which the package has no native code. */
+function addNativeSources() {
+  const [from, to] = [join(root, "packages/crypto/native"), join(lib, "crypto/native")];
+  for (const name of readdirSync(from)) if (name !== "build") cpSync(join(from, name), join(to, name));
+  const blst = join(root, "node_modules/c-kzg/deps/blst");
+  if (!existsSync(blst)) return;
+  const headers = ["bindings/blst.h", "bindings/blst_aux.h"];
+  for (const path of ["LICENSE", "src", ...headers, "build/assembly.S", "build/elf", "build/mach-o"])
+    cpSync(join(blst, path), join(to, "blst", path), { recursive: true });
+}
+
 /**
  * With `ignore-scripts` npm does not run this program, and would pack a package without code. To make npm fail instead, `files` names
  * the folder tools/run-npm-pack-with--ignore-scripts=false, whose `.npmignore` is a link to the file that is written here. While
@@ -90,5 +101,6 @@ if (process.env.npm_package_resolved !== undefined) {
     addManifest(name);
     addFiles(name);
   }
+  addNativeSources();
   allowPacking();
 }

@@ -25,6 +25,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   claims: async () => (await import("./commands/claims.ts")).claimsCommand(),
   inspect: async () => (await import("./commands/inspect.ts")).inspectCommand(),
   compact: async () => (await import("./commands/compact.ts")).compactCommand(),
+  "build-native": async () => (await import("./commands/build-native.ts")).buildNativeCommand(),
 };
 
 /** Runs the command line, and gives its exit status: 0 done, 1 failed, 2 wrong usage. */

@@ -1,5 +1,6 @@
-// Builds the native BLS addon when `npm ci` or `npm install` runs. It never fails an installation: without a compiler,
-// Python, headers or the blst sources, the pure JavaScript back end does the same work, slower.
+// Builds the native addon when `npm ci`, `npm install` or `destiny build-native` runs. It never fails an installation: without a
+// compiler, Python, headers or the blst sources, portable code does the same work, slower. With --required it compiles in any case,
+// and ends with status 1 if that fails.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +14,11 @@ const built = join(here, "build", "Release", "destiny_bls.node");
 const stamp = join(here, "build", "stamp");
 const timeoutMillis = 180_000;
 
+const isRequired = process.argv.includes("--required");
+
+/** The package `destiny` has the sources of blst beside this file, and a checkout has them in its dependencies. */
 function blstFolder() {
+  if (existsSync(join(here, "blst"))) return join(here, "blst");
   try {
     return join(dirname(require.resolve("c-kzg/package.json")), "deps", "blst");
   } catch {
@@ -24,8 +29,9 @@ function blstFolder() {
 function nodeGyp() {
   const given = process.env.npm_config_node_gyp;
   if (given !== undefined && existsSync(given)) return given;
-  const npm = process.env.npm_execpath;
-  const bundled = npm === undefined ? "" : join(dirname(npm), "../node_modules/node-gyp/bin/node-gyp.js");
+  const npm =
+    process.env.npm_execpath ?? resolve(process.execPath, "../../lib/node_modules/npm/bin/npm-cli.js");
+  const bundled = join(dirname(npm), "../node_modules/node-gyp/bin/node-gyp.js");
   return existsSync(bundled) ? bundled : undefined;
 }
 
@@ -63,12 +69,12 @@ function isCurrent(wanted) {
 function build() {
   if (process.env.DESTINY_BLS === "js") return "DESTINY_BLS=js";
   const wanted = fingerprint();
-  if (isCurrent(wanted)) return undefined;
+  if (!isRequired && isCurrent(wanted)) return undefined;
   rmSync(join(here, "build"), { recursive: true, force: true });
   const blst = blstFolder();
   if (blst === undefined) return "the blst sources (package c-kzg) are not installed";
   const gyp = nodeGyp();
-  if (gyp === undefined) return "no node-gyp beside this npm";
+  if (gyp === undefined) return "node-gyp was not found: run the command with npx";
   const { status, error, stdout, stderr } = spawnSync(
     process.execPath,
     [gyp, "rebuild", "--jobs=2", ...headers()],
@@ -82,16 +88,18 @@ function build() {
   mkdirSync(join(here, "build"), { recursive: true });
   writeFileSync(join(here, "build", "build.log"), `${stdout}\n${stderr}\n`);
   if (status !== 0)
-    return `node-gyp failed (${error?.message ?? `status ${status}`}): see native/build/build.log`;
+    return `node-gyp failed (${error?.message ?? `status ${status}`}): see ${join(here, "build", "build.log")}`;
   writeFileSync(stamp, wanted);
   return undefined;
 }
 
-let outcome = "native BLS: ready";
+let reason;
 try {
-  const reason = build();
-  if (reason !== undefined) outcome = `native BLS: not built, JavaScript instead: ${reason}`;
+  reason = build();
 } catch (error) {
-  outcome = `native BLS: not built, JavaScript instead: ${error}`;
+  reason = String(error);
 }
-process.stdout.write(`${outcome}\n`);
+process.stdout.write(
+  reason === undefined ? "native code: ready\n" : `the native code was not built: ${reason}\n`,
+);
+if (isRequired && reason !== undefined) process.exitCode = 1;

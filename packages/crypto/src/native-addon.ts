@@ -1,4 +1,5 @@
 import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
 
 /** Returns the exports of native/addon.c, or the load error. Usually an error means an unbuilt addon. */
 export function loadAddon<Addon>(): Addon | Error {
@@ -7,4 +8,17 @@ export function loadAddon<Addon>(): Addon | Error {
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
+}
+
+/** Whether the addon loads on this machine. Without it signatures are verified about four times slower, and BLS twenty times. */
+export function hasAddon(): boolean {
+  isLoadable ??= !(loadAddon() instanceof Error);
+  return isLoadable;
+}
+
+let isLoadable: boolean | undefined;
+
+/** The program that compiles the addon. */
+export function addonBuilder(): string {
+  return fileURLToPath(new URL("../native/build.mjs", import.meta.url));
 }

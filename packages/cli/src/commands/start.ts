@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { entryPath } from "@destiny/node/cluster/replica-process";
+import { restartWithRuntimeOptions } from "@destiny/node/cluster/runtime-options";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { acceptChangedResultsOption, programOption } from "./options.ts";
@@ -36,6 +37,7 @@ async function start({ config, program, acceptChangedResults }: StartOptions): P
   if (!existsSync(directory)) {
     throw new UsageError(`${config} does not exist: name a folder replica-N that destiny init made`);
   }
+  restartWithRuntimeOptions();
   const entry = entryPath();
   const more = program === undefined ? [] : ["--program", resolve(program)];
   if (acceptChangedResults) more.push("--accept-changed-results");

@@ -31,6 +31,8 @@ The first table has a line for each replica:
   lag         slots that it is behind its peers; unknown if it hears too few
   signer      end of its trusted signer's boot epoch, @ the configuration that
               admitted it: 0 is the one that the cluster started with
+  crypto      "native", or "portable", which verifies signatures four times slower:
+              run destiny build-native on that machine and restart the replica
 
 The second table has a line for each instance, or one for each opinion on it:
   instance    O orders; D0 disseminates the commands that replica 0 coordinates
@@ -101,13 +103,40 @@ function absenceOf(id: number, statuses: readonly (StatusReport | null)[]): stri
   return statuses.some((report) => report?.links.includes(id)) ? "not answering" : "down";
 }
 
-const HEADINGS = ["id", "state", "executed", "stable", "checkpoint", "lag", "clients", "signer", "pid"];
+const HEADINGS = [
+  "id",
+  "state",
+  "executed",
+  "stable",
+  "checkpoint",
+  "lag",
+  "clients",
+  "signer",
+  "pid",
+  "crypto",
+];
 
 function rowOf(report: StatusReport): (string | number)[] {
   const { replica, executed, stable, checkpoint, lag, clients, pid } = report;
   const digest = checkpoint.digest === null ? "-" : `${checkpoint.seq}:${checkpoint.digest.slice(0, 12)}`;
   const state = obstaclesOf(report)[0]?.state ?? "serving";
-  return [replica, state, executed, stable, digest, lag ?? "unknown", clients, signerOf(report), pid];
+  return [
+    replica,
+    state,
+    executed,
+    stable,
+    digest,
+    lag ?? "unknown",
+    clients,
+    signerOf(report),
+    pid,
+    cryptoOf(report),
+  ];
+}
+
+function cryptoOf({ nativeCode }: StatusReport): string {
+  if (nativeCode === undefined) return "unknown";
+  return nativeCode ? "native" : "portable";
 }
 
 /** The end of its boot epoch, and the configuration that admitted it: 0 is the genesis. */

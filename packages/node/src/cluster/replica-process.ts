@@ -7,14 +7,7 @@ import { fileURLToPath } from "node:url";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Countdown } from "@destiny/crypto/time/running-time";
 import { lastLineOf } from "./last-line.ts";
-
-const RUNTIME_OPTIONS: readonly string[] = [
-  // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
-  // freed.
-  "--max-semi-space-size=64",
-  // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
-  "--initial-old-space-size=256",
-];
+import { RUNTIME_OPTIONS } from "./runtime-options.ts";
 
 /** Name of the file in a replica's folder that its process logs to. */
 export const LOG_FILE = "replica.log";

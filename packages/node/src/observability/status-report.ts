@@ -2,6 +2,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
 import { fromDigest } from "@destiny/core/wire/reader";
+import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { NodeStatus } from "../host/types.ts";
@@ -93,6 +94,8 @@ export interface StatusReport {
   readonly checkpointPeriod?: number;
   /** Absent before version 0.3.0. */
   readonly progress?: ProgressReport;
+  /** Whether the native addon is in use. Absent before version 0.3.0. */
+  readonly nativeCode?: boolean;
 }
 
 /** The fields of a status report that do not come from the replica's `NodeStatus`. */
@@ -125,6 +128,7 @@ export function statusReport(
     configuration: core.configuration,
     admittedWith: core.admittedWith,
     keyValue,
+    nativeCode: hasAddon(),
     pid: process.pid,
     uptimeSeconds: Math.round(uptimeSeconds),
     addresses,

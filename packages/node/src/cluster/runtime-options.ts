@@ -1,0 +1,34 @@
+import { loadAddon } from "@destiny/crypto/native-addon";
+
+/** The options of Node with which a replica runs. V8 reads them only when it starts. */
+export const RUNTIME_OPTIONS: readonly string[] = [
+  // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
+  // freed.
+  "--max-semi-space-size=64",
+  // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
+  "--initial-old-space-size=256",
+];
+
+interface Addon {
+  replaceProcess(strings: Uint8Array): void;
+}
+
+/** Node has this function from version 22.15 on. */
+interface Replaceable {
+  execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never;
+}
+
+/**
+ * Starts this process's program again with those {@link RUNTIME_OPTIONS} that neither the command line nor `NODE_OPTIONS` sets. The process
+ * keeps its id and its standard streams. Returns if no option is missing, if a parent's message channel would be lost, or if this Node
+ * cannot replace a process and the native addon is absent.
+ */
+export function restartWithRuntimeOptions(): void {
+  const given = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ").replaceAll("_", "-");
+  const missing = RUNTIME_OPTIONS.filter((option) => !given.includes(option.replace(/^--(no-)?|=.*/g, "")));
+  if (missing.length === 0 || process.send !== undefined) return;
+  const args = [process.execPath, ...missing, ...process.execArgv, ...process.argv.slice(1)];
+  const addon = loadAddon<Addon>();
+  if (addon instanceof Error) (process as Replaceable).execve?.(process.execPath, args, process.env);
+  else addon.replaceProcess(Buffer.from(`${args.join("\0")}\0`));
+}
