@@ -1,6 +1,6 @@
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { ResultLog } from "../store/result-log.ts";
+import { ResultLog } from "../store/log/result-log.ts";
 import type { Store } from "../store/store.ts";
 import { ReplayCheck } from "./replay-check.ts";
 import type { RunningNode } from "./running-node.ts";

@@ -13,7 +13,7 @@ import { Request } from "@destiny/core/wire/request";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ResultLog } from "../store/result-log.ts";
+import { ResultLog } from "../store/log/result-log.ts";
 import { ReplayCheck } from "./replay-check.ts";
 import { StateChecksums } from "./state-checksums.ts";
 

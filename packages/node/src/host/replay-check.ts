@@ -4,7 +4,7 @@ import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { OperationKind } from "@destiny/core/service/operation";
 import { decodeOutcome } from "@destiny/core/wire/reply";
-import type { EntryResults, ResultLog } from "../store/result-log.ts";
+import type { EntryResults, ResultLog } from "../store/log/result-log.ts";
 import type { StateChecksums } from "./state-checksums.ts";
 
 export interface ReplayCheckOptions {

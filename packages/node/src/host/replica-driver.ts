@@ -17,7 +17,7 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { StoredCheckpoint } from "../store/checkpoint.ts";
+import type { StoredCheckpoint } from "../store/state/checkpoint.ts";
 import type { Store } from "../store/store.ts";
 import { EffectGate } from "./effect-gate.ts";
 import { Frames } from "./frames.ts";

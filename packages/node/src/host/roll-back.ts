@@ -7,8 +7,8 @@ import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { discardResults } from "../store/log/result-log.ts";
 import { dataPath } from "../store/opening.ts";
-import { discardResults } from "../store/result-log.ts";
 import { Store } from "../store/store.ts";
 import { pastOfSigner } from "./old-folder.ts";
 

@@ -6,9 +6,9 @@ import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Compaction, type CompactionOptions, compactStore } from "./compaction.ts";
-import { logKey, retirementKey } from "./layout.ts";
+import { logKey, retirementKey } from "./file/layout.ts";
+import { encodeUnit, unitOf } from "./log/unit.ts";
 import { Store } from "./store.ts";
-import { encodeUnit, unitOf } from "./unit.ts";
 
 const hooks = { beforeRename: (): void => undefined, afterRename: (): void => undefined };
 const { renameSync } = fs;

@@ -2,21 +2,21 @@ import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { Checkpoints } from "./checkpoint.ts";
 import { commitCompaction, draftDirectory, finishCompaction } from "./compaction-files.ts";
-import { DataFile } from "./data-file.ts";
-import { DirectoryLock } from "./directory-lock.ts";
-import { METADATA_KEYS, parseLogKey, RANGES } from "./layout.ts";
-import type { NewNode, NodeFile } from "./node-file.ts";
-import { NodePlaces } from "./node-places.ts";
-import { type NodeTable, readOnlyNodes } from "./node-table.ts";
+import { DataFile } from "./file/data-file.ts";
+import { DirectoryLock } from "./file/directory-lock.ts";
+import { METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
+import type { SealedDatabase } from "./file/sealed-database.ts";
+import { KeptTail } from "./log/recall.ts";
+import { Retention } from "./log/retention.ts";
+import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./log/unit.ts";
 import * as opening from "./opening.ts";
 import { openingError } from "./opening-errors.ts";
-import { KeptTail } from "./recall.ts";
-import { Retention } from "./retention.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
+import { Checkpoints } from "./state/checkpoint.ts";
+import type { NewNode, NodeFile } from "./state/node-file.ts";
+import { NodePlaces } from "./state/node-places.ts";
+import { type NodeTable, readOnlyNodes } from "./state/node-table.ts";
 import type { StoreOptions } from "./store.ts";
-import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./unit.ts";
 
 export interface CompactionOptions
   extends Pick<StoreOptions, "dir" | "cluster" | "replica" | "keptKinds" | "keeper"> {

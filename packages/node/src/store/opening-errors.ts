@@ -1,6 +1,6 @@
 import { getSystemErrorName } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { damaged } from "./data-file.ts";
+import { damaged } from "./file/data-file.ts";
 import { DamagedRecordError } from "./store-errors.ts";
 
 /** Advice for the operator, for system errors that do not indicate a damaged file. */

@@ -4,8 +4,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { syncDirectory } from "@destiny/crypto/files/writing";
-import { mapBytesFor } from "./address-space.ts";
-import { DataFile, damaged } from "./data-file.ts";
+import { mapBytesFor } from "./file/address-space.ts";
+import { DataFile, damaged } from "./file/data-file.ts";
 import {
   FORMAT,
   KIND_MAX,
@@ -16,12 +16,12 @@ import {
   parseLogKey,
   RANGES,
   retirementNumber,
-} from "./layout.ts";
-import { NodeFile } from "./node-file.ts";
+} from "./file/layout.ts";
+import { SealedDatabase } from "./file/sealed-database.ts";
+import type { Retention, Retirement, Span, Watermark } from "./log/retention.ts";
+import { type Account, accountAfter, type Progress, type StoredAccount, unitOf } from "./log/unit.ts";
 import { openingError, withAdvice } from "./opening-errors.ts";
-import type { Retention, Retirement, Span, Watermark } from "./retention.ts";
-import { SealedDatabase } from "./sealed-database.ts";
-import { type Account, accountAfter, type Progress, type StoredAccount, unitOf } from "./unit.ts";
+import { NodeFile } from "./state/node-file.ts";
 
 /** The format of a store, and the cluster and replica that it belongs to. */
 export interface Identity {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { NodeTable } from "./node-table.ts";
 import * as opening from "./opening.ts";
+import { NodeTable } from "./state/node-table.ts";
 
 const HELD_BYTES_MAX = 1_000_000;
 const COUNT = 8_000;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { DataFile } from "./data-file.ts";
+import { DataFile } from "./file/data-file.ts";
+import { type Operation, SealedDatabase } from "./file/sealed-database.ts";
 import { checkDataFile, dataPath } from "./opening.ts";
-import { type Operation, SealedDatabase } from "./sealed-database.ts";
 
 const KEYS = 120;
 /** Some fit into the tree, most need pages of their own: up to five. */

@@ -1,4 +1,4 @@
-import type { LogKey } from "./layout.ts";
+import type { LogKey } from "./file/layout.ts";
 
 /**
  * The disk refused a write or a sync, or answers no more. Fatal: the replica must stop, its log is not

@@ -10,20 +10,20 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { releaseFilePages } from "@destiny/crypto/memory/file-pages";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
-import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./checkpoint.ts";
 import { finishCompaction } from "./compaction-files.ts";
-import { DataFile } from "./data-file.ts";
-import { DirectoryLock } from "./directory-lock.ts";
-import { GroupCommit, type KeptRun } from "./group-commit.ts";
-import { type LogKey, logKey, METADATA_KEYS, parseLogKey, retirementKey } from "./layout.ts";
-import type { NodeFile } from "./node-file.ts";
-import { NodeTable } from "./node-table.ts";
+import { DataFile } from "./file/data-file.ts";
+import { DirectoryLock } from "./file/directory-lock.ts";
+import { type LogKey, logKey, METADATA_KEYS, parseLogKey, retirementKey } from "./file/layout.ts";
+import type { SealedDatabase } from "./file/sealed-database.ts";
+import { GroupCommit, type KeptRun } from "./log/group-commit.ts";
+import { KeptTail } from "./log/recall.ts";
+import { Retention, type Retirement, type Watermark } from "./log/retention.ts";
+import { type Change, type Unit, unitOf } from "./log/unit.ts";
 import * as opening from "./opening.ts";
-import { KeptTail } from "./recall.ts";
-import { Retention, type Retirement, type Watermark } from "./retention.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
+import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./state/checkpoint.ts";
+import type { NodeFile } from "./state/node-file.ts";
+import { NodeTable } from "./state/node-table.ts";
 import type { StoreFailure } from "./store-errors.ts";
-import { type Change, type Unit, unitOf } from "./unit.ts";
 
 /** What opening a store takes. */
 export interface StoreOptions {

@@ -6,7 +6,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { DEFAULT_CLIENT_LIMITS } from "@destiny/node/clients/options";
 import type { ReplicaLimits } from "@destiny/node/configuration/replica-settings";
 import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/ingress";
-import { GROUP_BYTES_MAX } from "@destiny/node/store/group-commit";
+import { GROUP_BYTES_MAX } from "@destiny/node/store/log/group-commit";
 
 /** What a replica's memory depends on. */
 export interface MemoryLoad {

@@ -1,5 +1,5 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import { pageKey } from "./layout.ts";
+import { pageKey } from "../file/layout.ts";
 
 /** The fields of a checkpoint that determine which page versions belong to it. */
 export interface PageTable {

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { type KeepFrame, type KeptRecord, KeptRecords } from "@destiny/crypto/trusted/kept-records";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { METADATA_KEYS } from "./layout.ts";
-import { openDatabase } from "./opening.ts";
-import { Store } from "./store.ts";
+import { METADATA_KEYS } from "../file/layout.ts";
+import { openDatabase } from "../opening.ts";
+import { Store } from "../store.ts";
 import type { StoredAccount } from "./unit.ts";
 
 let parent: string;

@@ -2,11 +2,11 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { NodeGarbage, type NodeRange } from "@destiny/core/state-tree/garbage";
 import type { SavedNodes } from "@destiny/core/state-tree/node-store";
-import { METADATA_KEYS, nodeKey, pageKey, parsePageKey, RANGES } from "./layout.ts";
+import { METADATA_KEYS, nodeKey, pageKey, parsePageKey, RANGES } from "../file/layout.ts";
+import type { SealedDatabase } from "../file/sealed-database.ts";
+import { type Change, type Unit, unitOf } from "../log/unit.ts";
 import type { NodeTable } from "./node-table.ts";
 import { PageVersions } from "./page-versions.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
-import { type Change, type Unit, unitOf } from "./unit.ts";
 
 /** Bytes of pages written as one piece of a checkpoint. Concurrent log records wait for at most one piece. */
 const PIECE_BYTES = 524_288;

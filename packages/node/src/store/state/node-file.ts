@@ -3,9 +3,9 @@ import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { writeAll } from "@destiny/crypto/files/writing";
 import { prefetchFilePages } from "@destiny/crypto/memory/file-pages";
+import { DamagedRecordError } from "../store-errors.ts";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 /** The unit of allocation and writing. A page of the state's tree fits in one block with its header. */
 const BLOCK_BYTES = 4_096;

@@ -1,7 +1,7 @@
 import { differenceOf, withDifference } from "@destiny/core/state-tree/page-difference";
+import { DamagedRecordError } from "../store-errors.ts";
 import type { NewNode, NodeFile } from "./node-file.ts";
 import type { PlacedNode } from "./node-places.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 /** Size of the prefix of a difference, which holds the number of the base node. */
 const ID_BYTES = 6;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parsePageKey } from "./layout.ts";
+import { parsePageKey } from "../file/layout.ts";
 import { PageVersions } from "./page-versions.ts";
 
 const table = (seq: number, pageCount = 3): { seq: number; pageCount: number } => ({ seq, pageCount });

@@ -7,7 +7,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { expect, test } from "vitest";
 import { commandLock, DirectoryLock } from "./directory-lock.ts";
 
-const BUILT = new URL("../../dist/store/directory-lock.js", import.meta.url).href;
+const BUILT = new URL("../../../dist/store/file/directory-lock.js", import.meta.url).href;
 const HOLD = `import { commandLock, DirectoryLock } from ${JSON.stringify(BUILT)};
   DirectoryLock.take(process.argv[1], commandLock);
   console.log("held");

@@ -1,12 +1,12 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
-import { DataFile } from "./data-file.ts";
+import { DataFile } from "../file/data-file.ts";
+import { METADATA_KEYS } from "../file/layout.ts";
+import type { SealedDatabase } from "../file/sealed-database.ts";
+import { dataPath } from "../opening.ts";
+import { openingError } from "../opening-errors.ts";
 import type { KeptRun } from "./group-commit.ts";
-import { METADATA_KEYS } from "./layout.ts";
-import { dataPath } from "./opening.ts";
-import { openingError } from "./opening-errors.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
 import { accountAfter, decodeUnit, type Progress, type StoredAccount, type Unit } from "./unit.ts";
 
 /**

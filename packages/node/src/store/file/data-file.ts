@@ -11,9 +11,9 @@ import {
 import { promisify } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { writeZeroes } from "@destiny/crypto/files/writing";
-import { PageUsage } from "./page-usage.ts";
-import { TreeCheck, type TreeHeader } from "./tree-check.ts";
-import { pageHead } from "./tree-page.ts";
+import { PageUsage } from "../checks/page-usage.ts";
+import { TreeCheck, type TreeHeader } from "../checks/tree-check.ts";
+import { pageHead } from "../checks/tree-page.ts";
 
 /**
  * LMDB's file starts with two copies of its header; commits alternate between them. Offsets of lmdb 3.5's

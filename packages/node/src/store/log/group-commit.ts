@@ -1,9 +1,9 @@
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
-import type { DataFile } from "./data-file.ts";
-import { METADATA_KEYS } from "./layout.ts";
-import type { Operation, SealedDatabase } from "./sealed-database.ts";
-import { StoreFailure } from "./store-errors.ts";
+import type { DataFile } from "../file/data-file.ts";
+import { METADATA_KEYS } from "../file/layout.ts";
+import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
+import { StoreFailure } from "../store-errors.ts";
 import { type Account, accountAfter, type StoredAccount, type Unit } from "./unit.ts";
 import { WriteAhead } from "./write-ahead.ts";
 

@@ -1,6 +1,6 @@
 import { DamageSubject } from "@destiny/testkit/node/damage-subject";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { METADATA_KEYS, pageKey } from "./layout.ts";
+import { METADATA_KEYS, pageKey } from "../file/layout.ts";
 import { freeSpans, PageUsage } from "./page-usage.ts";
 
 const PAGE_BYTES = 4_096;

@@ -1,7 +1,7 @@
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { keyChecksum } from "./layout.ts";
-import type { Operation } from "./sealed-database.ts";
+import { keyChecksum } from "../file/layout.ts";
+import type { Operation } from "../file/sealed-database.ts";
 
 /** An operation, with the flags that determine its effect on the {@link Account}. */
 export interface Change extends Operation {

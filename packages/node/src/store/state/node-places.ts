@@ -1,9 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { placesKey, placesNumber, RANGES } from "./layout.ts";
+import { placesKey, placesNumber, RANGES } from "../file/layout.ts";
+import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import { GROUP, PlaceGroup } from "./place-group.ts";
-import type { Operation, SealedDatabase } from "./sealed-database.ts";
 
 const ENTRY_BYTES = 8;
 /**

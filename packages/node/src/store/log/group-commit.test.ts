@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { DataFile } from "./data-file.ts";
+import type { DataFile } from "../file/data-file.ts";
+import type { SealedDatabase } from "../file/sealed-database.ts";
+import type { StoreFailure } from "../store-errors.ts";
 import { GroupCommit } from "./group-commit.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
-import type { StoreFailure } from "./store-errors.ts";
 import { unitOf } from "./unit.ts";
 
 beforeEach(() => void vi.useFakeTimers());

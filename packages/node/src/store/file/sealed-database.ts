@@ -2,9 +2,9 @@ import { closeSync, fdatasync, openSync } from "node:fs";
 import { promisify } from "node:util";
 import type { RootDatabase } from "lmdb";
 import { open } from "lmdb";
+import { DamagedRecordError } from "../store-errors.ts";
 import type { LogKey } from "./layout.ts";
 import { parseLogKey, seal } from "./layout.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 /** One change of a group: a value to put, or null to remove what is there. */
 export interface Operation {

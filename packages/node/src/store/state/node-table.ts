@@ -1,10 +1,10 @@
 import { setImmediate } from "node:timers/promises";
 import { present } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
-import { nodeKey, nodeNumber, RANGES } from "./layout.ts";
+import { nodeKey, nodeNumber, RANGES } from "../file/layout.ts";
+import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import type { NewNode, NodeFile } from "./node-file.ts";
 import { NodePlaces } from "./node-places.ts";
-import type { Operation, SealedDatabase } from "./sealed-database.ts";
 import { readNode, type StoredNode, shorten } from "./stored-nodes.ts";
 
 /** Bytes of nodes written and synced as one piece. A group of log records waits for at most one piece. */

@@ -7,9 +7,9 @@ import { pagesOf, StateTree } from "@destiny/core/state-tree/state-tree";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
+import type { NodeTable } from "../state/node-table.ts";
+import { Store } from "../store.ts";
 import { inspectStore } from "./inspection.ts";
-import type { NodeTable } from "./node-table.ts";
-import { Store } from "./store.ts";
 
 test("every node of the state's tree is looked at, and what is missing or another one is named", async () => {
   const dir = mkdtempSync(join(tmpdir(), "destiny-inspection-"));

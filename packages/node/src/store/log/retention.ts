@@ -1,5 +1,5 @@
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
-import type { LogKey } from "./layout.ts";
+import type { LogKey } from "../file/layout.ts";
 
 /**
  * Marks an instance's log records up to `seq` as retired: a stable checkpoint covers them, so they are

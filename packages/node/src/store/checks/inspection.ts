@@ -4,16 +4,16 @@ import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel
 import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
 import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { Checkpoints } from "./checkpoint.ts";
-import { finishCompaction } from "./compaction-files.ts";
-import { DirectoryLock } from "./directory-lock.ts";
-import { parseLogKey, RANGES } from "./layout.ts";
-import type { NodeFile } from "./node-file.ts";
-import { readOnlyNodes } from "./node-table.ts";
-import * as opening from "./opening.ts";
-import { Retention } from "./retention.ts";
-import type { SealedDatabase } from "./sealed-database.ts";
-import { DamagedRecordError } from "./store-errors.ts";
+import { finishCompaction } from "../compaction-files.ts";
+import { DirectoryLock } from "../file/directory-lock.ts";
+import { parseLogKey, RANGES } from "../file/layout.ts";
+import type { SealedDatabase } from "../file/sealed-database.ts";
+import { Retention } from "../log/retention.ts";
+import * as opening from "../opening.ts";
+import { Checkpoints } from "../state/checkpoint.ts";
+import type { NodeFile } from "../state/node-file.ts";
+import { readOnlyNodes } from "../state/node-table.ts";
+import { DamagedRecordError } from "../store-errors.ts";
 
 /** All log records of one kind in one instance. */
 export interface InspectedRecords {
