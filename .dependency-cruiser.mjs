@@ -5,16 +5,17 @@ const CORE = "^packages/core/src/";
 
 /** A package's sources may import these workspaces and no other. */
 const packageMayImport = {
-  crypto: ["core"],
-  client: ["core", "crypto"],
-  simulator: ["core", "crypto"],
-  check: ["core", "crypto", "client", "simulator"],
-  node: ["core", "crypto", "client"],
+  system: ["core"],
+  crypto: ["core", "system"],
+  client: ["core", "system", "crypto"],
+  simulator: ["core", "system", "crypto"],
+  check: ["core", "system", "crypto", "client", "simulator"],
+  node: ["core", "system", "crypto", "client"],
   page: ["core", "node"],
-  experiments: ["core", "crypto", "client", "simulator", "check", "node"],
-  cli: ["core", "crypto", "client", "simulator", "check", "node", "experiments"],
-  destiny: ["core", "crypto", "client", "node"],
-  testkit: ["core", "crypto", "client", "simulator", "check", "node", "experiments"],
+  experiments: ["core", "system", "crypto", "client", "simulator", "check", "node"],
+  cli: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments"],
+  destiny: ["core", "system", "crypto", "client", "node"],
+  testkit: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments"],
 };
 
 /** A part of the core, a folder or a file, may import these parts of the core and no other. */
@@ -32,7 +33,7 @@ const corePartMayImport = {
 
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({
   name: `package-${name}`,
-  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
+  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
   severity: "error",
   from: { path: `^packages/${name}/src/`, pathNot: TESTS },
   to: { path: "^packages/[^/]+/", pathNot: `^packages/(${[name, ...allowed].join("|")})/` },

@@ -16,7 +16,7 @@ const MODULES = new Map([
   ["crypto/src/signatures/prepared-keys.ts", replaced("no-prepared-keys.ts")],
   ["crypto/src/signatures/primitives.ts", replaced("primitives.ts")],
   ["crypto/src/threads/thread.ts", replaced("no-thread.ts")],
-  ["crypto/src/time/running-time.ts", replaced("running-time.ts")],
+  ["system/src/time/running-time.ts", replaced("running-time.ts")],
 ]);
 
 const replacements = {

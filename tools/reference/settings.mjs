@@ -4,7 +4,7 @@ import { fieldsOf, load, modulesIn, textOf } from "./sources.mjs";
 
 const SETTINGS = "node/configuration/replica-settings";
 const HEADINGS = ["Setting", "Default", "Allowed", "Meaning"];
-const SHIPPED = ["check", "cli", "client", "crypto", "destiny", "experiments", "node", "simulator"];
+const SHIPPED = ["check", "cli", "client", "crypto", "destiny", "experiments", "node", "simulator", "system"];
 
 /** The generator fails unless these are exactly the variables that the shipped sources name. */
 const VARIABLES = {

@@ -1,7 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";
-import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { Client } from "./client.ts";
 import { DeadlineError, OverloadedError, SupersededError } from "./errors.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";

@@ -4,7 +4,7 @@ import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { checkOptionNames } from "./check-options.ts";
 import type { ClusterDescription } from "./cluster-description.ts";
 import {

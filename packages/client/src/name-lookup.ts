@@ -2,7 +2,7 @@ import { lookup, Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 
 /** Time to wait for the system resolver before falling back to cached addresses or a direct lookup. */
 const PATIENCE_MILLIS = 500;

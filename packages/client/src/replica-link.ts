@@ -10,7 +10,7 @@ import {
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "./cluster-description.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";

@@ -1,6 +1,6 @@
 import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 
 /** Maximum bytes buffered for a replica. Further messages are dropped, and the session resends them. */
 const BACKLOG_BYTES_MAX = 16_777_216;

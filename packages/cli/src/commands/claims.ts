@@ -1,7 +1,7 @@
-import { isThere } from "@destiny/crypto/files/read-text";
 import { evidenceFrom } from "@destiny/experiments/claims/from-folder";
 import { claimsPage, claimsTable, explanations, talliesOf } from "@destiny/experiments/claims/page";
 import { judgeClaims } from "@destiny/experiments/claims/verdict";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";

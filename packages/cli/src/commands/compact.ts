@@ -1,9 +1,9 @@
 import { join, resolve } from "node:path";
-import { isThere } from "@destiny/crypto/files/read-text";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { compactReplica } from "@destiny/node/host/compact-replica";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { printJson, printLine } from "../output/print.ts";

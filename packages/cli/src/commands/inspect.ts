@@ -1,9 +1,9 @@
 import { join, resolve } from "node:path";
 import { MESSAGES } from "@destiny/core/frames";
-import { isThere } from "@destiny/crypto/files/read-text";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { type Inspection, inspectStore } from "@destiny/node/store/checks/inspection";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";

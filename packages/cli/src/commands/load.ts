@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { isThere } from "@destiny/crypto/files/read-text";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { divergences } from "@destiny/node/live/divergences";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { fetchStatuses } from "../cluster/statuses.ts";

@@ -1,9 +1,9 @@
 import { join, resolve } from "node:path";
-import { isThere } from "@destiny/crypto/files/read-text";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { type RolledBack, rollBack } from "@destiny/node/host/roll-back";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { isThere } from "@destiny/crypto/files/read-text";
 import { statusAddressOf } from "@destiny/node/cluster/fetch-status";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
@@ -8,6 +7,7 @@ import { failuresOf } from "@destiny/node/live/cluster-view";
 import { divergences } from "@destiny/node/live/divergences";
 import { obstaclesOf } from "@destiny/node/live/obstacles";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { instanceTable } from "../cluster/instance-table.ts";
 import { fetchStatuses } from "../cluster/statuses.ts";

@@ -2,7 +2,7 @@ import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, renameSync
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
-import { FILL_BYTES, syncDirectory, writeAll } from "../files/writing.ts";
+import { FILL_BYTES, syncDirectory, writeAll } from "@destiny/system/files/writing";
 import {
   encodeHeader,
   encodeKept,

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { runningMillis } from "../time/running-time.ts";
+import { runningMillis } from "@destiny/system/time/running-time";
 
 /** Longest path of a UNIX socket that every supported system accepts, in bytes. */
 export const SOCKET_PATH_BYTES_MAX = 103;

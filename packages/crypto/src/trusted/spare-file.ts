@@ -1,5 +1,5 @@
 import { closeSync, openSync, rmSync } from "node:fs";
-import { writeZeroes } from "../files/writing.ts";
+import { writeZeroes } from "@destiny/system/files/writing";
 
 /** A file that is filled with zeroes in the background, so that its later user need not wait for that. */
 export class SpareFile {

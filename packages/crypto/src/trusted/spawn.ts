@@ -4,7 +4,7 @@ import { rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { Countdown } from "../time/running-time.ts";
+import { Countdown } from "@destiny/system/time/running-time";
 import { connectSigner } from "./client.ts";
 import type { SignerBirth } from "./signer-directory.ts";
 import { type RecordKeeper, SignerUnavailable, type TrustedSubsystem } from "./subsystem.ts";

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { readJson } from "@destiny/crypto/files/read-json";
 import { type CostProfile, parseProfile } from "@destiny/simulator/machine/cost-profile";
+import { readJson } from "@destiny/system/files/read-json";
 
 /** Profiles that come with the project. */
 const PROFILES = ["paper-2022", "modern"] as const;

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Micros } from "@destiny/core/kernel/ids";
-import { readJson } from "@destiny/crypto/files/read-json";
+import { readJson } from "@destiny/system/files/read-json";
 import type { ScenarioEvent } from "./scenario.ts";
 
 const SECOND: Micros = 1_000_000;

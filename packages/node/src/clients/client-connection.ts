@@ -6,7 +6,7 @@ import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Refusal } from "@destiny/core/wire/reply";
-import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";

@@ -19,7 +19,7 @@ import {
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";

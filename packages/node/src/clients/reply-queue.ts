@@ -1,6 +1,6 @@
 import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 
 /** Estimated memory overhead of a queued message. */
 const MESSAGE_OVERHEAD_BYTES = 256;

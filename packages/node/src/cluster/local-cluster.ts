@@ -2,7 +2,7 @@ import { join, resolve } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { isThere } from "@destiny/crypto/files/read-text";
+import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
 import { FILES } from "../configuration/replica-configuration.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";

@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 import { lastLineOf } from "./last-line.ts";
 import { RUNTIME_OPTIONS } from "./runtime-options.ts";
 

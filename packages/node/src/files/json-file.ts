@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { readJson } from "@destiny/crypto/files/read-json";
+import { readJson } from "@destiny/system/files/read-json";
 import { z } from "zod";
 import { nearest } from "./nearest.ts";
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { syncDirectory } from "@destiny/crypto/files/writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { withAdvice } from "../store/opening-errors.ts";
 
 const FILE = "signer-epoch";

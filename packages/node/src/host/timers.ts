@@ -1,5 +1,5 @@
 import type { InstanceId, Micros, TimerId } from "@destiny/core/kernel/ids";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 
 /**
  * The core's timers, measured in this process's running time. Setting a timer again restarts it; a cancelled

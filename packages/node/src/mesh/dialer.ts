@@ -1,6 +1,6 @@
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import { openTls } from "@destiny/client/open-tls";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 import { Backoff } from "./backoff.ts";
 import type { MeshFault, MeshLimits, MeshPeer } from "./options.ts";
 

@@ -1,6 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import { Countdown, runningMillis } from "@destiny/crypto/time/running-time";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { decodeHello, HELLO_BYTES } from "./hello.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 import type { Peer } from "./peer.ts";

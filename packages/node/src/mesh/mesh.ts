@@ -1,7 +1,7 @@
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 import type { Fingerprint } from "../identity/fingerprint.ts";
 import { checkOptions, limitsOf } from "./check-options.ts";
 import { Dialer } from "./dialer.ts";

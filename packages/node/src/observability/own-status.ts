@@ -1,4 +1,4 @@
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend.ts";
 import type { HostPort } from "../genesis/genesis.ts";

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
-import { Countdown } from "@destiny/crypto/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { partLog } from "../observability/logger.ts";

@@ -1,4 +1,4 @@
-import { runningMillis } from "@destiny/crypto/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 
 /**
  * Signals within this time count as one stop request, because a terminal, a service manager and a wrapper may

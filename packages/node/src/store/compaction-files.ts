@@ -1,6 +1,6 @@
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { syncDirectory } from "@destiny/crypto/files/writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { dataPath, nodesPath } from "./opening.ts";
 import { withAdvice } from "./opening-errors.ts";
 

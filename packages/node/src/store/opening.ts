@@ -3,7 +3,7 @@ import { dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { syncDirectory } from "@destiny/crypto/files/writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {

@@ -8,11 +8,11 @@ import {
 } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
-import { releaseFilePages } from "@destiny/crypto/memory/file-pages";
 import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
+import { releaseFilePages } from "./file/file-pages.ts";
 import { type LogKey, logKey, METADATA_KEYS, parseLogKey, retirementKey } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import { GroupCommit, type KeptRun } from "./log/group-commit.ts";

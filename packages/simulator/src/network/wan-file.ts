@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { parseJson } from "@destiny/crypto/files/read-json";
+import { parseJson } from "@destiny/system/files/read-json";
 import { readTimeTable, type TimeTable } from "./wan-table.ts";
 
 /** How much gets through. */

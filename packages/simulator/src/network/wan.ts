@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import type { Micros } from "@destiny/core/kernel/ids";
-import { readText } from "@destiny/crypto/files/read-text";
+import { readText } from "@destiny/system/files/read-text";
 import { type Bandwidth, parseWanCsv, parseWanJson, type WanTable } from "./wan-file.ts";
 
 /** Where replicas are: regions, and what lies between them. Row: from; column: to. */

@@ -1,12 +1,12 @@
 /**
- * As in `crypto/time/running-time`, but real time. Browsers wake the timers of a hidden tab once a minute, which that clock would
+ * As in `system/time/running-time`, but real time. Browsers wake the timers of a hidden tab once a minute, which that clock would
  * take for a stopped process: no timeout would end.
  */
 export function runningMillis(): number {
   return performance.now();
 }
 
-/** As in `crypto/time/running-time`: calls back once, after so much real time. */
+/** As in `system/time/running-time`: calls back once, after so much real time. */
 export class Countdown {
   readonly #timer: ReturnType<typeof setTimeout>;
 

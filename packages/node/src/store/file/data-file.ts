@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { promisify } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { writeZeroes } from "@destiny/crypto/files/writing";
+import { writeZeroes } from "@destiny/system/files/writing";
 import { PageUsage } from "../checks/page-usage.ts";
 import { TreeCheck, type TreeHeader } from "../checks/tree-check.ts";
 import { pageHead } from "../checks/tree-page.ts";

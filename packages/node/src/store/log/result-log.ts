@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { syncDirectory, writeAll } from "@destiny/crypto/files/writing";
+import { syncDirectory, writeAll } from "@destiny/system/files/writing";
 import { withAdvice } from "../opening-errors.ts";
 
 /** Checksums of the outcome of executing one entry of the order. */

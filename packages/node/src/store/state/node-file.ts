@@ -1,8 +1,8 @@
 import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
-import { writeAll } from "@destiny/crypto/files/writing";
-import { prefetchFilePages } from "@destiny/crypto/memory/file-pages";
+import { writeAll } from "@destiny/system/files/writing";
+import { prefetchFilePages } from "../file/file-pages.ts";
 import { DamagedRecordError } from "../store-errors.ts";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";

@@ -1,4 +1,4 @@
-import { loadAddon } from "../native-addon.ts";
+import { loadAddon } from "@destiny/crypto/native-addon";
 
 interface Addon {
   /** `path` is encoded as UTF-8. */

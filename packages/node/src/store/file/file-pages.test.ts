@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { expect, test } from "vitest";
 import { releaseFilePages } from "./file-pages.ts";
 
-const addon = new URL("../../native/build/Release/destiny_bls.node", import.meta.url).pathname;
+const addon = new URL("../../../../crypto/native/build/Release/destiny_bls.node", import.meta.url).pathname;
 
 test("a file that is not mapped has no pages to release", () => {
   expect(releaseFilePages("/no/such/file")).toBe(0);
