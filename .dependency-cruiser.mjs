@@ -2,6 +2,7 @@
 
 const TESTS = "\\.(test|bench)\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
+const NODE = "^packages/node/src/";
 
 /** A package's sources may import these workspaces and no other. */
 const packageMayImport = {
@@ -86,6 +87,21 @@ export default {
       severity: "error",
       from: { path: CORE, pathNot: TESTS },
       to: { pathNot: CORE },
+    },
+    {
+      name: "node-observability",
+      comment:
+        "The host, the gateway and the process use observability, so it imports only the parts whose figures and settings it reads.",
+      severity: "error",
+      from: { path: `${NODE}observability/`, pathNot: TESTS },
+      to: { path: NODE, pathNot: `${NODE}(observability|clients|mesh|store|configuration|genesis)/` },
+    },
+    {
+      name: "node-below-observability",
+      comment: "The parts that observability reads import neither observability nor its users.",
+      severity: "error",
+      from: { path: `${NODE}(clients|mesh|store|configuration|genesis)/`, pathNot: TESTS },
+      to: { path: `${NODE}(observability|host|gateway|live|process)/` },
     },
     {
       name: "testkit-for-tests-only",

@@ -3,9 +3,9 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Check } from "@destiny/core/wire/check";
 import { Pull } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import { Frames } from "./frames.ts";
 import { Ingress, UNVERIFIED_BYTES_MAX } from "./ingress.ts";
-import type { HostRecorder } from "./types.ts";
 import type { Verifier } from "./verifier.ts";
 
 const FLOODER = 1;

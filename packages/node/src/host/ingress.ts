@@ -5,9 +5,9 @@ import { type Check, isLater } from "@destiny/core/wire/check";
 import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import { FairQueue } from "./fair-queue.ts";
 import type { Frames } from "./frames.ts";
-import type { HostRecorder } from "./types.ts";
 import type { Verifier } from "./verifier.ts";
 
 /** Bytes of one peer's frames that may wait for verification before the peer is paused: 16 MiB. */

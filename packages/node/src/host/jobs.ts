@@ -14,8 +14,8 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { type CertifyRequest, requestOfClaim } from "@destiny/crypto/trusted/request";
 import type { TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { KeyTables } from "./key-tables.ts";
-import type { HostRecorder } from "./types.ts";
 
 export interface JobRunnerOptions {
   readonly preamble: Preamble;

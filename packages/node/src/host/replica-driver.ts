@@ -17,6 +17,7 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../store/state/checkpoint.ts";
 import type { Store } from "../store/store.ts";
 import { EffectGate } from "./effect-gate.ts";
@@ -25,7 +26,6 @@ import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
 import { PageReader } from "./page-reader.ts";
 import { Timers } from "./timers.ts";
-import type { HostRecorder } from "./types.ts";
 import type { Verifier } from "./verifier.ts";
 
 /** Bytes of history that one request is answered with, at most: 1 MiB. */

@@ -8,9 +8,10 @@ import type { ClientServer } from "../clients/client-server.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import type { Mesh } from "../mesh/mesh.ts";
+import type { NodeStatus } from "../observability/node-status.ts";
 import type { Store } from "../store/store.ts";
 import type { ReplicaDriver } from "./replica-driver.ts";
-import type { HostLog, NodeStatus, RunningReplica } from "./types.ts";
+import type { HostLog, RunningReplica } from "./types.ts";
 
 /** The parts of a replica that serves. */
 export interface NodeParts {

@@ -29,6 +29,7 @@ import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
 import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes.ts";
 import { Mesh } from "../mesh/mesh.ts";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import { Store } from "../store/store.ts";
 import { KeyTables } from "./key-tables.ts";
 import { confirmSigner, originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
@@ -37,7 +38,7 @@ import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { RunningNode } from "./running-node.ts";
 import { admissionVerifier, introduce, membersOf } from "./subsystems.ts";
-import type { HostLog, HostRecorder, RunningReplica } from "./types.ts";
+import type { HostLog, RunningReplica } from "./types.ts";
 import { Verifier } from "./verifier.ts";
 
 /** What a replica runs with, beside its configuration. */

@@ -1,6 +1,6 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
-import type { HostRecorder } from "../host/types.ts";
+import type { HostRecorder } from "./host-recorder.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
 /** Histogram buckets in seconds, from the time of a fast signature to that of a very slow disk write. */

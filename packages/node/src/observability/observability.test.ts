@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
-import type { NodeStatus } from "../host/types.ts";
 import { openLog, partLog } from "./logger.ts";
 import { createMetrics } from "./metrics.ts";
+import type { NodeStatus } from "./node-status.ts";
 import { type ProgressSource, ProgressWatch } from "./progress-watch.ts";
 import { statusReport } from "./status-report.ts";
 

@@ -2,9 +2,9 @@ import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { ClientServerStatistics } from "../clients/options.ts";
-import type { NodeStatus } from "../host/types.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store.ts";
+import type { NodeStatus } from "./node-status.ts";
 
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<

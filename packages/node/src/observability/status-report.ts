@@ -5,7 +5,7 @@ import { fromDigest } from "@destiny/core/wire/reader";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { NodeStatus } from "../host/types.ts";
+import type { NodeStatus } from "./node-status.ts";
 
 /** Where a running replica listens. */
 export interface NodeAddresses {

@@ -21,8 +21,8 @@ import { LiveView } from "../live/live-view.ts";
 import { wallClock } from "../live/wall-clock.ts";
 import { type Log, partLog } from "../observability/logger.ts";
 import { createMetrics, type Metrics } from "../observability/metrics.ts";
-import { OwnStatus } from "../observability/own-status.ts";
 import type { NodeAddresses, StatusReport } from "../observability/status-report.ts";
+import { OwnStatus } from "./own-status.ts";
 import { WatchedService } from "./watched-service.ts";
 
 /** From the first byte of an HTTP request to its last. */

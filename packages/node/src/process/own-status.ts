@@ -2,12 +2,13 @@ import { runningMillis } from "@destiny/system/time/running-time";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { NodeStatus, RunningReplica } from "../host/types.ts";
+import type { RunningReplica } from "../host/types.ts";
 import { unreadinessOf } from "../live/cluster-view.ts";
 import type { LiveView } from "../live/live-view.ts";
-import type { Metrics } from "./metrics.ts";
-import { ProgressWatch } from "./progress-watch.ts";
-import { type NodeAddresses, type StatusReport, statusReport } from "./status-report.ts";
+import type { Metrics } from "../observability/metrics.ts";
+import type { NodeStatus } from "../observability/node-status.ts";
+import { ProgressWatch } from "../observability/progress-watch.ts";
+import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
 
 /** The sources of this process's status. */
 export interface OwnStatusParts {

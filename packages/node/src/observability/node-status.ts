@@ -1,0 +1,29 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaStatus } from "@destiny/core/replica/replica";
+import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
+import type { ClientServerStatistics } from "../clients/options.ts";
+import type { PeerStatistics } from "../mesh/options.ts";
+import type { StoreStatistics } from "../store/store.ts";
+
+/** The status of a running replica, for operators, metrics and tests. */
+export interface NodeStatus {
+  readonly replica: ReplicaId;
+  readonly protocol: string;
+  readonly n: number;
+  readonly f: number;
+  /** Number of replicas that a decision takes. */
+  readonly quorum: number;
+  /** How well the trusted subsystem is separated from its host. */
+  readonly tier: TrustTier;
+  /** The boot epoch of the trusted subsystem (hybster.md 10.1). */
+  readonly bootEpoch: number;
+  readonly uptimeSeconds: number;
+  readonly core: ReplicaStatus;
+  readonly peers: readonly PeerStatistics[];
+  readonly clients: ClientServerStatistics;
+  readonly store: StoreStatistics;
+  /** Number of effects that wait for the disk. */
+  readonly held: number;
+  /** Refused input of peers, by `peer reason`. */
+  readonly misbehaviour: ReadonlyMap<string, number>;
+}
