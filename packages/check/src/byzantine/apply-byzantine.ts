@@ -1,4 +1,5 @@
 import { fastClaim, preparedClaim, proposalClaim } from "@destiny/core/agreement/sbft/claims";
+import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import type { Effect, JobResult } from "@destiny/core/effects/effects";
 import { configurationOf } from "@destiny/core/kernel/configurations";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
@@ -9,7 +10,6 @@ import { HotStuffKind, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/m
 import { type Claim, viewNamedBy } from "@destiny/core/wire/claim";
 import type { MessageRole, MessageTable } from "@destiny/core/wire/message-table";
 import { type Message, MessageKind, NOTHING, Proposal, Vote } from "@destiny/core/wire/messages";
-import { SbftShare } from "@destiny/core/wire/sbft";
 import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { Tally } from "../run/tally.ts";

@@ -1,7 +1,7 @@
+import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import { type Message, Proposal, Status } from "@destiny/core/wire/messages";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
-import { SbftShare } from "@destiny/core/wire/sbft";
 import {
   type Behaviour,
   type BehaviourFactory,

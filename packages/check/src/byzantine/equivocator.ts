@@ -1,3 +1,4 @@
+import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import {
   BOTH,
   DispelBatch,
@@ -10,7 +11,6 @@ import { HotStuffBlock, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/
 import { PrimeAcks, PrimeBatch } from "@destiny/core/ordering/prime/messages";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
 import { type Certificate, type Message, Proposal, Vote } from "@destiny/core/wire/messages";
-import { SbftShare } from "@destiny/core/wire/sbft";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Behaviour, type Powers, someOthers, toEach } from "./behaviour.ts";

@@ -1,8 +1,9 @@
+import { encodeStatements } from "@destiny/core/agreement/pbft/codec";
+import { CommitStatement, PbftViewChange, PreparedCertificate } from "@destiny/core/agreement/pbft/messages";
+import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import type { Claim } from "@destiny/core/wire/claim";
 import { HeaderRelay } from "@destiny/core/wire/composition";
 import { Certificate, MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
-import { CommitStatement, PbftNewView, PbftViewChange, PreparedCertificate } from "@destiny/core/wire/pbft";
-import { encodeStatements } from "@destiny/core/wire/pbft-codec";
 import { Writer } from "@destiny/core/wire/writer";
 import { digest, parcel, signed, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";

@@ -1,3 +1,5 @@
+import type { CommitStatement, PreparedCertificate } from "@destiny/core/agreement/pbft/messages";
+import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import type { InstanceId, ReplicaId, View } from "@destiny/core/kernel/ids";
 import type { ContainedMessage } from "@destiny/core/wire/message-table";
 import {
@@ -8,7 +10,6 @@ import {
   type SlotDigest,
   type Vote,
 } from "@destiny/core/wire/messages";
-import type { CommitStatement, PbftNewView, PreparedCertificate } from "@destiny/core/wire/pbft";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";

@@ -1,7 +1,7 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
+import { commitCertificate, proofOf } from "../agreement/hybster/codec.ts";
 import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
-import { commitCertificate, proofOf } from "./hybster.ts";
 import { LIMITS } from "./limits.ts";
 import { Certificate, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
 import { Value } from "./value.ts";

@@ -336,3 +336,9 @@ export interface SlotDigest {
 export interface SlotContent extends SlotDigest {
   readonly extension: SequenceNumber;
 }
+
+/** One replica's signature among others in the same message. */
+export interface Signed {
+  readonly signer: ReplicaId;
+  readonly signature: Uint8Array;
+}

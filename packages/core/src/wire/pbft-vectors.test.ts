@@ -1,20 +1,18 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
-import { kindsWhere } from "../frames.ts";
-import { Anchor } from "./anchor.ts";
-import { Certificate, CheckpointProof, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
+import { decodeStatements, encodeStatements } from "../agreement/pbft/codec.ts";
 import {
   CommitStatement,
   FetchStatement,
-  PbftNewView,
-  PbftStatus,
   PbftViewChange,
-  PbftViewChangeAck,
   PbftViewChangeForward,
   PbftViewState,
   PreparedCertificate,
-} from "./pbft.ts";
-import { decodeStatements, encodeStatements } from "./pbft-codec.ts";
+} from "../agreement/pbft/messages.ts";
+import { PbftNewView, PbftStatus, PbftViewChangeAck } from "../agreement/shared/untrusted/messages.ts";
+import { kindsWhere } from "../frames.ts";
+import { Anchor } from "./anchor.ts";
+import { Certificate, CheckpointProof, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
 import { Value } from "./value.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f };

@@ -1,11 +1,17 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
+import {
+  SbftShare,
+  SbftViewChange,
+  SbftViewChangeForward,
+  SbftViewState,
+  type SlotReport,
+} from "../agreement/sbft/messages.ts";
+import { PbftNewView } from "../agreement/shared/untrusted/messages.ts";
 import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
 import { Anchor } from "./anchor.ts";
 import { Certificate, CheckpointProof, type Message, MessageKind, Vote } from "./messages.ts";
-import { PbftNewView } from "./pbft.ts";
 import { DecodeError } from "./reader.ts";
-import { SbftShare, SbftViewChange, SbftViewChangeForward, SbftViewState, type SlotReport } from "./sbft.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f, digest: digest("value") };
 const anchor = new Anchor({

@@ -1,13 +1,14 @@
+import { PbftViewChange, PbftViewChangeForward } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { claimOf } from "@destiny/core/agreement/pbft/retransmitter";
 import { headerClaim, newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
+import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { StatementClaim } from "@destiny/core/wire/claim";
 import { MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
-import { PbftNewView, PbftViewChange, PbftViewChangeForward } from "@destiny/core/wire/pbft";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";

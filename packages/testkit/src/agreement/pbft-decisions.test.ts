@@ -1,11 +1,11 @@
 import { GENESIS_MEMBERS } from "@destiny/core/agreement/agreement";
 import { checks } from "@destiny/core/agreement/pbft/checks";
+import { encodeStatements } from "@destiny/core/agreement/pbft/codec";
 import { decide, type Rules } from "@destiny/core/agreement/pbft/decide";
+import { CommitStatement, PbftViewChange, PreparedCertificate } from "@destiny/core/agreement/pbft/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, ReplicaId, View } from "@destiny/core/kernel/ids";
 import { Certificate, MessageKind } from "@destiny/core/wire/messages";
-import { CommitStatement, PbftViewChange, PreparedCertificate } from "@destiny/core/wire/pbft";
-import { encodeStatements } from "@destiny/core/wire/pbft-codec";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assert, test } from "vitest";
 

@@ -1,10 +1,10 @@
 import { GENESIS_MEMBERS } from "@destiny/core/agreement/agreement";
+import { decodeStatements, encodeStatements } from "@destiny/core/agreement/pbft/codec";
+import { CommitStatement } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
 import { Certificate, MessageKind } from "@destiny/core/wire/messages";
-import { CommitStatement } from "@destiny/core/wire/pbft";
-import { decodeStatements, encodeStatements } from "@destiny/core/wire/pbft-codec";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { AgreementCluster } from "./agreement-cluster.ts";

@@ -1,15 +1,15 @@
 import { proposalClaim, viewChangeClaim } from "@destiny/core/agreement/sbft/claims";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
+import { SbftShare, SbftViewChange } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { headerClaim } from "@destiny/core/agreement/shared/untrusted/claims";
+import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Claim } from "@destiny/core/wire/claim";
 import { Certificate, MessageKind, Proposal } from "@destiny/core/wire/messages";
-import type { PbftNewView } from "@destiny/core/wire/pbft";
-import { SbftShare, SbftViewChange } from "@destiny/core/wire/sbft";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";

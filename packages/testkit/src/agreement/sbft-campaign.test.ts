@@ -1,10 +1,10 @@
+import type { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
+import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { type Certificate, MessageKind } from "@destiny/core/wire/messages";
-import type { PbftNewView } from "@destiny/core/wire/pbft";
 import { Reader } from "@destiny/core/wire/reader";
-import type { SbftShare } from "@destiny/core/wire/sbft";
 import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
 import { runAgreementCampaign } from "./agreement-campaign.ts";

@@ -1,14 +1,14 @@
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
+import { SbftViewChange } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { headerClaim, newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
+import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Claim } from "@destiny/core/wire/claim";
 import { MessageKind } from "@destiny/core/wire/messages";
-import { PbftNewView } from "@destiny/core/wire/pbft";
-import { SbftViewChange } from "@destiny/core/wire/sbft";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { Body } from "@destiny/core/wire/view-change";

@@ -1,7 +1,7 @@
+import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind, type Vote } from "@destiny/core/wire/messages";
-import { SbftShare } from "@destiny/core/wire/sbft";
 import { agreementSuite } from "./agreement-suite.ts";
 import { viewChangeSuite } from "./view-change-suite.ts";
 

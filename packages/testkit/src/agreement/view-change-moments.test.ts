@@ -1,13 +1,14 @@
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
+import { viewChangeContent } from "@destiny/core/agreement/pbft/codec";
+import { PbftViewChange } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
+import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { MessageKind, Vote } from "@destiny/core/wire/messages";
-import { PbftNewView, PbftViewChange } from "@destiny/core/wire/pbft";
-import { viewChangeContent } from "@destiny/core/wire/pbft-codec";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -4,12 +4,12 @@ import { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { type Check, LATER } from "../../wire/check.ts";
 import type { UniqueClaim } from "../../wire/claim.ts";
-import { commitCertificate } from "../../wire/hybster.ts";
 import { Certificate, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import { GENESIS_MEMBERS, type InstanceAddress } from "../agreement.ts";
 import { makeShare } from "../shared/signed-share.ts";
 import { checks } from "./checks.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
+import { commitCertificate } from "./codec.ts";
 
 const NOTHING = new Uint8Array(0);
 const slot = { view: 2, seq: 5, digest: "d".repeat(32), extension: 7 };

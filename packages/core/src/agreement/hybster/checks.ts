@@ -1,13 +1,13 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { type Check, LATER } from "../../wire/check.ts";
 import type { UniqueClaim } from "../../wire/claim.ts";
-import { proofOf } from "../../wire/hybster.ts";
 import { Certificate, type Message, MessageKind, Proposal, Vote } from "../../wire/messages.ts";
 import { type InstanceAddress, primaryOf } from "../agreement.ts";
 import { isOfLaterConfiguration } from "../shared/configurations.ts";
 import { openShare } from "../shared/signed-share.ts";
 import { viewChecks } from "../shared/trusted/checks.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
+import { proofOf } from "./codec.ts";
 
 /**
  * Returns the checks that authenticate a message, or null if it is malformed or not of this protocol. The

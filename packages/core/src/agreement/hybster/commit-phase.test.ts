@@ -5,11 +5,11 @@ import { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, View } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { SlotRing } from "../../kernel/slot-ring.ts";
-import { proofOf } from "../../wire/hybster.ts";
 import { type Certificate, type Message, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import { Value } from "../../wire/value.ts";
 import { makeShare } from "../shared/signed-share.ts";
 import type { Around } from "../shared/trusted/phase.ts";
+import { proofOf } from "./codec.ts";
 import { CommitPhase } from "./commit-phase.ts";
 import type { Slot } from "./slot.ts";
 

@@ -2,12 +2,12 @@ import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { UniqueClaim } from "../../wire/claim.ts";
-import { commitCertificate } from "../../wire/hybster.ts";
 import { MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import { sendProposal } from "../shared/catch-up.ts";
 import { makeShare, openShare, signerOf } from "../shared/signed-share.ts";
 import type { Around, Certified, Phase } from "../shared/trusted/phase.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
+import { commitCertificate } from "./codec.ts";
 import { Slot } from "./slot.ts";
 
 /**

@@ -1,7 +1,7 @@
-import { HYBSTER_MESSAGES } from "../../wire/hybster.ts";
 import type { AgreementProtocol } from "../agreement.ts";
 import { TrustedInstance } from "../shared/trusted/trusted-instance.ts";
 import { checks } from "./checks.ts";
+import { HYBSTER_MESSAGES } from "./codec.ts";
 import { CommitPhase } from "./commit-phase.ts";
 import type { Slot } from "./slot.ts";
 

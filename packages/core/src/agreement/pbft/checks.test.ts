@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
-import { PbftViewChange, PreparedCertificate } from "../../wire/pbft.ts";
 import { toDigest } from "../../wire/reader.ts";
 import { GENESIS_MEMBERS } from "../agreement.ts";
 import { checks } from "./checks.ts";
+import { PbftViewChange, PreparedCertificate } from "./messages.ts";
 
 const DIGEST = toDigest(new Uint8Array(32));
 const NOTHING = new Uint8Array(0);

@@ -1,24 +1,22 @@
 import { anchorCheck } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
+import type { Signed } from "../../wire/messages.ts";
 import { Certificate, type Message, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
-import {
-  CommitStatement,
-  FetchStatement,
-  PbftNewView,
-  PbftStatus,
-  PbftViewChange,
-  PbftViewChangeAck,
-  PbftViewChangeForward,
-  type PreparedCertificate,
-  type Signed,
-} from "../../wire/pbft.ts";
-import { decodeStatements } from "../../wire/pbft-codec.ts";
 import { Body, FetchBodies, FetchNewView } from "../../wire/view-change.ts";
 import { type InstanceAddress, primaryOf } from "../agreement.ts";
 import { openShare } from "../shared/signed-share.ts";
 import { identity, newViewChecks, proposalChecks } from "../shared/untrusted/checks.ts";
 import { headerClaim } from "../shared/untrusted/claims.ts";
+import { PbftNewView, PbftStatus, PbftViewChangeAck } from "../shared/untrusted/messages.ts";
 import { commitClaim, prepareClaim, viewChangeClaim } from "./claims.ts";
+import { decodeStatements } from "./codec.ts";
+import {
+  CommitStatement,
+  FetchStatement,
+  PbftViewChange,
+  PbftViewChangeForward,
+  type PreparedCertificate,
+} from "./messages.ts";
 
 /** How messages are authenticated: by their channel, or by a signature that other replicas can verify too. */
 export type Authentication = "mac" | "signature";

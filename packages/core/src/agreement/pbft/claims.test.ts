@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
-import { PbftNewView, PbftViewChange, PreparedCertificate } from "../../wire/pbft.ts";
 import { toDigest } from "../../wire/reader.ts";
 import { newViewClaim } from "../shared/untrusted/claims.ts";
+import { PbftNewView } from "../shared/untrusted/messages.ts";
 import { viewChangeClaim } from "./claims.ts";
+import { PbftViewChange, PreparedCertificate } from "./messages.ts";
 
 const N = 301;
 const WINDOW = 256;

@@ -1,10 +1,10 @@
 import type { InstanceId } from "../../kernel/ids.ts";
 import type { StatementClaim } from "../../wire/claim.ts";
 import type { SlotDigest } from "../../wire/messages.ts";
-import type { PbftViewChange } from "../../wire/pbft.ts";
-import { viewChangeContent } from "../../wire/pbft-codec.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type Signing, statement } from "../shared/untrusted/claims.ts";
+import { viewChangeContent } from "./codec.ts";
+import type { PbftViewChange } from "./messages.ts";
 
 const Tag = {
   Prepare: 0x5052, // "PR"

@@ -2,10 +2,11 @@ import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
 import { Random } from "../../kernel/random.ts";
-import { PbftNewView, PbftViewChange, PreparedCertificate } from "../../wire/pbft.ts";
 import { type Decision, follows } from "../shared/untrusted/decision.ts";
+import { PbftNewView } from "../shared/untrusted/messages.ts";
 import type { Authentication } from "./checks.ts";
 import { decide, type Rules } from "./decide.ts";
+import { PbftViewChange, PreparedCertificate } from "./messages.ts";
 
 const NOTHING = new Uint8Array(0);
 const NOOP: Digest = "noop";

@@ -1,7 +1,7 @@
 import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
-import type { PbftViewChange } from "../../wire/pbft.ts";
 import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
 import type { Authentication } from "./checks.ts";
+import type { PbftViewChange } from "./messages.ts";
 
 /** The inputs of the new-view decision procedure other than the view changes. */
 export interface Rules extends Ground {

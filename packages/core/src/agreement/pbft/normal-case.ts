@@ -9,18 +9,18 @@ import {
   type SlotDigest,
   Vote,
 } from "../../wire/messages.ts";
+import { openShare } from "../shared/signed-share.ts";
+import type { Instance } from "../shared/untrusted/instance.ts";
+import type { Around, Phase } from "../shared/untrusted/phase.ts";
+import type { Decided } from "../shared/untrusted/slot.ts";
+import type { Authentication } from "./checks.ts";
 import {
   type CommitStatement,
   DIGESTS_PER_SLOT_MAX,
   type FetchStatement,
   type PbftViewChange,
   PreparedCertificate,
-} from "../../wire/pbft.ts";
-import { openShare } from "../shared/signed-share.ts";
-import type { Instance } from "../shared/untrusted/instance.ts";
-import type { Around, Phase } from "../shared/untrusted/phase.ts";
-import type { Decided } from "../shared/untrusted/slot.ts";
-import type { Authentication } from "./checks.ts";
+} from "./messages.ts";
 import { claimOf, Retransmitter } from "./retransmitter.ts";
 import type { Slot } from "./slot.ts";
 import { Statements } from "./statements.ts";

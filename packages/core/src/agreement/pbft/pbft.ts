@@ -1,7 +1,7 @@
-import { PBFT_MESSAGES } from "../../wire/pbft-codec.ts";
 import type { AgreementProtocol } from "../agreement.ts";
 import { UntrustedInstance } from "../shared/untrusted/untrusted-instance.ts";
 import { type Authentication, checks } from "./checks.ts";
+import { PBFT_MESSAGES } from "./codec.ts";
 import { NormalCase } from "./normal-case.ts";
 import { Slot } from "./slot.ts";
 

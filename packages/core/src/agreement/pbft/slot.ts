@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
-import type { CommitStatement, PreparedCertificate } from "../../wire/pbft.ts";
 import { UntrustedSlot } from "../shared/untrusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
+import type { CommitStatement, PreparedCertificate } from "./messages.ts";
 
 /** PBFT's state for one sequence number. */
 export class Slot extends UntrustedSlot {

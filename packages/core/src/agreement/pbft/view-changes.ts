@@ -1,23 +1,23 @@
 import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { StatementClaim } from "../../wire/claim.ts";
 import { MessageKind, NOTHING } from "../../wire/messages.ts";
+import { type AgreementContext, faded } from "../agreement.ts";
+import type { ChangeRules } from "../shared/untrusted/changes.ts";
+import type { Decision } from "../shared/untrusted/decision.ts";
+import type { Instance } from "../shared/untrusted/instance.ts";
+import type { PbftNewView } from "../shared/untrusted/messages.ts";
+import type { Authentication } from "./checks.ts";
+import { viewChangeClaim } from "./claims.ts";
+import { viewChangeContent } from "./codec.ts";
+import { decide } from "./decide.ts";
 import {
   DIGESTS_PER_SLOT_MAX,
-  type PbftNewView,
   PbftViewChange,
   PbftViewChangeForward,
   PbftViewState,
   type PrePrepared,
   type PreparedCertificate,
-} from "../../wire/pbft.ts";
-import { viewChangeContent } from "../../wire/pbft-codec.ts";
-import { type AgreementContext, faded } from "../agreement.ts";
-import type { ChangeRules } from "../shared/untrusted/changes.ts";
-import type { Decision } from "../shared/untrusted/decision.ts";
-import type { Instance } from "../shared/untrusted/instance.ts";
-import type { Authentication } from "./checks.ts";
-import { viewChangeClaim } from "./claims.ts";
-import { decide } from "./decide.ts";
+} from "./messages.ts";
 import type { Slot } from "./slot.ts";
 
 const KINDS = {

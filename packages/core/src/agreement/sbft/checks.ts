@@ -2,12 +2,12 @@ import { anchorCheck } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Claim } from "../../wire/claim.ts";
 import { Certificate, type Message, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
-import { PbftNewView, PbftStatus } from "../../wire/pbft.ts";
-import { SbftShare, SbftViewChange, SbftViewChangeForward } from "../../wire/sbft.ts";
 import { Body, FetchBodies, FetchNewView } from "../../wire/view-change.ts";
 import type { InstanceAddress } from "../agreement.ts";
 import { identity, newViewChecks, proposalChecks } from "../shared/untrusted/checks.ts";
+import { PbftNewView, PbftStatus } from "../shared/untrusted/messages.ts";
 import { fastClaim, preparedClaim, proposalClaim, viewChangeClaim } from "./claims.ts";
+import { SbftShare, SbftViewChange, SbftViewChangeForward } from "./messages.ts";
 
 /** Messages authenticated by their channel alone. Shares are verified later, when they are combined. */
 const PLAIN = [SbftShare, Pull, PbftStatus, FetchBodies, Body, FetchNewView];

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
 import { Random } from "../../kernel/random.ts";
-import type { SlotReport } from "../../wire/sbft.ts";
 import { choose } from "./choose.ts";
+import type { SlotReport } from "./messages.ts";
 
 // The safety argument of sbft.md 7, walked at random: one slot, many views, every set of view changes that a primary may rest on.
 

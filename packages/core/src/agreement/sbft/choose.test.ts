@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
 import { Random } from "../../kernel/random.ts";
-import { SbftViewChange, type SlotReport } from "../../wire/sbft.ts";
 import { choose, decide } from "./choose.ts";
+import { SbftViewChange, type SlotReport } from "./messages.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 const [A, B, NOOP]: readonly [Digest, Digest, Digest] = ["a".repeat(32), "b".repeat(32), "0".repeat(32)];

@@ -1,6 +1,6 @@
 import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
-import type { SbftViewChange, SlotReport } from "../../wire/sbft.ts";
 import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
+import type { SbftViewChange, SlotReport } from "./messages.ts";
 
 /** A candidate digest and the view of its evidence. The candidate with the higher view wins. */
 interface Support {

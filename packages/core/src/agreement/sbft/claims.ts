@@ -1,9 +1,9 @@
 import type { InstanceId } from "../../kernel/ids.ts";
 import type { FastClaim, StatementClaim, VoteClaim } from "../../wire/claim.ts";
 import type { SlotDigest } from "../../wire/messages.ts";
-import type { SbftViewChange } from "../../wire/sbft.ts";
 import { Writer } from "../../wire/writer.ts";
 import { statement } from "../shared/untrusted/claims.ts";
+import type { SbftViewChange } from "./messages.ts";
 
 const Tag = {
   Proposal: 0x5350, // "SP"

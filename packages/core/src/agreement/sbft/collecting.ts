@@ -2,12 +2,12 @@ import type { Share } from "../../effects/effects.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Certificate, MessageKind, type SlotDigest, type Vote } from "../../wire/messages.ts";
-import type { SbftShare } from "../../wire/sbft.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around } from "../shared/untrusted/phase.ts";
 import type { Votes } from "../shared/votes.ts";
 import { fastClaim, preparedClaim, proposalClaim } from "./claims.ts";
 import { collectorsOf } from "./collectors.ts";
+import type { SbftShare } from "./messages.ts";
 import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
 import { Collection, type Slot } from "./slot.ts";
 

@@ -9,12 +9,12 @@ import {
   Pull,
   type Vote,
 } from "../../wire/messages.ts";
-import { SbftShare, type SbftViewChange } from "../../wire/sbft.ts";
 import { sendProposal } from "../shared/catch-up.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around, Phase } from "../shared/untrusted/phase.ts";
 import { Collecting } from "./collecting.ts";
 import { collectorsOf } from "./collectors.ts";
+import { SbftShare, type SbftViewChange } from "./messages.ts";
 import type { Slot } from "./slot.ts";
 import { SbftChanges } from "./view-changes.ts";
 import { Voting } from "./voting.ts";

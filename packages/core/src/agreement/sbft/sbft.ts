@@ -1,7 +1,7 @@
-import { SBFT_MESSAGES } from "../../wire/sbft-codec.ts";
 import type { AgreementProtocol } from "../agreement.ts";
 import { UntrustedInstance } from "../shared/untrusted/untrusted-instance.ts";
 import { checks } from "./checks.ts";
+import { SBFT_MESSAGES } from "./codec.ts";
 import { NormalCase } from "./normal-case.ts";
 import { Slot } from "./slot.ts";
 

@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId, View } from "../../kernel/ids.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
-import type { SbftShare } from "../../wire/sbft.ts";
 import { UntrustedSlot } from "../shared/untrusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
+import type { SbftShare } from "./messages.ts";
 
 /** What a collector makes of shares: a proof of the fast path, a prepare certificate, or a proof of the slow path. */
 type Product = "fast" | "prepare" | "commit";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SbftViewChange, type SlotReport } from "../../wire/sbft.ts";
+import { SbftViewChange, type SlotReport } from "./messages.ts";
 import { isValidViewChange } from "./view-changes.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);

@@ -1,14 +1,14 @@
 import type { Digest, View } from "../../kernel/ids.ts";
 import type { StatementClaim } from "../../wire/claim.ts";
 import { MessageKind, NOTHING } from "../../wire/messages.ts";
-import type { PbftNewView } from "../../wire/pbft.ts";
-import { SbftViewChange, SbftViewChangeForward, SbftViewState, type SlotReport } from "../../wire/sbft.ts";
 import { type AgreementContext, faded } from "../agreement.ts";
 import type { ChangeRules } from "../shared/untrusted/changes.ts";
 import type { Decision } from "../shared/untrusted/decision.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
+import type { PbftNewView } from "../shared/untrusted/messages.ts";
 import { decide } from "./choose.ts";
 import { viewChangeClaim } from "./claims.ts";
+import { SbftViewChange, SbftViewChangeForward, SbftViewState, type SlotReport } from "./messages.ts";
 import type { Slot } from "./slot.ts";
 
 const KINDS = {

@@ -1,10 +1,10 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { type Certificate, MessageKind, type Proposal, type SlotDigest, Vote } from "../../wire/messages.ts";
-import { SbftShare } from "../../wire/sbft.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around } from "../shared/untrusted/phase.ts";
 import { fastClaim, preparedClaim, proposalClaim } from "./claims.ts";
+import { SbftShare } from "./messages.ts";
 import type { Slot } from "./slot.ts";
 
 /** Callbacks that send this replica's votes. */

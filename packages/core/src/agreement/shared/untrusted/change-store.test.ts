@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PbftViewChangeAck } from "../../../wire/pbft.ts";
 import { ChangeStore } from "./change-store.ts";
 import type { Change } from "./changes.ts";
+import { PbftViewChangeAck } from "./messages.ts";
 
 test("acknowledgements of others for the same view and digest count, and are counted again only after a new one", () => {
   const store = new ChangeStore<Change>(2);

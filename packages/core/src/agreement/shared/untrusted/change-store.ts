@@ -1,6 +1,6 @@
 import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
-import type { PbftViewChangeAck, ViewChangeName } from "../../../wire/pbft.ts";
 import type { Change } from "./changes.ts";
+import type { PbftViewChangeAck, ViewChangeName } from "./messages.ts";
 
 /** A view change with the digest of its content. */
 export interface Held<C extends Change> {

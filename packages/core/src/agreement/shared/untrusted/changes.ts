@@ -2,8 +2,8 @@ import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import type { StatementClaim } from "../../../wire/claim.ts";
 import type { Message, MessageKind } from "../../../wire/messages.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
 import type { Decision } from "./decision.ts";
+import type { PbftNewView } from "./messages.ts";
 
 /** The fields common to the view change messages of all protocols without trusted subsystems. */
 export interface Change extends Message {

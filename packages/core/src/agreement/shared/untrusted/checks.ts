@@ -3,10 +3,10 @@ import { anchorCheck } from "../../../wire/anchor.ts";
 import type { Check } from "../../../wire/check.ts";
 import type { StatementClaim } from "../../../wire/claim.ts";
 import { MessageKind, type Proposal } from "../../../wire/messages.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
 import { type InstanceAddress, primaryOf } from "../../agreement.ts";
 import { openShare } from "../signed-share.ts";
 import { headerClaim, newViewClaim } from "./claims.ts";
+import type { PbftNewView } from "./messages.ts";
 
 /** The checks that a proposal is signed by a replica that may propose. Any replica may relay it. */
 export function proposalChecks(address: InstanceAddress, message: Proposal): readonly Check[] | null {

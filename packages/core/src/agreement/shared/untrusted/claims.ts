@@ -1,10 +1,10 @@
 import type { InstanceId } from "../../../kernel/ids.ts";
 import type { StatementClaim } from "../../../wire/claim.ts";
 import type { SlotContent } from "../../../wire/messages.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
-import { newViewContent } from "../../../wire/pbft-codec.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { InstanceAddress } from "../../agreement.ts";
+import { newViewContent } from "./codec.ts";
+import type { PbftNewView } from "./messages.ts";
 
 const Tag = { PrePrepare: 0x5050, NewView: 0x4e56 } as const; // "PP", "NV"
 

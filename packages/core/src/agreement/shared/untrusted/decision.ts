@@ -1,8 +1,8 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { type Anchor, newestAnchor } from "../../../wire/anchor.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
 import type { AgreementContext } from "../../agreement.ts";
+import type { PbftNewView } from "./messages.ts";
 
 /** The inputs of the new-view decision procedure other than the view changes. */
 export interface Ground {

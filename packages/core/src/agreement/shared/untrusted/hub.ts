@@ -1,10 +1,10 @@
 import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { type Message, Pull } from "../../../wire/messages.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { CatchUp, type CatchUpRules } from "../catch-up.ts";
 import type { Change } from "./changes.ts";
 import { Instance } from "./instance.ts";
+import type { PbftNewView } from "./messages.ts";
 import type { Opening } from "./opening.ts";
 import type { Around, Phase } from "./phase.ts";
 import { type ProposalListener, Proposals } from "./proposals.ts";

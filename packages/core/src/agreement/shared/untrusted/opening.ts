@@ -1,6 +1,5 @@
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { NOTHING } from "../../../wire/messages.ts";
-import { PbftNewView, type Selection } from "../../../wire/pbft.ts";
 import type { Value } from "../../../wire/value.ts";
 import { BODIES_MAX, FetchBodies } from "../../../wire/view-change.ts";
 import type { Held } from "./change-store.ts";
@@ -8,6 +7,7 @@ import type { Change } from "./changes.ts";
 import { headerClaim, newViewClaim } from "./claims.ts";
 import type { Decision } from "./decision.ts";
 import type { Instance } from "./instance.ts";
+import { PbftNewView, type Selection } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 interface Draft<C extends Change> {

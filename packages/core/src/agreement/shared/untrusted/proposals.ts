@@ -2,13 +2,13 @@ import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/id
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import { type Evidence, type Message, MessageKind, NOTHING, Proposal, Pull } from "../../../wire/messages.ts";
-import type { Selection } from "../../../wire/pbft.ts";
 import type { Value } from "../../../wire/value.ts";
 import { Body } from "../../../wire/view-change.ts";
 import { Verdict } from "../../agreement.ts";
 import type { Change } from "./changes.ts";
 import { headerClaim } from "./claims.ts";
 import type { Instance } from "./instance.ts";
+import type { Selection } from "./messages.ts";
 import type { Around, Phase } from "./phase.ts";
 import type { Decided, UntrustedSlot } from "./slot.ts";
 

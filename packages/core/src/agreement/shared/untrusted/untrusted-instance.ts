@@ -11,7 +11,6 @@ import {
   type Pull,
   Vote,
 } from "../../../wire/messages.ts";
-import type { PbftNewView, PbftStatus, PbftViewChangeAck } from "../../../wire/pbft.ts";
 import type { Value } from "../../../wire/value.ts";
 import type { Body, FetchBodies, FetchNewView } from "../../../wire/view-change.ts";
 import type { Agreement, Standing } from "../../agreement.ts";
@@ -19,6 +18,7 @@ import { Bodies } from "../bodies.ts";
 import type { Change, Forward } from "./changes.ts";
 import { Hub, type UntrustedOptions } from "./hub.ts";
 import type { Instance } from "./instance.ts";
+import type { PbftNewView, PbftStatus, PbftViewChangeAck } from "./messages.ts";
 import { Restart } from "./restart.ts";
 import type { UntrustedSlot } from "./slot.ts";
 

@@ -1,7 +1,6 @@
 import type { ReplicaId, SequenceNumber, TimerId, View } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
-import { type PbftNewView, PbftStatus, PbftViewChangeAck } from "../../../wire/pbft.ts";
 import type { Value } from "../../../wire/value.ts";
 import type { FetchNewView } from "../../../wire/view-change.ts";
 import type { Leadership } from "../../agreement.ts";
@@ -11,6 +10,7 @@ import { ChangeStore, type Held } from "./change-store.ts";
 import type { Change, ChangeRules, Forward, ViewState } from "./changes.ts";
 import { follows } from "./decision.ts";
 import type { Instance } from "./instance.ts";
+import { type PbftNewView, PbftStatus, PbftViewChangeAck } from "./messages.ts";
 import { NewViews } from "./new-views.ts";
 import { Opening } from "./opening.ts";
 import type { UntrustedSlot } from "./slot.ts";

@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
-import type { PbftNewView } from "../../../wire/pbft.ts";
 import { FetchNewView } from "../../../wire/view-change.ts";
 import type { Change } from "./changes.ts";
 import type { Instance } from "./instance.ts";
+import type { PbftNewView } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 /**

@@ -1,5 +1,5 @@
-import type { Digest, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
-import { ANCHOR, type Anchor } from "./anchor.ts";
+import type { Digest, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
+import { ANCHOR, type Anchor } from "../../wire/anchor.ts";
 import {
   certificate,
   digest,
@@ -12,11 +12,11 @@ import {
   share,
   u16,
   u48,
-} from "./fields.ts";
-import { type Message, MessageKind } from "./messages.ts";
-import { type PbftNewView, VIEW_CHANGE_SLOTS_MAX } from "./pbft.ts";
-import { DecodeError } from "./reader.ts";
-import type { Hash } from "./value.ts";
+} from "../../wire/fields.ts";
+import { type Message, MessageKind } from "../../wire/messages.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import type { Hash } from "../../wire/value.ts";
+import { type PbftNewView, VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/messages.ts";
 
 const SLOT_BYTES_MIN = 49;
 

@@ -1,11 +1,10 @@
-import { REPLICAS_MAX } from "../kernel/ids.ts";
-import { ANCHOR } from "./anchor.ts";
-import { LISTED_CERTIFICATE, PROPOSAL, VOTE } from "./common-codecs.ts";
+import { REPLICAS_MAX } from "../../kernel/ids.ts";
+import { ANCHOR } from "../../wire/anchor.ts";
+import { LISTED_CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
 import {
   codecOf,
   digest,
   encoded,
-  type Field,
   list,
   made,
   messageOf,
@@ -14,32 +13,27 @@ import {
   share,
   u16,
   u48,
-} from "./fields.ts";
-import { LIMITS } from "./limits.ts";
-import { containedOf, type MessageTable, mergeTables } from "./message-table.ts";
-import { type Certificate, MessageKind, type Proposal } from "./messages.ts";
+} from "../../wire/fields.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { containedOf, type MessageTable, mergeTables } from "../../wire/message-table.ts";
+import type { Signed } from "../../wire/messages.ts";
+import { type Certificate, MessageKind } from "../../wire/messages.ts";
+import { Reader, unlessMalformed } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { NEW_VIEW, UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
+import { VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/messages.ts";
 import {
   CommitStatement,
   DIGESTS_PER_SLOT_MAX,
   FetchStatement,
-  PbftNewView,
-  PbftStatus,
   PbftViewChange,
-  PbftViewChangeAck,
   PbftViewChangeForward,
   PbftViewState,
   type PrePrepared,
   PreparedCertificate,
-  type Selection,
-  type Signed,
-  VIEW_CHANGE_SLOTS_MAX,
-  type ViewChangeName,
-} from "./pbft.ts";
-import { Reader, unlessMalformed } from "./reader.ts";
-import { Writer } from "./writer.ts";
+} from "./messages.ts";
 
 const SIGNED = record<Signed>({ signer: u16, signature: share });
-const NAMES = list(record<ViewChangeName>({ sender: u16, digest }), REPLICAS_MAX, 34);
 
 const PREPARED = made(
   {
@@ -72,28 +66,8 @@ const VIEW_CHANGE = made(
   (fields) => new PbftViewChange(fields),
 );
 
-/** What a NewView's signature covers. */
-const NEW_VIEW_CONTENT = {
-  view: u48,
-  count: u48,
-  extension: u48,
-  anchor: nullable(ANCHOR),
-  changes: NAMES,
-  selections: list(record<Selection>({ seq: u48, digest, certificate: share }), VIEW_CHANGE_SLOTS_MAX, 42),
-};
-
-/** A NewView, in a message of its own or in the log. */
-export const NEW_VIEW: Field<PbftNewView> = made(
-  { ...NEW_VIEW_CONTENT, signature: share },
-  (fields) => new PbftNewView(fields),
-);
-
 export function viewChangeContent(message: PbftViewChange): Uint8Array {
   return encoded(record(VIEW_CHANGE_CONTENT), message);
-}
-
-export function newViewContent(message: PbftNewView): Uint8Array {
-  return encoded(record(NEW_VIEW_CONTENT), message);
 }
 
 /** Encodes commit statements as evidence. The caller passes one per signer, in ascending order of signers. */
@@ -119,35 +93,6 @@ export function decodeStatements(evidence: Certificate): readonly CommitStatemen
     return statements;
   });
 }
-
-/** The messages that PBFT and SBFT, the protocols without trusted subsystems, have in common. */
-export const UNTRUSTED_MESSAGES: MessageTable = {
-  [MessageKind.PrePrepare]: {
-    name: "PrePrepare",
-    ...PROPOSAL,
-    log: "value",
-    evidence: "header",
-    roles: ["proposal"],
-    contains: (message) => (message as Proposal).evidence,
-  },
-  [MessageKind.PbftViewChangeAck]: {
-    name: "PbftViewChangeAck",
-    ...messageOf({ view: u48, sender: u16, digest }, (fields) => new PbftViewChangeAck(fields)),
-    fixedSize: true,
-    roles: ["view-change"],
-  },
-  [MessageKind.PbftNewView]: {
-    name: "PbftNewView",
-    ...codecOf(NEW_VIEW),
-    roles: ["new-view"],
-    contains: (message, instance) => containedOf(instance, (message as PbftNewView).anchor),
-  },
-  [MessageKind.PbftStatus]: {
-    name: "PbftStatus",
-    ...messageOf({ view: u48, wanted: NAMES }, ({ view, wanted }) => new PbftStatus(view, wanted)),
-    limited: true,
-  },
-};
 
 /** Messages of PBFT. */
 export const PBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {

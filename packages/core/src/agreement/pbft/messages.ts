@@ -1,20 +1,10 @@
-import type { Digest, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
-import type { Anchor } from "./anchor.ts";
-import { type Message, MessageKind } from "./messages.ts";
+import type { Digest, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
+import type { Anchor } from "../../wire/anchor.ts";
+import { type Message, MessageKind, type Signed } from "../../wire/messages.ts";
+import type { PbftNewView } from "../shared/untrusted/messages.ts";
 
-/**
- * Maximum number of slots in one view change: a window, plus the distance by which the sender's watermark may
- * lag behind its anchor.
- */
-export const VIEW_CHANGE_SLOTS_MAX = 1024;
 /** Maximum number of digests that a view change reports for one slot. */
 export const DIGESTS_PER_SLOT_MAX = 16;
-
-/** One replica's signature among others in the same message. */
-export interface Signed {
-  readonly signer: ReplicaId;
-  readonly signature: Uint8Array;
-}
 
 /**
  * States that a value was prepared: pre-prepared by the primary, and prepared by enough other replicas. With
@@ -80,27 +70,6 @@ export class PbftViewChange implements Message {
   }
 }
 
-/** Identifies a view change by its sender and its digest. */
-export interface ViewChangeName {
-  readonly sender: ReplicaId;
-  readonly digest: Digest;
-}
-
-/** Tells the new primary that this replica has also received and authenticated a view change. */
-export class PbftViewChangeAck implements Message {
-  readonly kind: MessageKind = MessageKind.PbftViewChangeAck;
-  readonly view: View;
-  /** The sender of the acknowledged view change. */
-  readonly sender: ReplicaId;
-  readonly digest: Digest;
-
-  constructor(fields: Omit<PbftViewChangeAck, "kind">) {
-    this.view = fields.view;
-    this.sender = fields.sender;
-    this.digest = fields.digest;
-  }
-}
-
 /** Forwards another replica's view change. The forwarder vouches for its authenticity (pbft.md 7). */
 export class PbftViewChangeForward implements Message {
   readonly kind: MessageKind = MessageKind.PbftViewChangeForward;
@@ -108,43 +77,6 @@ export class PbftViewChangeForward implements Message {
 
   constructor(viewChange: PbftViewChange) {
     this.viewChange = viewChange;
-  }
-}
-
-/** The digest that a new view proposes for one slot, with the new primary's signature over that header. */
-export interface Selection {
-  readonly seq: SequenceNumber;
-  readonly digest: Digest;
-  readonly certificate: Uint8Array;
-}
-
-/**
- * The new primary starts a view. The message names the view changes that it is based on and the proposals
- * that follow from them. It is signed, so that other replicas can forward it.
- */
-export class PbftNewView implements Message {
-  readonly kind: MessageKind = MessageKind.PbftNewView;
-  readonly view: View;
-  /** `V`, in ascending order of senders. */
-  readonly changes: readonly ViewChangeName[];
-  /** The newest anchor among the view changes in `V`. */
-  readonly anchor: Anchor | null;
-  /** `X`: one selection for each slot above the anchor's low watermark, up to the highest prepared slot. */
-  readonly selections: readonly Selection[];
-  /** `nvCount` of dqbft.md 4.2. */
-  readonly count: number;
-  /** The extension that every header of this view carries: the last slot of the view's probation. */
-  readonly extension: number;
-  readonly signature: Uint8Array;
-
-  constructor(fields: Omit<PbftNewView, "kind">) {
-    this.view = fields.view;
-    this.changes = fields.changes;
-    this.anchor = fields.anchor;
-    this.selections = fields.selections;
-    this.count = fields.count;
-    this.extension = fields.extension;
-    this.signature = fields.signature;
   }
 }
 
@@ -176,21 +108,6 @@ export class FetchStatement implements Message {
 
   constructor(seq: SequenceNumber) {
     this.seq = seq;
-  }
-}
-
-/**
- * Asks for view changes that a NewView names and that the sender lacks: the complement of `vcHave` of pbft.md
- * 2.
- */
-export class PbftStatus implements Message {
-  readonly kind: MessageKind = MessageKind.PbftStatus;
-  readonly view: View;
-  readonly wanted: readonly ViewChangeName[];
-
-  constructor(view: View, wanted: readonly ViewChangeName[]) {
-    this.view = view;
-    this.wanted = wanted;
   }
 }
 

@@ -1,13 +1,13 @@
-import type { ReplicaId } from "../kernel/ids.ts";
-import { REPLICAS_MAX } from "../kernel/ids.ts";
-import { LISTED_CERTIFICATE, VOTE } from "./common-codecs.ts";
-import { LIMITS } from "./limits.ts";
-import { type MessageTable, mergeTables } from "./message-table.ts";
-import { Certificate, MessageKind, type SlotContent } from "./messages.ts";
-import type { Signed } from "./pbft.ts";
-import { Reader, unlessMalformed } from "./reader.ts";
-import { TRUSTED_MESSAGES } from "./view-change-codec.ts";
-import { Writer } from "./writer.ts";
+import type { ReplicaId } from "../../kernel/ids.ts";
+import { REPLICAS_MAX } from "../../kernel/ids.ts";
+import { LISTED_CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { type MessageTable, mergeTables } from "../../wire/message-table.ts";
+import type { Signed } from "../../wire/messages.ts";
+import { Certificate, MessageKind, type SlotContent } from "../../wire/messages.ts";
+import { Reader, unlessMalformed } from "../../wire/reader.ts";
+import { TRUSTED_MESSAGES } from "../../wire/view-change-codec.ts";
+import { Writer } from "../../wire/writer.ts";
 
 /** Bytes that precede each signer's certificate: the signer's id and the certificate's length. */
 const SIGNER_BYTES = 6;

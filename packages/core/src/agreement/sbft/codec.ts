@@ -1,9 +1,9 @@
-import { CERTIFICATE, VOTE } from "./common-codecs.ts";
-import { codecOf, messageOf, nullable } from "./fields.ts";
-import { LIMITS } from "./limits.ts";
-import { containedOf, type MessageEntry, type MessageTable, mergeTables } from "./message-table.ts";
-import { Certificate, MessageKind } from "./messages.ts";
-import { NEW_VIEW, UNTRUSTED_MESSAGES } from "./pbft-codec.ts";
+import { CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
+import { codecOf, messageOf, nullable } from "../../wire/fields.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { containedOf, type MessageEntry, type MessageTable, mergeTables } from "../../wire/message-table.ts";
+import { Certificate, MessageKind } from "../../wire/messages.ts";
+import { NEW_VIEW, UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
 import {
   SBFT_VIEW_CHANGE,
   SbftShare,
@@ -11,7 +11,7 @@ import {
   SbftViewChangeForward,
   SbftViewState,
   type SlotReport,
-} from "./sbft.ts";
+} from "./messages.ts";
 
 const DECISION: Omit<MessageEntry, "name"> = {
   ...CERTIFICATE,
