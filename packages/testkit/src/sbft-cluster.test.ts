@@ -54,6 +54,28 @@ describe("single-sbft", () => {
   });
 });
 
+test("single-sbft: a collector gives up on a silent replica's share before anybody asks another collector", () => {
+  const cluster = Cluster.of("single-sbft", { n: 4, seed: 1 });
+  // Replica 3 collects the first slot, and does not know yet that replica 1 is late.
+  cluster.drop(({ from, to }) => from === 1 || to === 1);
+  const submission = cluster.submit(0, "first");
+  cluster.run(defaultParameters(4).pullDelay);
+  expect(cluster.count(SbftSlow)).toBeGreaterThan(0);
+  cluster.run(SECOND);
+  expect(submission.proven).toBe(true);
+});
+
+test("single-sbft: a primary leaves the last quarter of its window free until a checkpoint is stable", () => {
+  const parameters = { orderWindow: 16, checkpointPeriod: 4, suspicionDelay: 60 * SECOND };
+  const cluster = Cluster.of("single-sbft", { n: 4, seed: 1, parameters });
+  cluster.drop(({ message }) => message.kind === MessageKind.CheckpointSig);
+  for (let i = 0; i < 16; i += 1) {
+    cluster.submit(0, `command ${i}`);
+    cluster.run(SECOND / 10);
+  }
+  expect(cluster.replica(0).status().executed).toBe(12);
+});
+
 test("single-sbft far apart: collectors come to wait for the farthest, as the slow path takes longer than that", () => {
   // Its shares are 80 ms later than the others', more than anybody waits at first, and two further phases take 120.
   const rows = [0, 1, 2, 3].map((from) =>

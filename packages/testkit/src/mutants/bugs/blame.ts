@@ -116,7 +116,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/kernel/slot-ring.ts",
     find: "return window - Math.floor(window / 4);",
     replace: "return window;",
-    test: ["packages/experiments/src/run/simulate.test.ts", "a primary keeps a quarter"],
+    test: ["packages/testkit/src/sbft-cluster.test.ts", "leaves the last quarter of its window free"],
     protocol: "single-sbft",
     replicas: 4,
   },

@@ -109,7 +109,7 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       {
         file: ORDER_QUEUE,
         find: "return this.#disseminators.certificate(instance, seq);",
-        replace: "return header === undefined ? null : this.#disseminators.certificate(instance, seq);",
+        replace: "return !header ? null : this.#disseminators.certificate(instance, seq);",
       },
     ],
     test: ["packages/testkit/src/attacks/first-view.test.ts", "H33"],

@@ -100,7 +100,7 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     file: COLLECTING,
     find: "else this.#giveUp(slot, collection);",
     replace: "else this.#waiting.set(seq, 1);",
-    test: [CLUSTER, "with one replica silent commands commit by the slow path"],
+    test: [CLUSTER, "a collector gives up on a silent replica's share"],
   },
   "sbft-never-fast-again": {
     title:
