@@ -105,18 +105,6 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
   expect(await loadTypeScriptServices(node)).toEqual(LOADED);
 });
 
-test(
-  "destiny build-native replaces native code that was packed on another platform",
-  async () => {
-    const addon = "node_modules/destiny/lib/crypto/native/build/Release/destiny_bls.node";
-    writeFileSync(join(installed, addon), "code of another processor");
-    const build = (): Promise<string> => run(installed, "npx", "destiny", "build-native");
-    expect(await timed("destiny build-native", build)).toContain("the native code is built");
-    expect(await build()).toContain("works on this machine already");
-  },
-  HANG_MILLIS,
-);
-
 test("npm pack without scripts fails, names the option to use, and makes no package", async () => {
   const destination = mkdtempSync(join(folder, "without-scripts-"));
   const packing = run(clone, "npm", "pack", "--ignore-scripts", "--pack-destination", destination);
@@ -201,6 +189,19 @@ test(
       readdirSync(join(home, "node_modules/destiny"), { recursive: true }).map(String).sort();
     expect(filesOf(path)).toEqual(filesOf(installed));
     await runProgram(path, process.execPath);
+  },
+  HANG_MILLIS,
+);
+
+// Last, because compiling adds files to the installed package.
+test(
+  "destiny build-native replaces native code that was packed on another platform",
+  async () => {
+    const addon = "node_modules/destiny/lib/crypto/native/build/Release/destiny_bls.node";
+    writeFileSync(join(installed, addon), "code of another processor");
+    const build = (): Promise<string> => run(installed, "npx", "destiny", "build-native");
+    expect(await timed("destiny build-native", build)).toContain("the native code is built");
+    expect(await build()).toContain("works on this machine already");
   },
   HANG_MILLIS,
 );

@@ -464,6 +464,17 @@ test("a newer state needs only what is new, when nobody has the old one any more
   expect(state.executed).toBeGreaterThan(0);
 });
 
+test("a fetched state is saved, so that a restart before the next checkpoint begins with that state", () => {
+  const scene = new Scene("destiny", 3).outrun();
+  scene.comeBack();
+  scene.expectRejoined();
+  const { checkpoint, transfers } = scene.cluster.replica(scene.late).status();
+  expect(transfers).toBe(1);
+  scene.cluster.crash(scene.late);
+  scene.cluster.restart(scene.late);
+  expect(scene.cluster.replica(scene.late).status().checkpoint).toEqual(checkpoint);
+});
+
 test("a crash at any time leaves the old state or the new one, and the next life ends it", () => {
   const scene = new Scene("destiny", 3).outrun();
   const { engine } = scene.cluster.simulation.world;

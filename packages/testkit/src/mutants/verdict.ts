@@ -7,7 +7,8 @@ export interface TestRun {
 }
 
 /** Failures that say nothing about a bug: a busy machine, or an edit that names something that the sources no longer have. */
-const INCONCLUSIVE = /^(ReferenceError|SyntaxError|TimeoutError): |^Error: (Test timed|Hook timed|Timed) out/;
+const INCONCLUSIVE =
+  /^(ReferenceError|SyntaxError|TypeError|TimeoutError): |^Error: (Test timed|Hook timed|Timed) out/;
 
 /** The failure by which a run noticed a bug, or null if all its tests passed. Throws if the run shows neither. */
 export function failureIn({ errors, tests }: TestRun): string | null {

@@ -133,7 +133,7 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     file: PROPOSALS,
     find: "if (proposal.value === null) return this.#onHeader(from, slot, proposal);",
     replace:
-      "if (proposal.value === null) { this.#listener.accepted(slot, proposal); return this.#onHeader(from, slot, proposal); }",
+      "if (proposal.value === null) { this.#rules.onAccepted(slot, proposal); return this.#onHeader(from, slot, proposal); }",
     test: [ATTACKS, "8: nobody votes for what it has only the header of"],
   },
   "sbft-old-proof-dropped": {

@@ -110,6 +110,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTER,
     find: "    this.#save(seq, taken, true);\n    this.#trigger.onInstalled();",
     replace: "    this.#trigger.onInstalled();",
+    test: ["packages/testkit/src/faults/state-transfer.test.ts", "a fetched state is saved"],
   },
   "half-slot-kept": {
     title: "goes on in the middle of a slot after a state has replaced what it had executed",

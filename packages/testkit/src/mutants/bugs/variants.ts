@@ -26,7 +26,7 @@ const EXECUTION: readonly PlantedBug[] = plant("destiny", 3, {
     file: PARAMETERS,
     find: "referencesPerInstanceMax <= disseminationWindow / 2 + 1,",
     replace: "referencesPerInstanceMax <= disseminationWindow + 1,",
-    test: [VARIANTS, "dqbft.md 14, b > W_D/2+1"],
+    test: [VARIANTS, "with the largest b there is"],
   },
   "forged-request-of-new-view": {
     title: "executes whatever a batch holds that a NewView proposed again, signed by its client or not",
@@ -127,13 +127,12 @@ const TIMING: readonly PlantedBug[] = plant("dqpbft", 4, {
     source: "dqbft.md 14, full D-window pausing all timers (H23)",
     file: WATCH,
     find: "this.#row(row).paused = true;",
-    replace: "for (const each of row === Row.Proposal ? this.#rows : [this.#row(row)]) each.paused = true;",
+    replace: "for (const each of row === Row.Proposal ? ROWS : [row]) this.#row(each).paused = true;",
     more: [
       {
         file: WATCH,
         find: "this.#row(row).paused = false;",
-        replace:
-          "for (const each of row === Row.Proposal ? this.#rows : [this.#row(row)]) each.paused = false;",
+        replace: "for (const each of row === Row.Proposal ? ROWS : [row]) this.#row(each).paused = false;",
       },
     ],
     test: [VARIANTS, "dqbft.md 14, full D-window pausing all timers"],
