@@ -28,7 +28,18 @@ export function findEntry(page: Uint8Array, key: Uint8Array): number {
 
 /** A view of the value of the entry at offset `at`. */
 export function valueAt(page: Uint8Array, at: number): Uint8Array {
-  return page.subarray(at + HEAD_BYTES + keyLength(page, at), endOf(page, at));
+  return page.subarray(startOfValue(page, at), endOf(page, at));
+}
+
+/** The offset of the value of the entry at offset `at`. */
+export function startOfValue(page: Uint8Array, at: number): number {
+  return at + HEAD_BYTES + keyLength(page, at);
+}
+
+/** Whether the page contains `bytes` at offset `start`. */
+export function hasBytesAt(page: Uint8Array, start: number, bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i += 1) if (page[start + i] !== bytes[i]) return false;
+  return true;
 }
 
 /** A new page with this entry, at the place that {@link findEntry} gave. */
@@ -36,6 +47,11 @@ export function withEntry(page: Uint8Array, found: number, { key, value }: Entry
   const at = found < 0 ? ~found : found;
   const rest = found < 0 ? at : endOf(page, at);
   const bytes = HEAD_BYTES + key.length + value.length;
+  if (found >= 0 && rest - at === bytes) {
+    const copy = new Uint8Array(page);
+    copy.set(value, rest - value.length);
+    return copy;
+  }
   const next = new Uint8Array(page.length - (rest - at) + bytes);
   next.set(page.subarray(0, at));
   writeLittle(next, at, key.length, 2);

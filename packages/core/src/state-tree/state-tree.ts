@@ -1,6 +1,5 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import { sameBytes } from "../wire/reply.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import {
   BRANCH_BITS,
@@ -17,7 +16,7 @@ import {
   spanOf,
 } from "./node.ts";
 import * as pageBytes from "./page-bytes.ts";
-import { pathOf } from "./path.ts";
+import { partOf, pathOf } from "./path.ts";
 
 /**
  * Maximum size of a page with more than one entry. Together with the store's overhead, such a page fits into
@@ -83,29 +82,29 @@ export class StateTree implements Entries {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const bytes = this.#nodes.bytesOf(this.#pageOf(this.#pathOf(key)));
+    const bytes = this.#nodes.bytesOf(this.#pageOf(key, this.#nodes.hash(key)));
     const at = pageBytes.findEntry(bytes, key);
     return at < 0 ? undefined : pageBytes.valueAt(bytes, at);
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
     invariant(key.length + value.length < PAGE_BYTES_LIMIT - 8, "an entry that fits into a page");
-    const path = this.#pathOf(key);
-    const page = this.#pageOf(path);
+    const digest = this.#nodes.hash(key);
+    const page = this.#pageOf(key, digest);
     const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
-    if (at >= 0 && this.#overwrite(page, pageBytes.valueAt(bytes, at), value)) return true;
-    this.#replace(path, page, pageBytes.withEntry(bytes, at, { key, value }));
+    if (at >= 0 && this.#overwrite(page, bytes, at, value)) return true;
+    this.#replace(pathOf(key, digest), page, pageBytes.withEntry(bytes, at, { key, value }));
     return at >= 0;
   }
 
   delete(key: Uint8Array): boolean {
-    const path = this.#pathOf(key);
-    const page = this.#pageOf(path);
+    const digest = this.#nodes.hash(key);
+    const page = this.#pageOf(key, digest);
     const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
     if (at < 0) return false;
-    this.#replace(path, page, pageBytes.withoutEntry(bytes, at));
+    this.#replace(pathOf(key, digest), page, pageBytes.withoutEntry(bytes, at));
     return true;
   }
 
@@ -115,9 +114,7 @@ export class StateTree implements Entries {
 
   /** The entries whose keys begin with this byte. */
   *part(first: number): Generator<pageBytes.Entry> {
-    const cells = this.#nodes.cellsOf(this.#root);
-    const path = pathOf(Uint8Array.of(first), "\0");
-    const node = cells[cellOf(path, 0)] as Node;
+    const node = this.#nodes.cellsOf(this.#root)[partOf(Uint8Array.of(first))] as Node;
     for (const entry of entriesBelow(this.#nodes, node)) if (entry.key[0] === first) yield entry;
   }
 
@@ -144,16 +141,19 @@ export class StateTree implements Entries {
    * Tries to update a value in place, and returns whether that succeeded. It succeeds if the value is
    * unchanged, or if the length is unchanged and no capture contains the page.
    */
-  #overwrite(page: Page, before: Uint8Array, value: Uint8Array): boolean {
-    if (sameBytes(before, value)) return true;
-    if (page.owner !== this.#owner || before.length !== value.length) return false;
-    before.set(value);
+  #overwrite(page: Page, bytes: Uint8Array, at: number, value: Uint8Array): boolean {
+    const start = pageBytes.startOfValue(bytes, at);
+    if (pageBytes.endOf(bytes, at) - start !== value.length) return false;
+    if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);
+    bytes.set(value, start);
+    page.former = 0;
     return true;
   }
 
-  #pageOf(path: Digest): Page {
-    let node: Node = this.#root;
-    while (node instanceof Branch) node = this.#nodes.cellsOf(node)[cellOf(path, node.depth)] as Node;
+  /** Below the root a key's path equals its digest, so a lookup need not build the path. */
+  #pageOf(key: Uint8Array, digest: Digest): Page {
+    let node = this.#nodes.cellsOf(this.#root)[partOf(key)] as Node;
+    while (node instanceof Branch) node = this.#nodes.cellsOf(node)[cellOf(digest, node.depth)] as Node;
     return node;
   }
 
@@ -166,7 +166,7 @@ export class StateTree implements Entries {
     const branch = trail.at(-1) as Branch;
     const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, depth) - 1);
     this.#release(page);
-    const part = { depth, bytes, former: page.id === 0 ? page.former : page.id };
+    const part = { depth, bytes, former: page.owner === this.#owner ? 0 : page.id || page.former };
     if (fits(bytes)) this.#settle(trail, path, part);
     else this.#plant(branch, cell, part);
   }

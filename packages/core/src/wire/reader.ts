@@ -22,6 +22,8 @@ export function unlessMalformed<T>(decode: () => T): T | null {
 export class Reader {
   readonly #bytes: Uint8Array;
   #at = 0;
+  /** The buffer of the input, read at the first view. Reading it costs twice as much as creating a view. */
+  #buffer: ArrayBufferLike | null = null;
 
   constructor(bytes: Uint8Array) {
     // Subclasses are converted to a plain Uint8Array, because Buffer's `slice` returns a view instead of a
@@ -60,13 +62,14 @@ export class Reader {
   }
 
   digest(): Digest {
-    return toDigest(this.raw(DIGEST_BYTES));
+    return digestAt(this.#bytes, this.#consume(DIGEST_BYTES));
   }
 
   /** A view of the next `length` bytes. The view keeps the whole frame in memory, so copy long-lived data. */
   raw(length: number): Uint8Array {
     const at = this.#consume(length);
-    return this.#bytes.subarray(at, at + length);
+    this.#buffer ??= this.#bytes.buffer;
+    return new Uint8Array(this.#buffer, this.#bytes.byteOffset + at, length);
   }
 
   /** Reads a 32-bit length and returns a view of that many bytes. */
@@ -109,11 +112,17 @@ export class Reader {
 /** A digest in the form that the core compares. */
 export function toDigest(bytes: Uint8Array): Digest {
   if (bytes.length !== DIGEST_BYTES) throw new DecodeError("a digest has 32 bytes");
-  const codes = new Array<number>(DIGEST_BYTES);
-  for (let i = 0; i < DIGEST_BYTES; i += 1) codes[i] = bytes[i] as number;
+  return digestAt(bytes, 0);
+}
+
+/** Scratch space of {@link digestAt}. */
+const CODES: number[] = Array.from({ length: DIGEST_BYTES }, () => 0);
+
+function digestAt(bytes: Uint8Array, at: number): Digest {
+  for (let i = 0; i < DIGEST_BYTES; i += 1) CODES[i] = bytes[at + i] as number;
   // One call creates a flat string. Appending characters would create a rope with one part per character,
   // which takes twelve times the memory.
-  return String.fromCharCode(...codes);
+  return String.fromCharCode(...CODES);
 }
 
 /** The bytes of a digest. */
