@@ -1,5 +1,15 @@
 import { loadAddon } from "@destiny/crypto/native-addon";
 
+/**
+ * Node 20 has only one optimising compiler, which with its default inlining takes a sixth of a new replica's processor time. Code with
+ * less inlining is compiled sooner and is about as fast (docs/performance.md).
+ */
+const LIMITED_INLINING: readonly string[] = [
+  "--max-inlined-bytecode-size=60",
+  "--max-inlined-bytecode-size-cumulative=120",
+  "--max-inlined-bytecode-size-absolute=300",
+];
+
 /** The options of Node with which a replica runs. V8 reads them only when it starts. */
 export const RUNTIME_OPTIONS: readonly string[] = [
   // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
@@ -7,6 +17,7 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   "--max-semi-space-size=64",
   // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
   "--initial-old-space-size=256",
+  ...(process.versions.node.startsWith("20.") ? LIMITED_INLINING : []),
 ];
 
 interface Addon {
