@@ -51,7 +51,7 @@ function programsOfModules(graph) {
 
 let programs;
 function mergedFileOf(id, graph) {
-  if (id.includes("node_modules")) return ZOD;
+  if (pathOf(id).includes("node_modules/zod/")) return ZOD;
   programs ??= programsOfModules(graph);
   return programs.has(id) ? `${pathOf(id).split("/")[0]}/dist/merged-${programs.get(id)}` : null;
 }
