@@ -1,5 +1,6 @@
 import { join, resolve } from "node:path";
 import { MESSAGES } from "@destiny/core/frames";
+import { MessageKind } from "@destiny/core/wire/messages";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { type Inspection, inspectStore } from "@destiny/node/store/checks/inspection";
@@ -45,7 +46,7 @@ function dataFolderOf(folder: string): string {
 
 function describe({ cluster, replica, records, checkpoint, damage }: Inspection): string {
   const rows = records.map(({ instance, kind, records: count, bytes, firstSeq, lastSeq }) => {
-    return [instance, MESSAGES[kind]?.name ?? `kind ${kind}`, count, bytes, firstSeq, lastSeq];
+    return [instance, nameOfKind(kind), count, bytes, firstSeq, lastSeq];
   });
   const saved =
     checkpoint === null
@@ -60,4 +61,9 @@ function describe({ cluster, replica, records, checkpoint, damage }: Inspection)
     saved,
     damage.length === 0 ? "no damage" : `DAMAGE:\n${damage.map((each) => `  ${each}`).join("\n")}`,
   ].join("\n");
+}
+
+function nameOfKind(kind: number): string {
+  if (kind === MessageKind.PrepareCertificate) return "PrepareCertificate";
+  return MESSAGES[kind]?.name ?? `kind ${kind}`;
 }

@@ -21,6 +21,8 @@ const FIRST_LEVEL = {
   plainReferences: 3,
   /** Async functions of a service are refused; the clock, randomness, timers and the locale throw in commands; the time zone is UTC. */
   guardedCommands: 3,
+  /** A proposer logs its certificate in a record of its own instead of logging its batch again. Earlier versions cannot read that log. */
+  separateCertificates: 3,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -30,6 +30,8 @@ export const MessageKind = {
   Body: 10,
   /** Asks for the NewView of a view and the proof that the view is established. */
   FetchNewView: 11,
+  /** Linear Hybster, in the store's keys only: the certified header that completes the proposer's logged draft. */
+  PrepareCertificate: 12,
   ExecSig: 16,
   ExecProof: 17,
   CheckpointSig: 18,

@@ -99,9 +99,12 @@ export function encodeKept(place: RecordPlace, record: KeptRecord): Uint8Array {
   const slots = pooledBytes(slotsOfKept(bytes) * RECORD_BYTES);
   const body = new Writer(slots).u48(place.epoch).u48(place.index).u48(place.group);
   body.u8(KEPT).u48(run).u48(position).u32(bytes.length).u32(checksumOf(bytes));
-  for (let at = 0, slot = RECORD_BYTES; at < bytes.length; at += CONTENT_BYTES, slot += RECORD_BYTES) {
-    slots.set(bytes.subarray(at, at + CONTENT_BYTES), slot);
-    slots[slot + CONTENT_BYTES] = CONTENT_MARKER;
+  // The bytes are copied in one piece and then spread over the slots from the end, which needs no view for each slot.
+  slots.set(bytes, RECORD_BYTES);
+  for (let index = contentSlots(bytes.length); index > 0; index -= 1) {
+    const from = RECORD_BYTES + (index - 1) * CONTENT_BYTES;
+    slots.copyWithin(index * RECORD_BYTES, from, from + CONTENT_BYTES);
+    slots[index * RECORD_BYTES + CONTENT_BYTES] = CONTENT_MARKER;
   }
   return sealed(slots);
 }

@@ -127,6 +127,7 @@ class Bench {
           outbox,
         }),
       store,
+      separateCertificates: true,
       ...parts,
       recorder: createMetrics({ processMetrics: false }),
       links: {

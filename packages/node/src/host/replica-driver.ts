@@ -7,7 +7,7 @@ import type {
   StateRequest,
 } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import { decodeFrame, encodeFrame, SERVED_KINDS } from "@destiny/core/frames";
+import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
@@ -16,7 +16,6 @@ import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../store/state/checkpoint.ts";
 import type { Store } from "../store/store.ts";
@@ -24,12 +23,11 @@ import { EffectGate } from "./effect-gate.ts";
 import { Frames } from "./frames.ts";
 import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
+import { MessageLog } from "./message-log.ts";
 import { PageReader } from "./page-reader.ts";
 import { Timers } from "./timers.ts";
 import type { Verifier } from "./verifier.ts";
 
-/** Bytes of history that one request is answered with, at most: 1 MiB. */
-const HISTORY_BYTES_MAX = 1_048_576;
 /**
  * Number of pending jobs plus effects waiting for the disk above which peers' messages are not processed. The
  * limit is several times what a full window needs. It bounds memory when the local signer or disk is slower
@@ -67,6 +65,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
   /** Makes the replica that is driven. */
   readonly create: (outbox: Outbox) => R;
   readonly store: DriverStore;
+  /** Whether the cluster has the feature of this name. */
+  readonly separateCertificates: boolean;
   readonly links: Links;
   readonly verifier: Verifier;
   readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
@@ -94,6 +94,7 @@ export class ReplicaDriver<R extends Driven> {
   readonly #jobs: JobRunner;
   readonly #ingress: Ingress;
   readonly #frames: Frames = new Frames();
+  readonly #log: MessageLog;
   readonly #pages: PageReader;
   #effects: Effect[] = [];
   #stepping = false;
@@ -111,6 +112,7 @@ export class ReplicaDriver<R extends Driven> {
       this.#gate.open();
       this.#ingress.wake();
     });
+    this.#log = new MessageLog(store, this.#frames, options.separateCertificates);
     this.#pages = new PageReader(store);
     this.#timers = new Timers((instance, timer) => this.#step(() => this.replica.expire(instance, timer)));
     this.#jobs = new JobRunner({
@@ -146,10 +148,9 @@ export class ReplicaDriver<R extends Driven> {
       const older = saved.older.map((each) => ({ seq: each.seq, pages: pagesOf(each, saved) }));
       this.replica.restore({ seq: saved.seq, pages: [...pagesOf(saved, null)] as Uint8Array[], older });
     }
-    for (const { key, value } of store.records()) {
-      const { instance, message } = decodeFrame(value, digestOf);
-      await this.#options.verifier.clientsOnly(this.replica.checks(instance, message) ?? []);
-      this.replica.recover({ instance, seq: key.seq, message });
+    for (const record of this.#log.records()) {
+      await this.#options.verifier.clientsOnly(this.replica.checks(record.instance, record.message) ?? []);
+      this.replica.recover(record);
     }
   }
 
@@ -226,11 +227,11 @@ export class ReplicaDriver<R extends Driven> {
   #perform(effect: Effect): void {
     switch (effect.type) {
       case "persist":
-        this.#append(effect.record, true);
+        this.#log.append(effect.record, true);
         this.#recordProposal(effect.record);
         return this.#gate.close();
       case "note":
-        return this.#append(effect.record, false);
+        return this.#log.append(effect.record, false);
       case "configure":
         return this.#options.jobs.keys.configure(effect.roster);
       case "set-timer":
@@ -244,7 +245,7 @@ export class ReplicaDriver<R extends Driven> {
       case "save-checkpoint":
         return this.#options.store.saveCheckpoint({ cut: [], meta: new Uint8Array(0), ...effect.checkpoint });
       case "retire":
-        return this.#options.store.retire(effect.watermarks);
+        return this.#log.retire(effect.watermarks);
       default:
         return this.#gate.pass(effect);
     }
@@ -276,28 +277,14 @@ export class ReplicaDriver<R extends Driven> {
     }
   }
 
-  #append(record: LogRecord, wanted: boolean): void {
-    const { instance, seq, message } = record;
-    this.#options.store.append(
-      { instance, kind: message.kind, seq },
-      this.#frames.of(instance, message),
-      wanted,
-    );
-  }
-
   /** Counts our own proposals for metrics. Each is persisted exactly once, before it is certified. */
   #recordProposal({ instance, message }: LogRecord): void {
     if (instance !== this.#options.self || !(message instanceof Proposal)) return;
     if (message.value !== null) this.#options.recorder.batchProposed(message.value.bytes.length);
   }
 
-  /** The log holds frames as they were sent, so they can be sent again as they are. */
-  #serveHistory({ instance, to, first, last }: HistoryRequest): void {
-    const { store, links } = this.#options;
-    for (const kind of SERVED_KINDS) {
-      for (const { value } of store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX))
-        links.send(to, value);
-    }
+  #serveHistory(request: HistoryRequest): void {
+    for (const frame of this.#log.history(request)) this.#options.links.send(request.to, frame);
   }
 
   #serveState(request: StateRequest): void {

@@ -109,6 +109,7 @@ async function assemble(
     self: id,
     create: (outbox) => createReplica(configuration, { ...checked, outbox, identities, observer, memory }),
     store,
+    separateCertificates: hasFeature(parametersOf(genesis), "separateCertificates"),
     verifier,
     links: {
       send: (to, frame) => links.mesh?.send(to, frame),
