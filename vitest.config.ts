@@ -15,7 +15,7 @@ const LONG = ["tests/long/**/*.test.ts"];
 /** Tests that only `npm run test:full` runs: the installed package, and upgrades from released versions. */
 const FULL = ["tests/full/**/*.test.ts"];
 
-/** A cluster of real processes fills a small machine, so one file runs at a time. */
+/** For files that keep a small machine busy by themselves. */
 const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookTimeout: 120_000 };
 
 /** Node loads the modules itself. Vite would transform them on every run. `vi.mock` needs Vite and is not available. */
@@ -28,6 +28,15 @@ const NATIVE_MODULES = {
 
 /** Tests of real processes use the built packages, as those processes do. */
 const OF_PROCESSES = { ...ONE_FILE_AT_A_TIME, server: { deps: { external: [/\/dist\//] } } };
+
+/** A cluster often waits for one process or a timer, and a second file uses that time. */
+const TWO_FILES_AT_A_TIME = {
+  ...OF_PROCESSES,
+  fileParallelism: true,
+  maxWorkers: 2,
+  maxConcurrency: 2,
+  setupFiles: "tests/support/port-range.ts",
+};
 
 export default defineConfig({
   test: {
@@ -60,18 +69,19 @@ export default defineConfig({
           name: "e2e",
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
           exclude: [...IGNORED, ...LONG, ...FULL],
-          ...OF_PROCESSES,
-          // These tests mostly wait for one process or a timer.
-          fileParallelism: true,
-          maxWorkers: 2,
-          maxConcurrency: 2,
+          ...TWO_FILES_AT_A_TIME,
           sequence: { groupOrder: 1 },
-          setupFiles: "tests/support/port-range.ts",
         },
       },
       {
         extends: true,
-        test: { name: "long", include: LONG, exclude: [...IGNORED, ...CAMPAIGNS], ...OF_PROCESSES },
+        test: {
+          name: "long",
+          include: LONG,
+          exclude: [...IGNORED, ...CAMPAIGNS],
+          ...TWO_FILES_AT_A_TIME,
+          sequence: { groupOrder: 2 },
+        },
       },
       {
         extends: true,

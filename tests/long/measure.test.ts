@@ -1,14 +1,11 @@
-import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { processesWith } from "../support/processes.ts";
 import { until } from "../support/until.ts";
 
-const ROOT = new URL("../..", import.meta.url);
 let folder: string;
 const temporary = process.env["TMPDIR"];
 
@@ -24,15 +21,13 @@ afterAll(() => {
 });
 
 function nothingLeft(): void {
-  // On Node 22 and later, npm keeps compiled code in the temporary folder.
-  expect(readdirSync(folder).filter((name) => name !== "node-compile-cache")).toEqual([]);
+  expect(readdirSync(folder)).toEqual([]);
   expect(processesWith(folder)).toEqual([]);
 }
 
 test("demo loses the replica that orders, goes on, finds equal states, and leaves nothing behind", async () => {
-  const demo = ["run", "--silent", "demo", "--", "--replicas", "3", "--json"];
-  const { stdout, stderr } = await promisify(execFile)("npm", demo, { cwd: ROOT });
-  expect(stderr).toContain("killing replica 0, which orders,");
+  const { code, stdout, stderr } = await destiny("demo", "--replicas", "3", "--json");
+  expect([code, stderr]).toEqual([0, expect.stringContaining("killing replica 0, which orders,")]);
   const report = JSON.parse(stdout);
   expect(report).toMatchObject({
     f: 1,
