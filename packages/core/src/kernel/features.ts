@@ -23,6 +23,8 @@ const FIRST_LEVEL = {
   guardedCommands: 3,
   /** A proposer logs its certificate in a record of its own instead of logging its batch again. Earlier versions cannot read that log. */
   separateCertificates: 3,
+  /** Commands get their caller, the agreed time, events and schedules. Replicas certify receipts, events and history. */
+  applications: 3,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -31,6 +31,7 @@ import { StateTransfer, type TransferProgress } from "./state-transfer/state-tra
 import { TransferTrigger } from "./state-transfer/transfer-trigger.ts";
 import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
 import { isTreeOnDisk, TREE_LEAVES, TreeForm } from "./tree-form.ts";
+import type { DirectPart } from "./tree-parts.ts";
 
 /**
  * Bytes of a checkpoint that are hashed and written in one slice, which takes one or two milliseconds. Slices
@@ -61,6 +62,7 @@ export interface CheckpointerOptions {
   readonly clients: ClientTable;
   readonly members: PagedState;
   readonly service: PagedState;
+  readonly direct?: readonly DirectPart[];
   readonly orderer: () => Orderer;
   readonly push: (effect: Effect) => void;
   /** Slots up to this one are covered by a stable checkpoint, and executed here. */

@@ -16,7 +16,15 @@ import type { Collecting } from "./state-transfer/collecting.ts";
 import type { Snapshot } from "./state-transfer/snapshots.ts";
 import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
 import { TreeSnapshot } from "./state-transfer/tree-snapshot.ts";
-import { ClientPart, findPart, PagedPart, Part, partKey, type ToldPart } from "./tree-parts.ts";
+import {
+  ClientPart,
+  type DirectPart,
+  findPart,
+  PagedPart,
+  Part,
+  partKey,
+  type ToldPart,
+} from "./tree-parts.ts";
 
 /** Pages of a checkpoint on the disk: the orderer's part, and where the tree is. */
 const OWN_PAGES = 2;
@@ -35,6 +43,7 @@ export interface StateParts {
   readonly clients: ClientTable;
   readonly members: PagedState;
   readonly service: PagedState;
+  readonly direct?: readonly DirectPart[] | undefined;
 }
 
 /**
@@ -45,6 +54,7 @@ export class TreeForm implements StateForm {
   readonly #nodes: HotNodes;
   readonly #tree: StateTree;
   readonly #parts: readonly ToldPart[];
+  readonly #direct: readonly DirectPart[];
   readonly #service: PagedState;
   /** Where the service has its entries, if it is a map. */
   readonly #map: Entries;
@@ -58,9 +68,10 @@ export class TreeForm implements StateForm {
   #relief: Sealing | null = null;
 
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
-  constructor(nodes: HotNodes, { clients, members, service }: StateParts, isNext = false) {
+  constructor(nodes: HotNodes, { clients, members, service, direct = [] }: StateParts, isNext = false) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
+    this.#direct = direct;
     this.#service = service;
     this.#map = new PartEntries(this.#tree, Part.Map);
     const parts: ToldPart[] = [
@@ -81,6 +92,7 @@ export class TreeForm implements StateForm {
   /** Switches the service to keeping its entries in the tree. */
   begin(): void {
     this.#service.moveInto?.(this.#map);
+    this.#openDirectParts();
   }
 
   /** The tree as the newest checkpoint has it. */
@@ -151,6 +163,11 @@ export class TreeForm implements StateForm {
   #adopt(root: Branch): void {
     this.#tree.adopt(root);
     for (const each of this.#parts) each.load(findPart(this.#tree.part(each.part)));
+    this.#openDirectParts();
+  }
+
+  #openDirectParts(): void {
+    for (const each of this.#direct) each.open(new PartEntries(this.#tree, each.part));
   }
 
   #taken(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {

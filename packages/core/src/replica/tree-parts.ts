@@ -13,6 +13,10 @@ export const Part = {
   Pages: 3,
   /** Entries of a service whose state is a map. */
   Map: 4,
+  /** The agreed time, the requests that wait for it, and scheduled commands. */
+  Time: 5,
+  /** The events that commands have emitted. */
+  Events: 6,
 } as const;
 export type Part = (typeof Part)[keyof typeof Part];
 
@@ -77,6 +81,13 @@ export interface ToldPart {
   tell(all: boolean): void;
   /** Replaces the part's contents with the values read from the tree. Throws DecodeError. */
   load(found: Found): void;
+}
+
+/** A part of the state that reads and writes its entries in the tree directly. A part without entries leaves the state's digest as it is. */
+export interface DirectPart {
+  readonly part: Part;
+  /** Called when the tree becomes the state, and again whenever a restart or a state transfer has replaced the entries. */
+  open(entries: Entries): void;
 }
 
 /** A state in pages. */

@@ -1,4 +1,5 @@
 import type { Entries } from "../state-tree/state-tree.ts";
+import type { Invocation } from "./invocation.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
 export interface ServiceId {
@@ -16,10 +17,11 @@ export interface Service {
   /**
    * Executes one operation and returns its result. A throw becomes the same failed outcome at every replica, and must
    * leave the state as it was; {@link MalformedOperation} says that the operation is not one of this service's.
+   * `invocation` is absent in clusters below feature level 3. A service that wraps another must pass it on.
    */
-  apply(operation: Uint8Array): Uint8Array;
+  apply(operation: Uint8Array, invocation?: Invocation): Uint8Array;
   /** Answers a question without changing the state. A throw becomes a failed outcome. */
-  query(question: Uint8Array): Uint8Array;
+  query(question: Uint8Array, invocation?: Invocation): Uint8Array;
   readonly state: PagedState;
 }
 

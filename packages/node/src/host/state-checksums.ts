@@ -42,8 +42,8 @@ export class StateChecksums {
   #observeService(service: Service): Service {
     return {
       ...(service.id !== undefined && { id: service.id }),
-      apply: (operation) => service.apply(operation),
-      query: (question) => service.query(question),
+      apply: (operation, invocation) => service.apply(operation, invocation),
+      query: (question, invocation) => service.query(question, invocation),
       state: this.#observeState(service.state),
     };
   }

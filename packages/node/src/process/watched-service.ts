@@ -2,6 +2,7 @@ import { Worker } from "node:worker_threads";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import { decodeJson } from "@destiny/core/service/canonical-json";
+import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import { requestsOf } from "@destiny/core/wire/batch";
 import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
@@ -60,8 +61,8 @@ export class WatchedService {
   constructor(service: Service, { replica, parent, logger }: WatchOptions) {
     this.service = {
       ...(service.id !== undefined && { id: service.id }),
-      apply: (operation) => this.#run(service, "apply", operation),
-      query: (question) => this.#run(service, "query", question),
+      apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
+      query: (question, invocation) => this.#run(service, "query", question, invocation),
       state: service.state,
     };
     Reflect.set(globalThis, Symbol.for(HOOK), () => this.#onStuck());
@@ -88,13 +89,13 @@ export class WatchedService {
     await this.#worker.terminate();
   }
 
-  #run(service: Service, method: "apply" | "query", body: Uint8Array): Uint8Array {
+  #run(service: Service, method: "apply" | "query", body: Uint8Array, invocation?: Invocation): Uint8Array {
     this.#method = method;
     this.#body = body;
     this.#calls = (this.#calls % CALLS_MAX) + 1;
     Atomics.store(this.#call, 0, this.#calls);
     try {
-      return service[method](body);
+      return service[method](body, invocation);
     } finally {
       Atomics.store(this.#call, 0, 0);
       this.#restoreSignals?.();

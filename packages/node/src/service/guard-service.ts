@@ -32,8 +32,8 @@ export function guardService(service: Service, { featureLevel = 1 }: Level, log:
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
     state: withUnguardedStore(service.state),
-    apply: (operation) => inScope(scope, () => service.apply(operation)),
-    query: (question) => inScope(scope, () => service.query(question)),
+    apply: (operation, invocation) => inScope(scope, () => service.apply(operation, invocation)),
+    query: (question, invocation) => inScope(scope, () => service.query(question, invocation)),
   };
 }
 

@@ -1,0 +1,20 @@
+import type { Digest } from "../../kernel/ids.ts";
+
+/** What a certified read is about. The topic is part of the signed statement. */
+export const ReadTopic = { Events: 1, History: 2 } as const;
+export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
+
+/**
+ * Answers questions about the past, such as "which are the events 7 to 9?". Every correct replica that can answer a question gives the
+ * same answer, at any time. So f + 1 signatures over question and answer prove the answer, and need no slot. All methods throw
+ * `DecodeError` for malformed input.
+ */
+export interface ReadSource {
+  readonly topic: ReadTopic;
+  /** Whether the client, who has proved its key, may get answers to this request. */
+  allows(client: Digest, request: Uint8Array): boolean;
+  /** Turns a client's open request, such as "the events after 6", into a question that this replica can answer. Null while there is nothing to tell. */
+  resolve(request: Uint8Array): Uint8Array | null;
+  /** `later`: this replica has not executed so far. `unknown`: this replica no longer has the data, or the question exceeds the limits. */
+  answer(question: Uint8Array): Uint8Array | "later" | "unknown";
+}
