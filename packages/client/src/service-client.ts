@@ -98,4 +98,5 @@ const FAILURES: ReadonlyMap<number, string> = new Map([
   [OutcomeCode.ServiceFailed, "the service threw"],
   [OutcomeCode.Malformed, "the service does not know such an operation"],
   [OutcomeCode.ResultTooLarge, "the result is above its limit"],
+  [OutcomeCode.InvalidArguments, "the arguments do not fit their schema"],
 ]);

@@ -26,7 +26,7 @@ export type ErrorCode =
   | "NOT_ADMITTED"
   /** The cluster refuses the request for another reason, which the message gives. */
   | "REFUSED"
-  /** A key, a value or a command is above its limit, or the argument is no plain data. */
+  /** A key, a value or a command is above its limit, or the argument is no plain data or does not fit its schema. */
   | "BAD_ARGUMENT"
   /** Another process uses the same key. */
   | "KEY_IN_USE"
@@ -92,12 +92,15 @@ function describe(error: unknown): Described | undefined {
       : ["TIMEOUT", ". It was not sent: try again"];
   }
   if (error instanceof RefusedError) return describeRefused(error);
-  if (error instanceof OperationFailedError) {
-    return error.code === OutcomeCode.Malformed
-      ? ["UNKNOWN_OPERATION", ": does the cluster run this version of this service?"]
-      : ["SERVICE_FAILED", "", error.code !== OutcomeCode.ServiceFailed];
-  }
+  if (error instanceof OperationFailedError) return describeFailed(error);
   return OTHERS.find(([type]) => error instanceof type)?.[1];
+}
+
+function describeFailed({ code }: OperationFailedError): Described {
+  if (code === OutcomeCode.InvalidArguments) return ["BAD_ARGUMENT", ""];
+  return code === OutcomeCode.Malformed
+    ? ["UNKNOWN_OPERATION", ": does the cluster run this version of this service?"]
+    : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];
 }
 
 /** `Malformed`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */

@@ -3,7 +3,7 @@ import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber }
 import { invariant } from "../kernel/invariant.ts";
 import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
 import { OperationKind } from "../service/operation.ts";
-import { MalformedOperation, type Service } from "../service/service.ts";
+import { InvalidArguments, MalformedOperation, type Service } from "../service/service.ts";
 import { DamagedStateError } from "../state-tree/hot-nodes.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
@@ -267,7 +267,9 @@ export class Executor {
       if (error instanceof DamagedStateError) throw error;
       if (error instanceof MalformedOperation) return { ok: false, code: OutcomeCode.Malformed };
       const text = this.#options.explainsFailures === true ? failureText(error) : "";
-      return { ok: false, code: OutcomeCode.ServiceFailed, text };
+      const code =
+        error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
+      return { ok: false, code, text };
     }
     if (result.length > LIMITS.resultBytesMax) return { ok: false, code: OutcomeCode.ResultTooLarge };
     return { ok: true, result };

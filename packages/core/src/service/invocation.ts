@@ -16,6 +16,8 @@ export interface ServiceEvent {
 export interface Invocation {
   /** The public key that signed the request. For a scheduled command, the caller of the command that scheduled it. */
   readonly caller: Digest;
+  /** What a defined service sees as its caller, in place of the key in hexadecimal. Only `destiny/testing` sets this name. */
+  readonly callerName?: string | undefined;
   /** Whether the replica runs the operation because an earlier command scheduled it. */
   readonly isScheduled: boolean;
   /** 32 bytes that no other operation of this cluster has. */

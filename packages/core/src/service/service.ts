@@ -1,5 +1,7 @@
 import type { Entries } from "../state-tree/state-tree.ts";
+import type { Json } from "./canonical-json.ts";
 import type { Invocation } from "./invocation.ts";
+import type { ServiceDescription } from "./service-description.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
 export interface ServiceId {
@@ -23,6 +25,8 @@ export interface Service {
   /** Answers a question without changing the state. A throw becomes a failed outcome. */
   query(question: Uint8Array, invocation?: Invocation): Uint8Array;
   readonly state: PagedState;
+  /** Lists the commands, queries and events of a service whose calls are JSON. A service that wraps another should forward this method. */
+  describe?(): ServiceDescription;
 }
 
 /** State cut into numbered pages, so that a checkpoint hashes and saves only what changed. */
@@ -47,13 +51,18 @@ export interface PagedState {
    */
   copyInto?(entries: Entries, count: number): boolean;
   /**
-   * Tells the service the feature level of its cluster, before the first command. Throws a `ConfigurationError` if the service cannot run at
-   * that level. The method is part of the state so that it also reaches a service that a program has wrapped.
+   * Tells the service the feature level and the founding data of its cluster, before the first command. Throws a `ConfigurationError` if the
+   * service cannot run with these. The method is part of the state so that it also reaches a service that a program has wrapped.
    */
-  setFeatureLevel?(featureLevel: number): void;
+  setFeatureLevel?(featureLevel: number, founding?: Json): void;
 }
 
 /** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */
 export class MalformedOperation extends Error {
   override readonly name = "MalformedOperation";
+}
+
+/** The arguments do not fit the schema of the command or query. The client is at fault and gets the message, and the state is unchanged. */
+export class InvalidArguments extends Error {
+  override readonly name = "InvalidArguments";
 }

@@ -26,6 +26,8 @@ export const OutcomeCode = {
   Malformed: 2,
   /** The result is above its limit. */
   ResultTooLarge: 3,
+  /** The arguments do not fit the schema of the command or query. The text names the member. Only from feature level 3 on. */
+  InvalidArguments: 4,
 } as const;
 export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
 

@@ -81,6 +81,8 @@ export function httpErrorOfOutcome(code: OutcomeCode): HttpError {
   switch (code) {
     case OutcomeCode.Malformed:
       return new HttpError(400, "bad-operation", "The service does not know such an operation.");
+    case OutcomeCode.InvalidArguments:
+      return new HttpError(400, "bad-operation", "The arguments do not fit their schema.");
     case OutcomeCode.ResultTooLarge:
       return new HttpError(413, "result-too-large", "The result is above its limit.");
     case OutcomeCode.ServiceFailed:

@@ -42,6 +42,7 @@ export class StateChecksums {
   #observeService(service: Service): Service {
     return {
       ...(service.id !== undefined && { id: service.id }),
+      ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
       apply: (operation, invocation) => service.apply(operation, invocation),
       query: (question, invocation) => service.query(question, invocation),
       state: this.#observeState(service.state),
@@ -57,7 +58,7 @@ export class StateChecksums {
       get pageCount() {
         return state.pageCount;
       },
-      setFeatureLevel: (featureLevel) => state.setFeatureLevel?.(featureLevel),
+      setFeatureLevel: (featureLevel, founding) => state.setFeatureLevel?.(featureLevel, founding),
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

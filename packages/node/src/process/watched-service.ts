@@ -61,6 +61,7 @@ export class WatchedService {
   constructor(service: Service, { replica, parent, logger }: WatchOptions) {
     this.service = {
       ...(service.id !== undefined && { id: service.id }),
+      ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
       apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
       query: (question, invocation) => this.#run(service, "query", question, invocation),
       state: service.state,

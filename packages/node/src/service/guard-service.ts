@@ -31,6 +31,7 @@ export function guardService(service: Service, { featureLevel = 1 }: Level, log:
   inScope(scope, () => service.state.setFeatureLevel?.(featureLevel));
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
+    ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
     state: withUnguardedStore(service.state),
     apply: (operation, invocation) => inScope(scope, () => service.apply(operation, invocation)),
     query: (question, invocation) => inScope(scope, () => service.query(question, invocation)),
