@@ -9,9 +9,12 @@ import {
 } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
 import { DestinyError } from "./errors.ts";
+import { bytesOf } from "./store/arguments.ts";
+import { Store } from "./store/store.ts";
+import type { PutOptions } from "./store/types.ts";
 import { type CallOptions, execute, type Operation, type Reading, type Transport } from "./transport.ts";
 
 /** Whether a key existed: a byte that says that the command succeeded, and one that answers. */
@@ -28,11 +31,12 @@ const text: Reading<string | undefined> = { encoding: "text", decode: decodeText
  * execute once and in the order in which they were made; many at once travel together. Every answer is verified. Whatever
  * goes wrong on the way is tried again until the call's time is up.
  */
-export class Connection {
+export class Connection extends Store {
   readonly #transport: Transport;
 
   /** For `connect`. */
   constructor(transport: Transport) {
+    super();
     this.#transport = transport;
   }
 
@@ -42,8 +46,9 @@ export class Connection {
   }
 
   /** Sets a key's value; text is stored as UTF-8. Gives whether the key had a value before. */
-  put(key: string, value: string | Uint8Array, options?: CallOptions): Call<boolean> {
-    return this.#write(() => encodePut(key, typeof value === "string" ? toUtf8(value) : value), options);
+  put(key: string, value: string | Uint8Array, options?: PutOptions): Call<boolean> {
+    if (options?.lease !== undefined) return this.putWithLease(key, value, options);
+    return this.#write(() => encodePut(key, bytesOf(value)), options);
   }
 
   /** A key's value as text, undefined if it has none. It is as new as the call: all that was answered before is in it. */
@@ -94,20 +99,13 @@ function checkCallOptions(options: CallOptions | undefined): void {
     checkOptionNames(options, CALL_OPTIONS);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    const advice = "Nothing was sent. For a conditional write, define a service with such a command";
+    const advice = "Nothing was sent. For a conditional write, use compareAndSwap or transaction";
     throw new DestinyError("BAD_ARGUMENT", `${error.message}. ${advice}`, { cause: error });
   }
 }
 
 function get(key: string): Operation {
   return { bytes: encodeOperation(OperationKind.Query, encodeGet(key)) };
-}
-
-function toUtf8(value: string): Uint8Array {
-  if (!isWellFormed(value)) {
-    throw new DestinyError("BAD_ARGUMENT", "the value has half of a surrogate pair: it is no text in UTF-8");
-  }
-  return encodeUtf8(value);
 }
 
 function decodeText(result: Uint8Array): string | undefined {

@@ -8,6 +8,7 @@ import {
 } from "@destiny/client/errors";
 import { OperationFailedError } from "@destiny/client/service-client";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
@@ -38,6 +39,12 @@ export type ErrorCode =
   | "SERVICE_FAILED"
   /** The cluster's service has no such command or query: it runs another service, or another version of it. */
   | "UNKNOWN_OPERATION"
+  /** The store's access rules do not let this client do that, or the lease is another client's. Nothing has changed. */
+  | "ACCESS_DENIED"
+  /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
+  | "LEASE_NOT_FOUND"
+  /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
+  | "LIMIT_EXCEEDED"
   /** The value is not text: read it with `getBytes`. */
   | "NOT_TEXT"
   /** The cluster's protocol makes no proofs. The command has executed. */
@@ -63,6 +70,8 @@ export class DestinyError extends Error {
 
 /** An error of the layers below as users see it; what is none of theirs, as the reason of an AbortSignal, stays as it is. */
 export function toDestinyError(error: unknown): unknown {
+  const refusal = error instanceof OperationFailedError ? readRefusal(error.message) : null;
+  if (refusal !== null) return new DestinyError(refusal.code, refusal.reason, { cause: error });
   const described = describe(error);
   if (described === undefined || !(error instanceof Error)) return error;
   const [code, advice, mayHaveExecuted = false] = described;

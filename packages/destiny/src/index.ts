@@ -7,4 +7,5 @@ export { type Calls, defineService, type Service } from "./define-service.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";
 export type { AnyProof, Proof } from "./proof.ts";
 export { type Servable, serve } from "./serve.ts";
+export type * from "./store/index.ts";
 export type { CallOptions } from "./transport.ts";

@@ -7,13 +7,14 @@ import { verifyReply } from "@destiny/client/verify-reply";
 import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { decodeJson, encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { decodeExisted, decodeValue } from "@destiny/core/service/key-value";
+import { storeResultToJson } from "@destiny/core/service/key-value/describe";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import { DestinyError } from "./errors.ts";
 
-/** How a result is encoded: three ways for the key-value store, `json` for a service of one's own. */
-export type Encoding = "existed" | "text" | "bytes" | "json";
+/** How a result is encoded: four ways for the key-value store, `json` for a service of one's own. */
+export type Encoding = "existed" | "text" | "bytes" | "store" | "json";
 
 /** Results as plain data. */
 const READERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
@@ -26,6 +27,7 @@ const READERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
     const value = decodeValue(result);
     return value === undefined ? null : toHex(value);
   },
+  store: storeResultToJson,
   json: decodeJson,
 };
 

@@ -32,6 +32,8 @@ export interface Transport {
 export interface Reading<T> {
   readonly encoding: Encoding;
   decode(result: Uint8Array): T;
+  /** For a call that may take several operations: runs the call by `attempt`, which prepares and sends one operation. */
+  around?<A>(attempt: (options: CallOptions) => Promise<A>, options: CallOptions): Promise<A>;
 }
 
 /** Has one operation executed. `prepare` may throw: then the call rejects. */
@@ -41,7 +43,8 @@ export function execute<T>(
   reading: Reading<T>,
   options: CallOptions = {},
 ): Call<T> {
-  return new Call(answer(transport, prepare, reading, options));
+  const attempt = (each: CallOptions): Promise<Answer<T>> => answer(transport, prepare, reading, each);
+  return new Call(reading.around?.(attempt, options) ?? attempt(options));
 }
 
 async function answer<T>(

@@ -5,7 +5,7 @@ import { Branch, childrenOf, type Node } from "../state-tree/node.ts";
 import type { SavedNodes } from "../state-tree/node-store.ts";
 import type { Entry } from "../state-tree/page-bytes.ts";
 import { Sealing } from "../state-tree/sealing.ts";
-import { type Entries, type Replaced, StateTree } from "../state-tree/state-tree.ts";
+import { type Entries, type Replaced, StateTree, type TreeView } from "../state-tree/state-tree.ts";
 import { type Anchor, pageLeaf } from "../wire/anchor.ts";
 import { MerkleTree } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
@@ -219,13 +219,15 @@ function idsBelow(nodes: HotNodes, root: Branch): Float64Array {
 }
 
 /** The entries of one part of the state, without the byte that says which part. */
-class PartEntries implements Entries {
+export class PartEntries implements Entries {
+  readonly tree: TreeView;
   readonly #tree: StateTree;
   readonly #part: Part;
 
   constructor(tree: StateTree, part: Part) {
     this.#tree = tree;
     this.#part = part;
+    this.tree = tree.viewOf(part);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

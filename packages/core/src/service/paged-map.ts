@@ -3,6 +3,7 @@ import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { Writer } from "../wire/writer.ts";
+import { RESERVED } from "./key-value/bytes.ts";
 import { MalformedOperation, type PagedState } from "./service.ts";
 
 /** A key as a string or as bytes. The bytes must be valid UTF-8. */
@@ -43,7 +44,12 @@ export class PagedMap implements PagedState {
 
   /** Entries in the map. */
   get size(): number {
-    return this.#entries === null ? this.#size : [...this.#entries.entries()].length;
+    return this.#entries === null ? this.#size : [...this.#entries.entries()].filter(isOfUser).length;
+  }
+
+  /** Where the entries are after `moveInto`; null before. Keys that are not UTF-8 may be kept there beside the map's own. */
+  get entries(): Entries | null {
+    return this.#entries;
   }
 
   moveInto(entries: Entries): void {
@@ -166,6 +172,7 @@ export class PagedMap implements PagedState {
   #found(entries: Entries, index: number): Map<string, Uint8Array> {
     const page = new Map<string, Uint8Array>();
     for (const entry of entries.entries()) {
+      if (!isOfUser(entry)) continue;
       const key = decodeUtf8(entry.key);
       if (pageIndex(key, this.pageCount) === index) page.set(key, entry.value);
     }
@@ -185,6 +192,10 @@ export class PagedMap implements PagedState {
     }
     return page;
   }
+}
+
+function isOfUser({ key }: { readonly key: Uint8Array }): boolean {
+  return key[0] !== RESERVED;
 }
 
 function isText(key: Key): boolean {

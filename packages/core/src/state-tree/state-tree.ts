@@ -1,5 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
+import type { Hash } from "../wire/value.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import {
   BRANCH_BITS,
@@ -17,6 +18,7 @@ import {
 } from "./node.ts";
 import * as pageBytes from "./page-bytes.ts";
 import { partOf, pathOf } from "./path.ts";
+import { type ScannedPage, scanPage } from "./scan.ts";
 
 /**
  * Maximum size of a page with more than one entry. Together with the store's overhead, such a page fits into
@@ -34,6 +36,20 @@ export interface Entries {
   delete(key: Uint8Array): boolean;
   /** All entries, in unspecified order. */
   entries(): Iterable<pageBytes.Entry>;
+  /** Present if the entries are a part of a state tree. */
+  readonly tree?: TreeView | undefined;
+}
+
+/** What a part of a state tree offers beyond a map. */
+export interface TreeView {
+  readonly hash: Hash;
+  /** Changes when a restart or a state transfer replaces the entries. The number is not equal at all replicas. */
+  generation(): number;
+  /**
+   * Reads the keys page by page, from the empty position on, in an order that is equal at all replicas. A scan finds every key that exists
+   * all the while. If entries change between two pages, the scan may find a key twice.
+   */
+  scan(position: Uint8Array): ScannedPage;
 }
 
 /** A node that was removed from the tree: its id, or the node itself if it had no id yet. */
@@ -68,6 +84,7 @@ export class StateTree implements Entries {
   #root: Branch;
   #replaced: Replaced[] = [];
   #changedBytes = 0;
+  #generation = 0;
 
   constructor(nodes: HotNodes) {
     this.#nodes = nodes;
@@ -118,6 +135,15 @@ export class StateTree implements Entries {
     for (const entry of entriesBelow(this.#nodes, node)) if (entry.key[0] === first) yield entry;
   }
 
+  /** The view of the entries whose keys begin with this byte, which must be below 16. */
+  viewOf(first: number): TreeView {
+    return {
+      hash: this.#nodes.hash,
+      generation: () => this.#generation,
+      scan: (position) => scanPage(this.#nodes, this.#root, first, position),
+    };
+  }
+
   /** Takes a snapshot in constant time. Later changes copy the captured nodes instead of modifying them. */
   capture(): Capture {
     this.#owner = {};
@@ -130,6 +156,7 @@ export class StateTree implements Entries {
   /** Replaces the tree by the tree with this root. Changes since the last capture are discarded. */
   adopt(root: Branch): void {
     this.#root = root;
+    this.#generation += 1;
     this.capture();
   }
 

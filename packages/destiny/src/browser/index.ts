@@ -4,5 +4,6 @@ export type { Connection } from "../connection.ts";
 export { type Calls, defineService, type Service } from "../define-service.ts";
 export { DestinyError, type ErrorCode } from "../errors.ts";
 export type { AnyProof, Proof } from "../proof.ts";
+export type * from "../store/index.ts";
 export type { CallOptions } from "../transport.ts";
 export { type ClusterSource, type ConnectOptions, connect, verifyProof } from "./connect.ts";

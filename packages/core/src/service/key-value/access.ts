@@ -1,0 +1,123 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { fromDigest } from "../../wire/reader.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import {
+  compareBytes,
+  hexOf,
+  type Interval,
+  intervalOf,
+  joinBytes,
+  RESERVED,
+  type Selection,
+} from "./bytes.ts";
+import { quoted, StoreRefusal } from "./refusal.ts";
+
+/** Lets clients read, or read and write, the keys that begin with some prefixes. */
+export interface AccessRule {
+  readonly clients: readonly Digest[] | "anyone";
+  readonly read: readonly string[];
+  readonly write: readonly string[];
+}
+
+export type Right = "read" | "write";
+
+interface Grant extends Interval {
+  readonly right: Right;
+}
+
+/** Prefixes that the text of a refusal lists. */
+const LISTED_MAX = 3;
+
+/** What one client may do. Every `check` throws a {@link StoreRefusal}. */
+export class Rights {
+  readonly #client: Digest;
+  readonly #grants: readonly Grant[];
+
+  constructor(client: Digest, grants: readonly Grant[]) {
+    this.#client = client;
+    this.#grants = grants;
+  }
+
+  /** Whether one prefix covers the keys from `start` on and before `end`, or without `end` the key `start`. */
+  allows(right: Right, start: Uint8Array, end: Uint8Array = joinBytes(start, [0])): boolean {
+    const covers = (grant: Grant): boolean =>
+      compareBytes(grant.start, start) <= 0 && compareBytes(end, grant.end) <= 0;
+    return this.#grants.some((grant) => includes(grant, right) && covers(grant));
+  }
+
+  checkKey(right: Right, key: Uint8Array): void {
+    if (!this.allows(right, key)) throw this.#refusal(right, `${right} the key ${quoted(decodeUtf8(key))}`);
+  }
+
+  checkSelection(right: Right, selection: Selection): void {
+    const { start, end } = intervalOf(selection);
+    if (this.allows(right, start, end)) return;
+    const { prefix, from, to } = selection;
+    const bounds = `${from === "" ? "" : ` from ${quoted(from)}`}${to === null ? "" : ` to ${quoted(to)}`}`;
+    throw this.#refusal(right, `${right} all keys with the prefix ${quoted(prefix)}${bounds}`);
+  }
+
+  /** For what concerns no particular key: the client needs the right under some prefix. */
+  checkAny(right: Right, action: string): void {
+    if (!this.#grants.some((grant) => includes(grant, right))) throw this.#refusal(right, action);
+  }
+
+  #refusal(right: Right, action: string): StoreRefusal {
+    const prefixes = this.#grants
+      .filter((grant) => includes(grant, right))
+      .map(({ start }) => decodeUtf8(start));
+    const listed = [
+      ...prefixes.slice(0, LISTED_MAX).map(quoted),
+      ...(prefixes.length > LISTED_MAX ? ["…"] : []),
+    ];
+    const granted =
+      listed.length === 0
+        ? "no prefix"
+        : `only the prefix${listed.length > 1 ? "es" : ""} ${listed.join(", ")}`;
+    const client = hexOf(fromDigest(this.#client));
+    return new StoreRefusal(
+      "ACCESS_DENIED",
+      `the client ${client} may not ${action}: the access rules let this client ${right} ${granted}`,
+    );
+  }
+}
+
+/** The rights of everybody in a store without rules. */
+export const ALL_RIGHTS: Rights = new Rights("", grantsOf({ clients: "anyone", read: [], write: [""] }));
+
+/** The access rules of a store. What no rule grants is closed. */
+export class AccessRules {
+  readonly #ofAnyone: readonly Grant[];
+  readonly #byClient = new Map<Digest, readonly Grant[]>();
+
+  constructor(rules: readonly AccessRule[]) {
+    this.#ofAnyone = rules.filter(({ clients }) => clients === "anyone").flatMap(grantsOf);
+    for (const rule of rules) {
+      const grants = grantsOf(rule);
+      for (const client of rule.clients === "anyone" ? [] : new Set(rule.clients)) {
+        this.#byClient.set(client, [...grants, ...(this.#byClient.get(client) ?? this.#ofAnyone)]);
+      }
+    }
+  }
+
+  of(client: Digest): Rights {
+    return new Rights(client, this.#byClient.get(client) ?? this.#ofAnyone);
+  }
+}
+
+function grantsOf(rule: AccessRule): Grant[] {
+  return (["write", "read"] as const).flatMap((right) =>
+    rule[right].map((prefix) => ({ right, start: encodeUtf8(prefix), end: endOfPrefix(encodeUtf8(prefix)) })),
+  );
+}
+
+/** The lowest bytes above all keys with a prefix, so that the prefix "a/" covers the range from "a/" to "a0". */
+function endOfPrefix(prefix: Uint8Array): Uint8Array {
+  const last = prefix.at(-1);
+  return joinBytes(prefix.subarray(0, -1), [last === undefined ? RESERVED : last + 1]);
+}
+
+/** Writing includes reading, because the results of writes and conditions tell about the values. */
+function includes(grant: Grant, right: Right): boolean {
+  return right === "read" || grant.right === "write";
+}

@@ -1,0 +1,72 @@
+import { DecodeError, type Reader } from "../../wire/reader.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
+
+/** The first byte of the store's own entries. No text in UTF-8 contains this byte, so no user's key collides with them. */
+export const RESERVED = 0xff;
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** Negative, zero or positive, as `a` is before, equal to or after `b` in the order of bytes. */
+export function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const common = Math.min(a.length, b.length);
+  for (let i = 0; i < common; i += 1) if (a[i] !== b[i]) return (a[i] as number) - (b[i] as number);
+  return a.length - b.length;
+}
+
+export function joinBytes(a: Uint8Array, b: ArrayLike<number>): Uint8Array {
+  const joined = new Uint8Array(a.length + b.length);
+  joined.set(a);
+  joined.set(b, a.length);
+  return joined;
+}
+
+/** The bytes in lower-case hexadecimal. */
+export function hexOf(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Reads a byte that is an index into `choices`. */
+export function readChoice<T>(input: Reader, choices: readonly T[], first = 0): T {
+  const choice = choices[input.u8() - first];
+  if (choice === undefined) throw new DecodeError("an unknown operation");
+  return choice;
+}
+
+/** The keys from `start` on and before `end`. */
+export interface Interval {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+/** The keys that begin with `prefix`, from `from` on and before `to`. */
+export interface Selection {
+  readonly prefix: string;
+  readonly from: string;
+  /** Null for no upper bound. */
+  readonly to: string | null;
+}
+
+/** All keys in UTF-8 that begin with these bytes. */
+export function intervalOfPrefix(prefix: Uint8Array): Interval {
+  return { start: prefix, end: joinBytes(prefix, [RESERVED]) };
+}
+
+export function intervalOf({ prefix, from, to }: Selection): Interval {
+  const all = intervalOfPrefix(encodeUtf8(prefix));
+  return intersect(all, { start: encodeUtf8(from), end: to === null ? all.end : encodeUtf8(to) });
+}
+
+/** What is left of an interval after a page that ended with the key `last`. */
+export function remainderOf(interval: Interval, last: Uint8Array, reverse: boolean): Interval {
+  return intersect(
+    interval,
+    reverse ? { ...interval, end: last } : { ...interval, start: joinBytes(last, [0]) },
+  );
+}
+
+function intersect(a: Interval, b: Interval): Interval {
+  return {
+    start: compareBytes(a.start, b.start) >= 0 ? a.start : b.start,
+    end: compareBytes(a.end, b.end) <= 0 ? a.end : b.end,
+  };
+}

@@ -1,0 +1,80 @@
+import { unlessMalformed } from "../../wire/reader.ts";
+import { decodeUtf8 } from "../../wire/utf8.ts";
+import type { Json } from "../canonical-json.ts";
+import { hexOf } from "./bytes.ts";
+import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-operations.ts";
+import { type Comparison, decodeRequest, isStoreRequest, type Step } from "./requests.ts";
+import { decodeResult, type StepResult, type Stored } from "./results.ts";
+
+/** An operation for people and for receipts. A value is text, or `{ hex }` if the value is no text in UTF-8. */
+export interface DescribedOperation {
+  readonly name: string;
+  readonly args: Json;
+}
+
+/** Describes what `KeyValue.apply` or `query` gets. A transaction of one step is named after that step. Throws `DecodeError`. */
+export function describeOperation(operation: Uint8Array): DescribedOperation {
+  if (!isStoreRequest(operation)) {
+    const plain = decodePlain(operation);
+    const key = decodeUtf8(plain.key);
+    if (plain.tag === PlainTag.Put) return { name: "put", args: { key, value: valueToJson(plain.value) } };
+    return { name: plain.tag === PlainTag.Get ? "get" : "delete", args: { key } };
+  }
+  const request = decodeRequest(operation);
+  if (request.type !== "transaction") {
+    const { type, ...args } = request;
+    return { name: type, args };
+  }
+  const { compare, success, failure } = request;
+  const [only] = success;
+  if (only !== undefined && compare.length + success.length + failure.length === 1) return describeStep(only);
+  const steps = (list: readonly Step[]): Json =>
+    list.map(describeStep).map(({ name, args }) => ({ [name]: args }));
+  const args = { compare: compare.map(comparisonToJson), success: steps(success), failure: steps(failure) };
+  return { name: "transaction", args };
+}
+
+/** The result of an operation as plain data. Throws `DecodeError`. */
+export function describeResult(operation: Uint8Array, result: Uint8Array): Json {
+  if (isStoreRequest(operation)) return storeResultToJson(result);
+  if (operation[0] !== PlainTag.Get) return decodeExisted(result);
+  const value = decodeValue(result);
+  return value === undefined ? null : valueToJson(value);
+}
+
+/** The result of an operation beyond the plain put, get and delete, as plain data. Throws `DecodeError`. */
+export function storeResultToJson(bytes: Uint8Array): Json {
+  const result = decodeResult(bytes);
+  if (result.type === "transaction") return { ...result, results: result.results.map(stepResultToJson) };
+  return result.type === "lease" ? { ...result, keys: result.keys.map(decodeUtf8) } : result;
+}
+
+function describeStep(step: Step): DescribedOperation {
+  if (step.type === "put") {
+    return { name: "put", args: { key: step.key, value: valueToJson(step.value), lease: step.lease } };
+  }
+  const { type, ...args } = step;
+  return { name: type, args };
+}
+
+function comparisonToJson({ key, target, operator, operand }: Comparison): Json {
+  if (typeof operand === "number") return { key, target, operator, operand };
+  return { key, target, operator, operand: target === "digest" ? hexOf(operand) : valueToJson(operand) };
+}
+
+function stepResultToJson(result: StepResult): Json {
+  if (result.type === "get") return { type: "get", entry: result.stored && storedToJson(result.stored) };
+  if (result.type !== "range") return result;
+  return {
+    ...result,
+    entries: result.entries.map((each) => ({ key: decodeUtf8(each.key), ...storedToJson(each) })),
+  };
+}
+
+function storedToJson({ value, revisions }: Stored): { readonly [name: string]: Json } {
+  return { value: valueToJson(value), ...revisions };
+}
+
+function valueToJson(value: Uint8Array): Json {
+  return unlessMalformed(() => decodeUtf8(value)) ?? { hex: hexOf(value) };
+}

@@ -1,0 +1,122 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import { fromDigest, Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { hexOf, intervalOfPrefix, joinBytes, NO_BYTES } from "./bytes.ts";
+import { STORE_LIMITS } from "./limits.ts";
+import { OrderedKeys } from "./ordered-keys.ts";
+import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
+import { StoreRefusal } from "./refusal.ts";
+
+export interface Lease {
+  readonly id: number;
+  /** The client that was granted the lease. */
+  readonly owner: Digest;
+  readonly ttlMillis: number;
+  /** In agreed milliseconds since 1970. */
+  readonly expiresAt: number;
+  readonly keys: number;
+  readonly keyBytes: number;
+}
+
+const ID_BYTES = 6;
+/** The names of the counters beside those of clients, which have 32 bytes. */
+const ALL_LEASES = Uint8Array.of(0);
+const LAST_ID = Uint8Array.of(1);
+
+/** The stored leases, and which keys are attached to each. Methods throw a {@link StoreRefusal} at a limit. */
+export class Leases {
+  readonly #writes: PendingWrites;
+  /** For each attached key, the id of its lease followed by the key. */
+  readonly #attached: OrderedKeys;
+
+  constructor(writes: PendingWrites) {
+    this.#writes = writes;
+    this.#attached = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
+  }
+
+  find(id: number): Lease | undefined {
+    const bytes = this.#writes.get(recordKey(RecordKind.Lease, bytesOf(id)));
+    if (bytes === undefined) return undefined;
+    const input = new Reader(bytes);
+    const [owner, ttlMillis, expiresAt] = [input.digest(), input.u48(), input.u48()];
+    return { id, owner, ttlMillis, expiresAt, keys: input.u32(), keyBytes: input.u32() };
+  }
+
+  /** The lease, which must exist, and must belong to `owner` if that is given. */
+  get(id: number, owner?: Digest): Lease {
+    const lease = this.find(id);
+    if (lease === undefined) throw leaseNotFound(id);
+    if (owner === undefined || owner === lease.owner) return lease;
+    const granted = `the lease ${id} was granted to the client ${hexOf(fromDigest(lease.owner))}`;
+    throw new StoreRefusal(
+      "ACCESS_DENIED",
+      `${granted}: no other client may renew it, revoke it or attach keys`,
+    );
+  }
+
+  create(fields: Pick<Lease, "owner" | "ttlMillis" | "expiresAt">): Lease {
+    const { leasesMax, leasesPerClientMax } = STORE_LIMITS;
+    if (this.#count(fromDigest(fields.owner), 1) > leasesPerClientMax)
+      throw new StoreRefusal("LIMIT_EXCEEDED", `a client may have ${leasesPerClientMax} leases: revoke some`);
+    if (this.#count(ALL_LEASES, 1) > leasesMax)
+      throw new StoreRefusal("LIMIT_EXCEEDED", `the store may have ${leasesMax} leases: revoke some`);
+    const lease = { ...fields, id: this.#count(LAST_ID, 1), keys: 0, keyBytes: 0 };
+    this.save(lease);
+    return lease;
+  }
+
+  save({ id, owner, ttlMillis, expiresAt, keys, keyBytes }: Lease): void {
+    const out = new Writer(52).digest(owner).u48(ttlMillis).u48(expiresAt).u32(keys).u32(keyBytes);
+    this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), out.finish());
+  }
+
+  /** Removes a lease that has no keys. */
+  remove({ id, owner }: Lease): void {
+    this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), undefined);
+    this.#count(fromDigest(owner), -1);
+    this.#count(ALL_LEASES, -1);
+  }
+
+  keysOf({ id, keys }: Lease): Uint8Array[] {
+    return this.#attached.list(intervalOfPrefix(bytesOf(id)), keys).map(({ key }) => key.slice(ID_BYTES));
+  }
+
+  attach(id: number, key: Uint8Array): void {
+    const { leaseKeysMax, leaseKeyBytesMax } = STORE_LIMITS;
+    const lease = this.get(id);
+    const [keys, keyBytes] = [lease.keys + 1, lease.keyBytes + key.length];
+    if (keys > leaseKeysMax || keyBytes > leaseKeyBytesMax) {
+      const limit = `a lease may have ${leaseKeysMax} keys of ${leaseKeyBytesMax} bytes together`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, and the lease ${id} is full: take another lease`);
+    }
+    this.save({ ...lease, keys, keyBytes });
+    this.#attached.set(joinBytes(bytesOf(id), key), NO_BYTES);
+  }
+
+  detach(id: number, key: Uint8Array): void {
+    const lease = present(this.find(id), "the lease of a key");
+    this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
+    this.#attached.delete(joinBytes(bytesOf(id), key));
+  }
+
+  /** Adds to a counter and returns the sum. A counter of 0 has no entry. */
+  #count(name: Uint8Array, addend: number): number {
+    const key = recordKey(RecordKind.LeaseCount, name);
+    const before = this.#writes.get(key);
+    const count = (before === undefined ? 0 : new Reader(before).u48()) + addend;
+    this.#writes.set(key, count === 0 ? undefined : bytesOf(count));
+    return count;
+  }
+}
+
+export function leaseNotFound(id: number): StoreRefusal {
+  return new StoreRefusal(
+    "LEASE_NOT_FOUND",
+    `the lease ${id} has expired, was revoked, or was never granted`,
+  );
+}
+
+function bytesOf(id: number): Uint8Array {
+  return new Writer(ID_BYTES).u48(id).finish();
+}

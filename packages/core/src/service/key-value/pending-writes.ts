@@ -1,0 +1,59 @@
+import type { Entries } from "../../state-tree/state-tree.ts";
+import { joinBytes, RESERVED } from "./bytes.ts";
+
+/** The kinds of the store's own entries: the byte after {@link RESERVED} in their keys. */
+export const RecordKind = { Header: 0, IndexNode: 1, LeaseKeysNode: 2, Lease: 3, LeaseCount: 4 } as const;
+export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
+
+/** The key of one of the store's own entries. */
+export function recordKey(record: RecordKind, name: ArrayLike<number> = []): Uint8Array {
+  return joinBytes(Uint8Array.of(RESERVED, record), name);
+}
+
+interface Known {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+  readonly isWritten: boolean;
+}
+
+/** The writes of one operation, which reach the entries only at `commit`. An operation that throws therefore changes nothing. */
+export class PendingWrites {
+  readonly #entries: Entries;
+  /** The writes, and the store's own entries that were read: an operation reads the upper nodes of the index many times. */
+  readonly #known = new Map<string, Known>();
+  #hasWrites = false;
+
+  constructor(entries: Entries) {
+    this.#entries = entries;
+  }
+
+  /** A view that is valid until `commit`. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const isOwn = key[0] === RESERVED;
+    if (!isOwn && !this.#hasWrites) return this.#entries.get(key);
+    const name = nameOf(key);
+    const known = this.#known.get(name);
+    if (known !== undefined) return known.value;
+    const value = this.#entries.get(key);
+    if (isOwn) this.#known.set(name, { key, value, isWritten: false });
+    return value;
+  }
+
+  /** Undefined deletes the key. Neither key nor value may be a view of a value that the operation also writes. */
+  set(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.#known.set(nameOf(key), { key, value, isWritten: true });
+    this.#hasWrites = true;
+  }
+
+  commit(): void {
+    for (const { key, value, isWritten } of this.#known.values()) {
+      if (!isWritten) continue;
+      if (value === undefined) this.#entries.delete(key);
+      else this.#entries.put(key, value);
+    }
+  }
+}
+
+function nameOf(key: Uint8Array): string {
+  return String.fromCharCode.apply(null, key as unknown as number[]);
+}

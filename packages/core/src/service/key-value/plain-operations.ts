@@ -1,0 +1,91 @@
+import { DecodeError, Reader } from "../../wire/reader.ts";
+import { checkUtf8 } from "../../wire/utf8.ts";
+import { Writer } from "../../wire/writer.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
+import { checkedValue, encodeKey } from "./requests.ts";
+
+/** The first byte of the operations that every version has. */
+export const PlainTag = { Put: 1, Get: 2, Delete: 3 } as const;
+
+/** A decoded operation. Keys stay in UTF-8, because decoding them would double the cost of an operation. */
+export type PlainOperation =
+  | { readonly tag: typeof PlainTag.Put; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly tag: typeof PlainTag.Get | typeof PlainTag.Delete; readonly key: Uint8Array };
+
+/**
+ * Encodes a put. Like the other encoders, throws `MalformedOperation` if a size limit is exceeded or
+ * the key has a lone surrogate.
+ */
+export function encodePut(key: string, value: Uint8Array): Uint8Array {
+  return begin(PlainTag.Put, key, 4 + checkedValue(value).length)
+    .bytes(value)
+    .finish();
+}
+
+/** Asks for a key's value. */
+export function encodeGet(key: string): Uint8Array {
+  return begin(PlainTag.Get, key, 0).finish();
+}
+
+/** Removes a key. */
+export function encodeDelete(key: string): Uint8Array {
+  return begin(PlainTag.Delete, key, 0).finish();
+}
+
+/** The result of a put or a delete: whether the key existed before. Throws {@link DecodeError}. */
+export function decodeExisted(result: Uint8Array): boolean {
+  const input = new Reader(result);
+  const existed = input.flag();
+  input.end();
+  return existed;
+}
+
+/** The result of a get: a view of the value, or undefined if the key has none. Throws {@link DecodeError}. */
+export function decodeValue(result: Uint8Array): Uint8Array | undefined {
+  const input = new Reader(result);
+  if (input.flag()) return input.raw(input.remaining);
+  input.end();
+  return undefined;
+}
+
+export function encodeExisted(existed: boolean): Uint8Array {
+  const result = new Uint8Array(1);
+  result[0] = existed ? 1 : 0;
+  return result;
+}
+
+export function encodeValue(value: Uint8Array | undefined): Uint8Array {
+  if (value === undefined) return Uint8Array.of(0);
+  const result = new Uint8Array(1 + value.length);
+  result[0] = 1;
+  result.set(value, 1);
+  return result;
+}
+
+/** Throws {@link DecodeError}. */
+export function decodePlain(bytes: Uint8Array): PlainOperation {
+  const input = new Reader(bytes);
+  const operation = readOperation(input);
+  input.end();
+  return operation;
+}
+
+function begin(tag: number, key: string, more: number): Writer {
+  const bytes = encodeKey(key);
+  return new Writer(5 + bytes.length + more).u8(tag).bytes(bytes);
+}
+
+function readOperation(input: Reader): PlainOperation {
+  const tag = input.u8();
+  const key = input.bytes(KEY_BYTES_MAX);
+  checkUtf8(key);
+  switch (tag) {
+    case PlainTag.Put:
+      return { tag, key, value: input.bytes(VALUE_BYTES_MAX) };
+    case PlainTag.Get:
+    case PlainTag.Delete:
+      return { tag, key };
+    default:
+      throw new DecodeError("an unknown operation");
+  }
+}

@@ -1,0 +1,38 @@
+const CODES = ["ACCESS_DENIED", "LEASE_NOT_FOUND", "LIMIT_EXCEEDED", "BAD_CONFIGURATION"] as const;
+
+/** Why the store refuses an operation. */
+export type StoreRefusalCode = (typeof CODES)[number];
+
+/** Characters of a key that a message shows. The text of an outcome is limited. */
+const SHOWN_MAX = 60;
+
+/** The store refuses an operation and changes nothing. An outcome carries only text, so the message begins with the code. */
+export class StoreRefusal extends Error {
+  override readonly name = "StoreRefusal";
+
+  constructor(code: StoreRefusalCode, reason: string) {
+    super(`${headOf(code)}${reason}`);
+  }
+}
+
+/** The code and the reason in the text of a failed outcome; null if the text is not of a {@link StoreRefusal}. */
+export function readRefusal(
+  text: string,
+): { readonly code: StoreRefusalCode; readonly reason: string } | null {
+  const code = CODES.find((each) => text.startsWith(headOf(each)));
+  return code === undefined ? null : { code, reason: text.slice(headOf(code).length) };
+}
+
+/** A key in quotes for a message: shortened, and with control characters escaped. */
+export function quoted(key: string): string {
+  const characters = [...key];
+  const shown = characters.length > SHOWN_MAX ? `${characters.slice(0, SHOWN_MAX).join("")}…` : key;
+  return JSON.stringify(shown).replaceAll(
+    /[\x7f-\x9f]/g,
+    (each) => `\\u00${each.charCodeAt(0).toString(16)}`,
+  );
+}
+
+function headOf(code: StoreRefusalCode): string {
+  return `key-value ${code}: `;
+}

@@ -1,0 +1,173 @@
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { readChoice } from "./bytes.ts";
+import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
+
+/** What the store knows about a key beside its value. */
+export interface Revisions {
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** 1 when the key is created, and one more with each put. */
+  readonly version: number;
+  /** 0 for none. */
+  readonly lease: number;
+}
+
+/** A value with its revisions. */
+export interface Stored {
+  readonly value: Uint8Array;
+  readonly revisions: Revisions;
+}
+
+/** One key of a range. The value is empty if only keys were asked for. */
+export interface Listed extends Stored {
+  readonly key: Uint8Array;
+}
+
+/** The result of a get omits the key, so that the largest value fits into a result. */
+export type StepResult =
+  | { readonly type: "get"; readonly stored: Stored | null }
+  | { readonly type: "range"; readonly entries: readonly Listed[]; readonly more: boolean }
+  | { readonly type: "put" | "delete"; readonly existed: boolean }
+  | { readonly type: "deleteRange"; readonly deleted: number; readonly more: boolean };
+
+export interface TransactionResult {
+  readonly type: "transaction";
+  /** The store's revision after the transaction; 0 while the store keeps no revisions. */
+  readonly revision: number;
+  readonly succeeded: boolean;
+  readonly results: readonly StepResult[];
+}
+
+export interface LeaseResult {
+  readonly type: "lease";
+  readonly lease: number;
+  readonly ttlMillis: number;
+  readonly remainingMillis: number;
+  /** Only in the result of `timeToLive`. */
+  readonly keys: readonly Uint8Array[];
+}
+
+/** `indexing` says that the request has not executed, because the ordered index is incomplete. Sent as a command, each try adds to the index. */
+export type StoreResult =
+  | TransactionResult
+  | LeaseResult
+  | { readonly type: "revoked"; readonly revision: number; readonly deleted: number }
+  | { readonly type: "indexing" };
+
+/** A change of one key, as the data of an event. */
+export interface Change {
+  readonly revision: number;
+  /** Null for a delete. */
+  readonly stored: Stored | null;
+}
+
+/** The types of the store's events. `start` is the first event, and says that revisions are kept from now on. */
+export const EventType = { Start: "start", Put: "put", Delete: "delete" } as const;
+
+const RESULTS = ["transaction", "lease", "revoked", "indexing"] as const;
+const STEP_RESULTS = ["get", "range", "put", "delete", "deleteRange"] as const;
+/** Bytes of a listed key in a result, beside the key and the value. */
+export const LISTED_BYTES = 32;
+
+export function writeRevisions(out: Writer, revisions: Revisions): Writer {
+  return out
+    .u48(revisions.createRevision)
+    .u48(revisions.modRevision)
+    .u48(revisions.version)
+    .u48(revisions.lease);
+}
+
+export function readRevisions(input: Reader): Revisions {
+  return { createRevision: input.u48(), modRevision: input.u48(), version: input.u48(), lease: input.u48() };
+}
+
+export function encodeChange({ revision, stored }: Change): Uint8Array {
+  return writeOptional(
+    new Writer(7 + (stored === null ? 0 : 28 + stored.value.length)).u48(revision),
+    stored,
+  ).finish();
+}
+
+/** Throws `DecodeError`. */
+export function decodeChange(bytes: Uint8Array): Change {
+  const input = new Reader(bytes);
+  const change = { revision: input.u48(), stored: input.flag() ? readStored(input) : null };
+  input.end();
+  return change;
+}
+
+export function encodeResult(result: StoreResult): Uint8Array {
+  const out = new Writer(64).u8(RESULTS.indexOf(result.type));
+  if (result.type === "transaction") {
+    out.u48(result.revision).u8(Number(result.succeeded)).u32(result.results.length);
+    for (const each of result.results) writeStepResult(out, each);
+  } else if (result.type === "lease") {
+    out.u48(result.lease).u48(result.ttlMillis).u48(result.remainingMillis).u32(result.keys.length);
+    for (const key of result.keys) out.bytes(key);
+  } else if (result.type === "revoked") out.u48(result.revision).u32(result.deleted);
+  return out.finish();
+}
+
+/** Throws `DecodeError`. Keys and values are views of `bytes`. */
+export function decodeResult(bytes: Uint8Array): StoreResult {
+  const input = new Reader(bytes);
+  const result = readResult(input);
+  input.end();
+  return result;
+}
+
+function writeStepResult(out: Writer, result: StepResult): void {
+  out.u8(STEP_RESULTS.indexOf(result.type));
+  if (result.type === "get") writeOptional(out, result.stored);
+  else if (result.type === "deleteRange") out.u32(result.deleted).u8(Number(result.more));
+  else if (result.type === "range") {
+    out.u32(result.entries.length);
+    for (const { key, revisions, value } of result.entries)
+      writeRevisions(out.bytes(key), revisions).bytes(value);
+    out.u8(Number(result.more));
+  } else out.u8(Number(result.existed));
+}
+
+function writeOptional(out: Writer, stored: Stored | null): Writer {
+  return stored === null ? out.u8(0) : writeRevisions(out.u8(1), stored.revisions).bytes(stored.value);
+}
+
+function readResult(input: Reader): StoreResult {
+  const type = readChoice(input, RESULTS);
+  if (type === "indexing") return { type };
+  if (type === "revoked") return { type, revision: input.u48(), deleted: input.u32() };
+  if (type === "lease") {
+    const [lease, ttlMillis, remainingMillis] = [input.u48(), input.u48(), input.u48()];
+    const keys = readList(input, STORE_LIMITS.leaseKeysMax, () => input.bytes(KEY_BYTES_MAX));
+    return { type, lease, ttlMillis, remainingMillis, keys };
+  }
+  const [revision, succeeded] = [input.u48(), input.flag()];
+  return {
+    type,
+    revision,
+    succeeded,
+    results: readList(input, STORE_LIMITS.stepsMax, () => readStepResult(input)),
+  };
+}
+
+function readStepResult(input: Reader): StepResult {
+  const type = readChoice(input, STEP_RESULTS);
+  if (type === "get") return { type, stored: input.flag() ? readStored(input) : null };
+  if (type === "deleteRange") return { type, deleted: input.u32(), more: input.flag() };
+  if (type !== "range") return { type, existed: input.flag() };
+  const entries = readList(input, STORE_LIMITS.rangeKeysMax, () => ({
+    key: input.bytes(KEY_BYTES_MAX),
+    revisions: readRevisions(input),
+    value: input.bytes(VALUE_BYTES_MAX),
+  }));
+  return { type, entries, more: input.flag() };
+}
+
+function readStored(input: Reader): Stored {
+  return { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
+}
+
+function readList<T>(input: Reader, countMax: number, read: () => T): T[] {
+  return Array.from({ length: input.count(countMax, 1) }, read);
+}

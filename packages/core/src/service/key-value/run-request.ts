@@ -1,0 +1,115 @@
+import type { Entries } from "../../state-tree/state-tree.ts";
+import type { Invocation } from "../invocation.ts";
+import { MalformedOperation } from "../service.ts";
+import { type Lease, leaseNotFound } from "./leases.ts";
+import { encodeRequest, onlyReads, type StoreRequest } from "./requests.ts";
+import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
+import { type Asking, runTransaction } from "./run-transaction.ts";
+import { StoreDraft } from "./store-draft.ts";
+
+/** What one request runs with. */
+interface Running extends Asking {
+  readonly invocation: Invocation;
+}
+
+/** Executes a request atomically, and returns its encoded result. */
+export function runRequest(entries: Entries, request: StoreRequest, running: Running): Uint8Array {
+  const { invocation, isQuery } = running;
+  if (isQuery && !onlyReads(request)) throw new MalformedOperation("a question that would change the state");
+  if ((request.type === "expire") !== invocation.isScheduled) {
+    throw new MalformedOperation("an operation that only the store may schedule");
+  }
+  return atomically(entries, invocation, expectedChanges(request), (draft) =>
+    encodeResult(run(draft, request, running)),
+  );
+}
+
+/**
+ * Runs `change` on a draft and commits the draft. The revision of the changes depends on their number, so `change` runs a second time
+ * if `expected` was wrong.
+ */
+export function atomically<T>(
+  entries: Entries,
+  invocation: Invocation,
+  expected: number,
+  change: (draft: StoreDraft) => T,
+): T {
+  let draft = new StoreDraft(entries, expected);
+  let result = change(draft);
+  if (draft.changes !== expected && draft.revision !== 0) {
+    draft = new StoreDraft(entries, draft.changes);
+    result = change(draft);
+  }
+  draft.commit(invocation);
+  return result;
+}
+
+/** Only a guess. A request that schedules changes no key, so it runs once. */
+function expectedChanges(request: StoreRequest): number {
+  if (request.type !== "transaction") return 0;
+  return request.success.filter(({ type }) => type === "put" || type === "delete").length;
+}
+
+function run(draft: StoreDraft, request: StoreRequest, running: Running): StoreResult {
+  switch (request.type) {
+    case "transaction":
+      return runTransaction(draft, request, running);
+    case "grant":
+      return grant(draft, request.ttlMillis, running);
+    case "keepAlive":
+      return keepAlive(draft, draft.leases.get(request.lease, running.caller), running.invocation.now());
+    case "revoke":
+      return revoke(draft, draft.leases.get(request.lease, running.caller));
+    case "timeToLive":
+      return timeToLive(draft, request.lease, running);
+    case "expire":
+      return expire(draft, request.lease, running.invocation);
+  }
+}
+
+function grant(draft: StoreDraft, ttlMillis: number, { caller, rights, invocation }: Running): StoreResult {
+  rights.checkAny("write", "take a lease");
+  const now = invocation.now();
+  draft.keepRevisions();
+  const lease = draft.leases.create({ owner: caller, ttlMillis, expiresAt: now + ttlMillis });
+  scheduleExpiry(lease, invocation);
+  return resultOf(lease, now);
+}
+
+/** A lease has one scheduled command at a time: `expire` finds that the lease was renewed, and schedules itself again. */
+function keepAlive(draft: StoreDraft, lease: Lease, now: number): StoreResult {
+  if (now >= lease.expiresAt) throw leaseNotFound(lease.id);
+  const renewed = { ...lease, expiresAt: now + lease.ttlMillis };
+  draft.leases.save(renewed);
+  return resultOf(renewed, now);
+}
+
+function revoke(draft: StoreDraft, lease: Lease): StoreResult {
+  for (const key of draft.leases.keysOf(lease)) draft.delete(key);
+  draft.leases.remove(lease);
+  return { type: "revoked", revision: draft.revision, deleted: lease.keys };
+}
+
+function timeToLive(draft: StoreDraft, id: number, { rights, invocation }: Running): StoreResult {
+  rights.checkAny("read", "look at a lease");
+  const lease = draft.leases.get(id);
+  const keys = draft.leases.keysOf(lease).filter((key) => rights.allows("read", key));
+  return { ...resultOf(lease, invocation.now()), keys };
+}
+
+function expire(draft: StoreDraft, id: number, invocation: Invocation): StoreResult {
+  const lease = draft.leases.find(id);
+  if (lease === undefined) return { type: "revoked", revision: draft.revision, deleted: 0 };
+  const now = invocation.now();
+  if (now >= lease.expiresAt) return revoke(draft, lease);
+  scheduleExpiry(lease, invocation);
+  return resultOf(lease, now);
+}
+
+function scheduleExpiry({ id, expiresAt }: Lease, invocation: Invocation): void {
+  invocation.schedule(expiresAt, encodeRequest({ type: "expire", lease: id }));
+}
+
+function resultOf({ id, ttlMillis, expiresAt }: Lease, now: number): LeaseResult {
+  return { type: "lease", lease: id, ttlMillis, remainingMillis: Math.max(0, expiresAt - now), keys: [] };
+}

@@ -1,0 +1,170 @@
+import { present } from "../../kernel/invariant.ts";
+import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import type { Invocation, ServiceEvent } from "../invocation.ts";
+import { compareBytes, type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
+import { Leases } from "./leases.ts";
+import { STORE_LIMITS } from "./limits.ts";
+import { OrderedKeys } from "./ordered-keys.ts";
+import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
+import { StoreRefusal } from "./refusal.ts";
+import {
+  EventType,
+  encodeChange,
+  type Revisions,
+  readRevisions,
+  type Stored,
+  writeRevisions,
+} from "./results.ts";
+
+/** The key of the entry that exists from the first use of revisions on. */
+export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
+
+/** What a key shows that was last written before the store kept revisions. */
+const OLDER: Revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
+/** What every key shows while the store keeps no revisions. */
+const UNKEPT: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+
+/**
+ * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
+ *
+ * Once the store keeps revisions, each change of a key is an event, and the store's revision is the number of its last event. A revision
+ * is therefore also a cursor of events. The index has the revisions of all keys that were written since, and gets the older keys by `extendIndex`.
+ */
+export class StoreDraft {
+  readonly leases: Leases;
+  readonly tree: TreeView;
+  readonly #writes: PendingWrites;
+  readonly #index: OrderedKeys;
+  readonly #events: ServiceEvent[] = [];
+  readonly #expectedChanges: number;
+  #changes = 0;
+  /** The revision before this operation's changes; 0 while the store keeps none. */
+  #base = 0;
+  /** Where the scan for older keys goes on; null when the index is complete. */
+  #position: Uint8Array | null = NO_BYTES;
+  #hasScanned = false;
+
+  /** All changes of an operation get the number of its last event as their revision, so the draft must be told how many there will be. */
+  constructor(entries: Entries, expectedChanges: number) {
+    this.tree = present(entries.tree, "entries in a state tree");
+    this.#writes = new PendingWrites(entries);
+    this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
+    this.leases = new Leases(this.#writes);
+    this.#expectedChanges = expectedChanges;
+    const header = this.#writes.get(HEADER_KEY);
+    if (header === undefined) return;
+    const input = new Reader(header);
+    this.#base = input.u48();
+    this.#position = input.flag() ? null : input.raw(input.remaining);
+  }
+
+  /** The store's revision after the operation; 0 while the store keeps none. */
+  get revision(): number {
+    return this.#base === 0 ? 0 : this.#base + this.#expectedChanges;
+  }
+
+  get changes(): number {
+    return this.#changes;
+  }
+
+  get isIndexed(): boolean {
+    return this.#position === null;
+  }
+
+  /** Has the store keep revisions and emit events from now on. */
+  keepRevisions(): void {
+    if (this.#base > 0) return;
+    this.#base = OLDER.modRevision;
+    this.#events.push({ type: EventType.Start, key: NO_BYTES, data: NO_BYTES });
+  }
+
+  /**
+   * Adds the keys of the next pages of the state to the index. A key that is written meanwhile enters the index by that write, so no
+   * key is missed behind the scan.
+   */
+  extendIndex(): void {
+    const keys: Uint8Array[] = [];
+    for (
+      let pages = 0;
+      pages < STORE_LIMITS.indexStepPages && keys.length < STORE_LIMITS.indexStepKeys;
+      pages += 1
+    ) {
+      if (this.#position === null) break;
+      const page = this.tree.scan(this.#position);
+      keys.push(...page.keys.filter((key) => key[0] !== RESERVED));
+      this.#position = page.next;
+      this.#hasScanned = true;
+    }
+    for (const key of keys.sort(compareBytes)) this.#index.set(key, NO_BYTES, true);
+  }
+
+  value(key: Uint8Array): Uint8Array | undefined {
+    return this.#writes.get(key);
+  }
+
+  get(key: Uint8Array): Stored | null {
+    const value = this.value(key);
+    if (value === undefined) return null;
+    return { value, revisions: this.#base === 0 ? UNKEPT : revisionsOf(this.#index.get(key)) };
+  }
+
+  /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
+  list(interval: Interval, count: number, reverse = false): { key: Uint8Array; revisions: Revisions }[] {
+    return this.#index
+      .list(interval, count, reverse)
+      .map(({ key, value }) => ({ key, revisions: revisionsOf(value) }));
+  }
+
+  /** Returns whether the key existed. The key leaves the lease that it had. */
+  put(key: Uint8Array, value: Uint8Array, lease: number): boolean {
+    const before = this.get(key)?.revisions;
+    this.#writes.set(key, value);
+    const { revision } = this;
+    const { createRevision, version, lease: former } = before ?? { ...UNKEPT, createRevision: revision };
+    const revisions = { createRevision, modRevision: revision, version: version + 1, lease };
+    if (former !== lease && former !== 0) this.leases.detach(former, key);
+    if (former !== lease && lease !== 0) this.leases.attach(lease, key);
+    this.#changed(key, { value, revisions });
+    return before !== undefined;
+  }
+
+  /** Returns whether the key existed. */
+  delete(key: Uint8Array): boolean {
+    const before = this.get(key)?.revisions;
+    if (before === undefined) return false;
+    this.#writes.set(key, undefined);
+    if (before.lease !== 0) this.leases.detach(before.lease, key);
+    this.#changed(key, null);
+    return true;
+  }
+
+  /** Emits the events first, because `emit` may refuse them. */
+  commit(invocation: Invocation): void {
+    for (const event of this.#events) invocation.emit(event);
+    if (this.#events.length > 0 || this.#hasScanned) {
+      const header = new Writer(40).u48(this.revision).u8(Number(this.isIndexed));
+      this.#writes.set(HEADER_KEY, header.raw(this.#position ?? NO_BYTES).finish());
+    }
+    this.#writes.commit();
+  }
+
+  #changed(key: Uint8Array, stored: Stored | null): void {
+    this.#changes += 1;
+    if (this.#changes > STORE_LIMITS.changesMax) {
+      const limit = `one operation may change ${STORE_LIMITS.changesMax} keys`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);
+    }
+    if (this.#base === 0) return;
+    if (stored === null) this.#index.delete(key);
+    else this.#index.set(key, writeRevisions(new Writer(24), stored.revisions).finish());
+    const type = stored === null ? EventType.Delete : EventType.Put;
+    this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });
+  }
+}
+
+/** An older key is absent from the index, or has an empty value there. */
+function revisionsOf(indexed: Uint8Array | undefined): Revisions {
+  return indexed === undefined || indexed.length === 0 ? OLDER : readRevisions(new Reader(indexed));
+}

@@ -1,0 +1,39 @@
+import { DIGEST_BYTES } from "../kernel/ids.ts";
+import { toDigest } from "../wire/reader.ts";
+import type { HotNodes } from "./hot-nodes.ts";
+import { BRANCH_BITS, Branch, cellOf, type Node } from "./node.ts";
+import { entriesOf } from "./page-bytes.ts";
+
+/** The keys of one page, as views, and the position after that page; null after the last page. */
+export interface ScannedPage {
+  readonly keys: readonly Uint8Array[];
+  readonly next: Uint8Array | null;
+}
+
+/**
+ * Reads the page of a part of the state at a position, which is a path, or empty for the first page. The keys lack the byte of the part.
+ * The result depends only on the part's entries: a page that is shared with other parts holds the whole part.
+ */
+export function scanPage(nodes: HotNodes, root: Branch, part: number, position: Uint8Array): ScannedPage {
+  const bytes = new Uint8Array(DIGEST_BYTES);
+  bytes.set(position.length === 0 ? [part << BRANCH_BITS] : position);
+  const path = toDigest(bytes);
+  let node: Node = root;
+  while (node instanceof Branch) node = nodes.cellsOf(node)[cellOf(path, node.depth)] as Node;
+  const keys = [...entriesOf(nodes.peek(node))]
+    .filter(({ key }) => key[0] === part)
+    .map(({ key }) => key.subarray(1));
+  return { keys, next: pathAfter(bytes, node.depth) };
+}
+
+/** The lowest path above all that share `depth` bits with `path`; null if that path is in another part. Changes `path`. */
+function pathAfter(path: Uint8Array, depth: number): Uint8Array | null {
+  for (let bit = depth - 1; bit >= BRANCH_BITS; bit -= 1) {
+    const [at, mask] = [bit >> 3, 0x80 >> (bit & 7)];
+    const byte = path[at] as number;
+    if ((byte & mask) !== 0) continue;
+    path[at] = (byte | mask) & -mask;
+    return path.fill(0, at + 1);
+  }
+  return null;
+}

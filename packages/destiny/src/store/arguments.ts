@@ -1,0 +1,159 @@
+import { checkOptionNames } from "@destiny/client/check-options";
+import type { Selection } from "@destiny/core/service/key-value/bytes";
+import {
+  type Comparison,
+  type DeleteRangeStep,
+  OPERATORS,
+  type Operator,
+  type RangeStep,
+  type Step,
+  type TransactionRequest,
+} from "@destiny/core/service/key-value/requests";
+import { encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
+import { DestinyError } from "../errors.ts";
+import type { CallOptions } from "../transport.ts";
+import type {
+  Conditions,
+  KeyRange,
+  RangeDeletion,
+  RangeQuery,
+  ReadOptions,
+  Transaction,
+  TransactionStep,
+  Value,
+} from "./types.ts";
+
+const PAGE_KEYS = 100;
+const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
+const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
+
+export const CALL_NAMES: readonly string[] = ["timeoutMillis", "signal"];
+export const READ_NAMES: readonly string[] = [...CALL_NAMES, "as"];
+export const DELETION_NAMES: readonly string[] = ["prefix", "from", "to", "limit"];
+export const RANGE_NAMES: readonly string[] = [...DELETION_NAMES, "after", "reverse", "keysOnly"];
+
+export function badArgument(message: string): DestinyError {
+  return new DestinyError("BAD_ARGUMENT", `${message}. Nothing was sent`);
+}
+
+/** Refuses an object with other members than these: a condition that is ignored would let a write happen that its caller did not want. */
+export function checkNames(what: string, given: unknown, names: readonly string[]): void {
+  try {
+    checkOptionNames(given, Object.fromEntries(names.map((name) => [name, true] as const)));
+  } catch (error) {
+    throw error instanceof RangeError ? badArgument(`${what}: ${error.message}`) : error;
+  }
+  const { as = "text" } = (given ?? {}) as ReadOptions;
+  if (as !== "text" && as !== "bytes") throw badArgument(`${what}: the option "as" is "text" or "bytes"`);
+}
+
+/** The options that every call has. */
+export function callOptionsOf(options: CallOptions | undefined): CallOptions {
+  const { timeoutMillis, signal } = options ?? {};
+  return { ...(timeoutMillis !== undefined && { timeoutMillis }), ...(signal !== undefined && { signal }) };
+}
+
+export function bytesOf(value: Value): Uint8Array {
+  if (value instanceof Uint8Array) return value;
+  if (typeof value !== "string") throw badArgument(`a value is text or a Uint8Array, not ${typeof value}`);
+  if (!isWellFormed(value))
+    throw badArgument("the value has half of a surrogate pair: it is no text in UTF-8");
+  return encodeUtf8(value);
+}
+
+/** A transaction of these steps, without comparisons. */
+export function requestOf(...success: Step[]): TransactionRequest {
+  return { type: "transaction", withRevisions: true, compare: [], success, failure: [] };
+}
+
+export function transactionOf(transaction: Transaction, withRevisions = true): TransactionRequest {
+  checkNames("a transaction", transaction ?? null, ["compare", "success", "failure"]);
+  const compare = listOf("compare", transaction.compare).flatMap((each) => {
+    checkNames("a comparison", each ?? null, ["key", ...TARGETS]);
+    const { key, ...conditions } = each;
+    return comparisonsOf(key, conditions);
+  });
+  return {
+    type: "transaction",
+    withRevisions: flagOf("revisions", withRevisions),
+    compare,
+    success: listOf("success", transaction.success).map(stepOf),
+    failure: listOf("failure", transaction.failure).map(stepOf),
+  };
+}
+
+export function rangeOf(query: RangeQuery = {}): RangeStep {
+  const { limit = PAGE_KEYS, after = null, reverse = false, keysOnly = false } = query;
+  const flags = { reverse: flagOf("reverse", reverse), keysOnly: flagOf("keysOnly", keysOnly) };
+  return { type: "range", ...selectionOf(query), after, limit, ...flags };
+}
+
+export function deletionOf(deletion: RangeDeletion = {}): DeleteRangeStep {
+  const { prefix, from, to, limit } = deletion;
+  if (prefix === undefined && from === undefined && to === undefined) {
+    throw badArgument('deleteRange needs a prefix, from or to. To delete all keys, pass the prefix ""');
+  }
+  if (limit !== undefined && !(limit >= 1)) throw badArgument("the limit of deleteRange is at least 1");
+  return { type: "deleteRange", ...selectionOf(deletion), limit: limit ?? 0 };
+}
+
+function selectionOf({ prefix = "", from = "", to }: KeyRange): Selection {
+  return { prefix, from, to: to ?? null };
+}
+
+/** A condition that is present but undefined is an error. Leaving it out would make the comparison hold more often. */
+function comparisonsOf(key: string, conditions: Conditions): Comparison[] {
+  const targets = TARGETS.filter((target) => target in conditions);
+  if (targets.length === 0) throw badArgument(`a comparison needs one of ${TARGETS.join(", ")}`);
+  return targets.flatMap((target) =>
+    operandsOf(target, conditions[target]).map(([operator, given]): Comparison => {
+      if (target === "value") return { key, operator, target, operand: bytesOf(given as Value) };
+      if (target === "digest") return { key, operator, target, operand: digestOf(given) };
+      const operand = target === "exists" ? Number(flagOf(target, given)) : (given as number);
+      return { key, operator, target, operand };
+    }),
+  );
+}
+
+function operandsOf(target: string, condition: unknown): [Operator, unknown][] {
+  if (typeof condition !== "object" || condition === null || condition instanceof Uint8Array)
+    return [["=", condition]];
+  checkNames(`the condition on ${target}`, condition, OPERATORS);
+  const operators = OPERATORS.filter((operator) => operator in condition);
+  if (operators.length === 0)
+    throw badArgument(`the condition on ${target} needs one of ${OPERATORS.join(" ")}`);
+  return operators.map((operator) => [operator, (condition as Record<Operator, unknown>)[operator]]);
+}
+
+function digestOf(hex: unknown): Uint8Array {
+  if (typeof hex !== "string" || !/^[0-9a-f]{64}$/i.test(hex)) {
+    throw badArgument("a digest is the SHA-256 of a value, as 64 hexadecimal digits");
+  }
+  return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+}
+
+function stepOf(step: TransactionStep): Step {
+  const type = typeof step === "object" && step !== null ? STEPS.find((name) => name in step) : undefined;
+  if (type === undefined) throw badArgument(`a step of a transaction has one of ${STEPS.join(", ")}`);
+  checkNames(`a step with ${type}`, step, type === "put" ? [type, "value", "lease"] : [type]);
+  if ("get" in step) return { type: "get", key: step.get };
+  if ("delete" in step) return { type: "delete", key: step.delete };
+  if ("put" in step)
+    return { type: "put", key: step.put, value: bytesOf(step.value), lease: step.lease ?? 0 };
+  if ("range" in step) {
+    checkNames("range", step.range, RANGE_NAMES);
+    return rangeOf(step.range);
+  }
+  checkNames("deleteRange", step.deleteRange, DELETION_NAMES);
+  return deletionOf(step.deleteRange);
+}
+
+function listOf<T>(name: string, list: readonly T[] = []): readonly T[] {
+  if (Array.isArray(list)) return list;
+  throw badArgument(`"${name}" of a transaction is a list`);
+}
+
+function flagOf(name: string, flag: unknown): boolean {
+  if (typeof flag === "boolean") return flag;
+  throw badArgument(`${name} is true or false, not ${typeof flag}`);
+}

@@ -1,0 +1,265 @@
+import {
+  encodeRequest,
+  needsIndex,
+  onlyReads,
+  type StoreRequest,
+  type TransactionRequest,
+} from "@destiny/core/service/key-value/requests";
+import { decodeResult, type StoreResult } from "@destiny/core/service/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import type { Call } from "../call.ts";
+import { DestinyError } from "../errors.ts";
+import type { CallOptions, Operation, Reading } from "../transport.ts";
+import {
+  badArgument,
+  bytesOf,
+  CALL_NAMES,
+  callOptionsOf,
+  checkNames,
+  DELETION_NAMES,
+  deletionOf,
+  RANGE_NAMES,
+  READ_NAMES,
+  rangeOf,
+  requestOf,
+  transactionOf,
+} from "./arguments.ts";
+import { expected, leaseOf, transactionResultOf } from "./results.ts";
+import type {
+  Conditions,
+  Entry,
+  Lease,
+  Page,
+  PutOptions,
+  RangeDeletion,
+  RangeOptions,
+  ReadOptions,
+  Transaction,
+  TransactionOptions,
+  TransactionResult,
+  Value,
+  ValueOf,
+} from "./types.ts";
+import { StillIndexing, untilIndexed } from "./until-indexed.ts";
+
+/** Upper bound on a result without keys and values, so that many such calls travel in one request. */
+const SHORT_RESULT_BYTES = 1024;
+
+/** One call: the names of the options that it takes, its request, and how its result reads. */
+interface Asked<Request, T> {
+  readonly names: readonly string[];
+  request(): Request;
+  read(result: StoreResult, request: Request): T;
+}
+
+/** The calls of the key-value store beyond the plain put, get and delete. They need a cluster of feature level 3. */
+export abstract class Store {
+  /** What the store is known to keep. Until then reads are sent as commands, because a query cannot make the store keep anything. */
+  readonly #keeps = { revisions: false, index: false };
+
+  abstract execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T>;
+
+  /** A key with its value and revisions, and the store's revision. */
+  getEntry<const O extends ReadOptions = ReadOptions>(
+    key: string,
+    options?: O,
+  ): Call<{ readonly entry: Entry<ValueOf<O>> | undefined; readonly revision: number }> {
+    return this.#ask("getEntry", options, {
+      names: READ_NAMES,
+      request: () => requestOf({ type: "get", key }),
+      read: (result, request) => {
+        const { results, revision } = transactionResultOf<ValueOf<O>>(result, request, options);
+        return { entry: expected(results[0], "get").entry, revision };
+      },
+    });
+  }
+
+  /** One page of a range. The first range on a store with many keys waits until the store has built its index. */
+  range<const O extends RangeOptions = RangeOptions>(options?: O): Call<Page<ValueOf<O>>> {
+    return this.#ask("range", options, {
+      names: [...RANGE_NAMES, ...READ_NAMES],
+      request: () => requestOf(rangeOf(options)),
+      read: (result, request) => {
+        const { results, revision } = transactionResultOf<ValueOf<O>>(result, request, options);
+        const { entries, more, next } = expected(results[0], "range");
+        return { entries, more, next, revision };
+      },
+    });
+  }
+
+  /** All pages of a range. Each page is read at a revision of its own. */
+  async *pages<const O extends RangeOptions = RangeOptions>(options?: O): AsyncGenerator<Page<ValueOf<O>>> {
+    let page = await this.#page(options);
+    yield page;
+    while (page.more) {
+      page = await this.#page({ ...options, after: page.next } as O);
+      yield page;
+    }
+  }
+
+  /** All entries of a range, page by page. `limit` is the size of a page. */
+  async *entries<const O extends RangeOptions = RangeOptions>(
+    options?: O,
+  ): AsyncGenerator<Entry<ValueOf<O>>> {
+    for await (const page of this.pages(options)) yield* page.entries;
+  }
+
+  /** Deletes the keys of a range at once. `more` says that the `limit` has left keys in the range. */
+  deleteRange(
+    options: RangeDeletion & CallOptions,
+  ): Call<{ readonly deleted: number; readonly more: boolean; readonly revision: number }> {
+    return this.#ask("deleteRange", options, {
+      names: [...DELETION_NAMES, ...CALL_NAMES],
+      request: () => requestOf(deletionOf(options)),
+      read: (result) => {
+        const { results, revision } = expected(result, "transaction");
+        const { deleted, more } = expected(results[0], "deleteRange");
+        return { deleted, more, revision };
+      },
+    });
+  }
+
+  /**
+   * Sets a key's value, or with null deletes the key, if the key is as expected. Gives whether it was. `expect` is the former value,
+   * null or undefined for an absent key, or conditions such as `{ modRevision: 7 }`.
+   */
+  compareAndSwap(
+    key: string,
+    expect: Value | Conditions | null | undefined,
+    value: Value | null,
+    options?: PutOptions,
+  ): Call<boolean> {
+    return this.#ask("compareAndSwap", options, {
+      names: [...CALL_NAMES, "lease"],
+      request: () => {
+        const step = value === null ? { delete: key } : { put: key, value, lease: options?.lease };
+        return transactionOf({ compare: [{ ...conditionsOf(expect), key }], success: [step] }, false);
+      },
+      read: (result) => expected(result, "transaction").succeeded,
+    });
+  }
+
+  /** Compares, and executes one of two lists of steps, all at once. A transaction that is refused changes nothing. */
+  transaction<const O extends TransactionOptions = TransactionOptions>(
+    transaction: Transaction,
+    options?: O,
+  ): Call<TransactionResult<ValueOf<O>>> {
+    return this.#ask("transaction", options, {
+      names: [...READ_NAMES, "revisions"],
+      request: () => transactionOf(transaction, options?.revisions),
+      read: (result, request) => transactionResultOf<ValueOf<O>>(result, request, options),
+    });
+  }
+
+  /** Takes a lease, which ends `ttlMillis` after its last renewal. Only this client may renew it, revoke it and attach keys. */
+  grantLease(ttlMillis: number, options?: CallOptions): Call<Lease> {
+    const request = (): StoreRequest => ({ type: "grant", ttlMillis });
+    return this.#ask("grantLease", options, { names: CALL_NAMES, request, read: leaseOf });
+  }
+
+  /** Renews a lease once. Rejects with the code `LEASE_NOT_FOUND` if the lease has ended. */
+  keepAlive(lease: number, options?: CallOptions): Call<Lease> {
+    const request = (): StoreRequest => ({ type: "keepAlive", lease });
+    return this.#ask("keepAlive", options, { names: CALL_NAMES, request, read: leaseOf });
+  }
+
+  /** Ends a lease, and deletes its keys at once. */
+  revokeLease(
+    lease: number,
+    options?: CallOptions,
+  ): Call<{ readonly deleted: number; readonly revision: number }> {
+    return this.#ask("revokeLease", options, {
+      names: CALL_NAMES,
+      request: () => ({ type: "revoke", lease }),
+      read: (result) => {
+        const { deleted, revision } = expected(result, "revoked");
+        return { deleted, revision };
+      },
+    });
+  }
+
+  /** How long a lease has left, and those of its keys that this client may read. */
+  timeToLive(lease: number, options?: CallOptions): Call<Lease & { readonly keys: readonly string[] }> {
+    return this.#ask("timeToLive", options, {
+      names: CALL_NAMES,
+      request: () => ({ type: "timeToLive", lease }),
+      read: (result) => ({ ...leaseOf(result), keys: expected(result, "lease").keys.map(decodeUtf8) }),
+    });
+  }
+
+  /** A put that attaches the key to `options.lease`. */
+  protected putWithLease(key: string, value: Value, options: PutOptions): Call<boolean> {
+    return this.#ask("put", options, {
+      names: [...CALL_NAMES, "lease"],
+      request: () => requestOf({ type: "put", key, value: bytesOf(value), lease: options.lease as number }),
+      read: (result) => expected(expected(result, "transaction").results[0], "put").existed,
+    });
+  }
+
+  /** A page. A value that fits into no page beside its key is read alone. */
+  async #page<O extends RangeOptions>(options: O | undefined): Promise<Page<ValueOf<O>>> {
+    try {
+      return await this.range(options);
+    } catch (error) {
+      if (!(error instanceof DestinyError && error.code === "LIMIT_EXCEEDED")) throw error;
+      const page = await this.range({ ...options, keysOnly: true, limit: 1 });
+      const reading = { ...callOptionsOf(options), as: options?.as };
+      const reads = await Promise.all(page.entries.map(({ key }) => this.getEntry(key, reading)));
+      return {
+        ...page,
+        entries: reads.flatMap(({ entry }) => (entry as Entry<ValueOf<O>> | undefined) ?? []),
+      };
+    }
+  }
+
+  #ask<Request extends StoreRequest, T>(
+    name: string,
+    options: CallOptions | undefined,
+    asked: Asked<Request, T>,
+  ): Call<T> {
+    let request: Request;
+    const prepare = (): Operation => {
+      checkNames(name, options, asked.names);
+      request ??= asked.request();
+      const kind = this.#mayQuery(request) ? OperationKind.Query : OperationKind.Command;
+      const bytes = encodeOperation(kind, encodeRequest(request));
+      return hasShortResult(request) ? { bytes, resultBytesMax: SHORT_RESULT_BYTES } : { bytes };
+    };
+    const decode = (bytes: Uint8Array): T => {
+      const result = decodeResult(bytes);
+      if (result.type === "indexing") {
+        Object.assign(this.#keeps, { revisions: false, index: false });
+        throw new StillIndexing();
+      }
+      if (result.type === "transaction") {
+        this.#keeps.revisions ||= result.revision > 0;
+        this.#keeps.index ||= needsIndex(request as TransactionRequest);
+      }
+      return asked.read(result, request);
+    };
+    const reading = { encoding: "store", decode, around: untilIndexed } as const;
+    return this.execute(prepare, reading, callOptionsOf(options));
+  }
+
+  #mayQuery(request: StoreRequest): boolean {
+    if (!onlyReads(request)) return false;
+    return (
+      request.type !== "transaction" || (needsIndex(request) ? this.#keeps.index : this.#keeps.revisions)
+    );
+  }
+}
+
+function hasShortResult(request: StoreRequest): boolean {
+  if (request.type !== "transaction") return request.type !== "timeToLive";
+  return [...request.success, ...request.failure].every(({ type }) => type !== "get" && type !== "range");
+}
+
+function conditionsOf(expect: Value | Conditions | null | undefined): Conditions {
+  if (expect === null || expect === undefined) return { exists: false };
+  if (typeof expect === "string" || expect instanceof Uint8Array) return { value: expect };
+  if (typeof expect === "object") return expect;
+  throw badArgument(
+    `compareAndSwap expects a value, null or conditions such as { version: 3 }, not a ${typeof expect}`,
+  );
+}

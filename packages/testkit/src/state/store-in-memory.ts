@@ -1,0 +1,89 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { failureText } from "@destiny/core/replica/failure-text";
+import { PartEntries } from "@destiny/core/replica/tree-form";
+import { Part } from "@destiny/core/replica/tree-parts";
+import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { KeyValue } from "@destiny/core/service/key-value";
+import { OperationKind } from "@destiny/core/service/operation";
+import { MalformedOperation } from "@destiny/core/service/service";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+
+interface Scheduled {
+  readonly at: number;
+  readonly caller: Digest;
+  readonly command: Uint8Array;
+}
+
+const ANYBODY: Digest = "\0".repeat(32);
+
+/** The key-value store on a state tree, with events, time and scheduled commands as a replica provides them, but without a cluster. */
+export class StoreInMemory {
+  readonly service: KeyValue = new KeyValue();
+  readonly tree: StateTree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
+  /** The event with the number n is at index n − 1. */
+  readonly events: ServiceEvent[] = [];
+  #scheduled: Scheduled[] = [];
+  #now = 1_700_000_000_000;
+
+  constructor() {
+    this.service.state.moveInto(new PartEntries(this.tree, Part.Map));
+  }
+
+  apply(body: Uint8Array, caller: Digest = ANYBODY): Uint8Array {
+    return this.#invoke(caller, false, (invocation) => this.service.apply(body, invocation));
+  }
+
+  query(body: Uint8Array, caller: Digest = ANYBODY): Uint8Array {
+    return this.#invoke(caller, false, (invocation) => this.service.query(body, invocation));
+  }
+
+  /** Executes what `encodeOperation` made, as the executor does. */
+  execute(operation: Uint8Array, caller: Digest = ANYBODY): Outcome {
+    const body = operation.subarray(1);
+    try {
+      const isQuery = operation[0] === OperationKind.Query;
+      return { ok: true, result: isQuery ? this.query(body, caller) : this.apply(body, caller) };
+    } catch (error) {
+      if (error instanceof MalformedOperation) return { ok: false, code: OutcomeCode.Malformed };
+      return { ok: false, code: OutcomeCode.ServiceFailed, text: failureText(error) };
+    }
+  }
+
+  /** Moves the time on, and runs the scheduled commands that are due. */
+  advance(millis: number): void {
+    this.#now += millis;
+    const due = this.#scheduled.filter(({ at }) => at <= this.#now).sort((a, b) => a.at - b.at);
+    this.#scheduled = this.#scheduled.filter(({ at }) => at > this.#now);
+    for (const { caller, command } of due) {
+      this.#invoke(caller, true, (invocation) => this.service.apply(command, invocation));
+    }
+  }
+
+  /** All entries of the tree in hexadecimal, the store's own included. */
+  dump(): string[] {
+    const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+    return [...this.tree.entries()].map(({ key, value }) => `${hex(key)}=${hex(value)}`);
+  }
+
+  #invoke(caller: Digest, isScheduled: boolean, run: (invocation: Invocation) => Uint8Array): Uint8Array {
+    const events: ServiceEvent[] = [];
+    const scheduled: Scheduled[] = [];
+    const result = run({
+      caller,
+      isScheduled,
+      id: () => ANYBODY,
+      seed: () => ANYBODY,
+      now: () => this.#now,
+      emit: (event) => void events.push(event),
+      schedule: (at, command) => void scheduled.push({ at, caller, command }),
+      check: () => undefined,
+    });
+    this.events.push(...events);
+    this.#scheduled.push(...scheduled);
+    return result;
+  }
+}
