@@ -33,6 +33,8 @@ export interface ClusterDescription {
   readonly faults: FaultModel;
   /** The scheme and keys with which replies are verified. */
   readonly replyScheme: ReplyScheme;
+  /** The keys that certify checkpoints in a protocol without trusted subsystems. Other protocols use `replyScheme` for that. */
+  readonly checkpointScheme?: SchemeKeys | undefined;
   /** Number of a client's latest requests for which every replica keeps the reply. */
   readonly pipeline: number;
 }
@@ -58,7 +60,7 @@ export function parseClusterDescription(json: unknown): ClusterDescription {
 
 /** The description as a JSON value, which {@link parseClusterDescription} reads. */
 export function clusterDescriptionToJson(description: ClusterDescription): Record<string, unknown> {
-  const { cluster, configuration, replicas, faults, replyScheme, pipeline } = description;
+  const { cluster, configuration, replicas, faults, replyScheme, checkpointScheme, pipeline } = description;
   const { kind, n, f, c } = faults;
   return {
     cluster: toHex(cluster),
@@ -66,6 +68,7 @@ export function clusterDescriptionToJson(description: ClusterDescription): Recor
     replicas,
     faults: { kind, n, f, c },
     replyScheme,
+    ...(checkpointScheme !== undefined && { checkpointScheme }),
     pipeline,
   };
 }
@@ -79,6 +82,9 @@ function readDescription(shape: Shape): ClusterDescription {
     replicas,
     faults,
     replyScheme: readReplyScheme(shape.field("replyScheme"), faults),
+    ...(shape.has("checkpointScheme") && {
+      checkpointScheme: readKeys(shape.field("checkpointScheme"), faults.quorum),
+    }),
     pipeline: shape.integer("pipeline", 1, PIPELINE_MAX),
   };
 }
@@ -109,7 +115,12 @@ function readReplyScheme(shape: Shape, faults: FaultModel): ReplyScheme {
   const kind = shape.choice("kind", ["threshold", "multisig", "list", "plain"]);
   if (kind === "plain") return { kind };
   // The threshold must be f + 1: fewer signers could all be faulty, and more might be unavailable.
-  const threshold = shape.integer("threshold", faults.oneCorrect, faults.oneCorrect);
+  return readKeys(shape, faults.oneCorrect);
+}
+
+function readKeys(shape: Shape, signers: number): SchemeKeys {
+  const kind = shape.choice("kind", ["threshold", "multisig", "list"]);
+  const threshold = shape.integer("threshold", signers, signers);
   if (kind === "list") {
     return { kind, threshold, keys: shape.hexes("keys", PUBLIC_KEY_BYTES, LIST_SIGNERS_MAX) };
   }

@@ -1,10 +1,14 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import { checkpointClaim } from "@destiny/core/wire/checkpoint-claim";
+import { statementOf } from "@destiny/core/wire/claim";
+import type { CheckpointProof } from "@destiny/core/wire/messages";
 import { checkpointStatement, executionStatement, type Preamble } from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
 
 /** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
@@ -98,6 +102,23 @@ export async function openProofVerifier(
   } catch (error) {
     await backend.close();
     throw error;
+  }
+}
+
+/** Whether a quorum has certified the checkpoint of a cluster without trusted subsystems. False if the description lacks their keys. */
+export async function isQuorumCheckpoint(
+  checkpoint: CheckpointProof,
+  cluster: ClusterDescription,
+): Promise<boolean> {
+  if (cluster.checkpointScheme === undefined) return false;
+  const statement = statementOf(checkpointClaim(cluster.faults, checkpoint), cluster, digestOf);
+  const backend = openBls(() => undefined);
+  try {
+    const scheme = await openScheme(backend, new CheckQueue(backend), cluster.checkpointScheme);
+    const [holds] = await scheme.verify([{ statement, certificate: checkpoint.aggregate }]);
+    return holds === true;
+  } finally {
+    await backend.close();
   }
 }
 

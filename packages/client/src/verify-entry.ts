@@ -1,10 +1,11 @@
 import { decodeProvenEntry, openProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { CheckpointProof } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
 import { ConnectError, UnprovenError } from "./errors.ts";
-import { type ProofVerifier, withProofs } from "./proof-verifier.ts";
+import { isQuorumCheckpoint, type ProofVerifier, withProofs } from "./proof-verifier.ts";
 
 const DEADLINE_MILLIS = 30_000;
 
@@ -25,8 +26,7 @@ export interface ProvenValue {
 /**
  * Verifies the response of a replica's `GET /proof/KEY` offline. Returns the proven value, or null if the
  * proof is invalid. The read is not ordered, so the value is as old as the replica's last checkpoint. Passing
- * `verifier` avoids opening a new one. Only clusters with trusted subsystems and proven replies have such
- * proofs.
+ * `verifier` avoids opening a new one. Only clusters with proven replies have such proofs.
  */
 export async function verifyEntry(
   key: string,
@@ -34,8 +34,11 @@ export async function verifyEntry(
   cluster: ClusterDescription,
   verifier?: ProofVerifier,
 ): Promise<ProvenValue | null> {
-  if (cluster.faults.kind !== "hybrid") return null;
-  return withProofs(cluster, verifier, (proofs) => verifyWith(key, proof, proofs));
+  if (cluster.faults.kind !== "hybrid")
+    return verifyWith(key, proof, (checkpoint) => isQuorumCheckpoint(checkpoint, cluster));
+  return withProofs(cluster, verifier, (proofs) =>
+    verifyWith(key, proof, ({ seq, root, aggregate }) => proofs.isCheckpoint(seq, root, aggregate)),
+  );
 }
 
 /**
@@ -62,10 +65,11 @@ export async function fetchEntry(
   if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await reasonOf(response)}`);
   const proven = await verifyEntry(key, new Uint8Array(await response.arrayBuffer()), cluster, verifier);
   if (proven !== null) return proven;
-  const reason =
-    cluster.faults.kind === "hybrid"
-      ? "the proof is wrong"
-      : "clients cannot verify checkpoints of this protocol";
+  const keys = cluster.faults.kind === "hybrid" ? cluster.replyScheme : cluster.checkpointScheme;
+  const hasKeys = keys !== undefined && keys.kind !== "plain";
+  const reason = hasKeys
+    ? "the proof is wrong"
+    : "this cluster's client.json has no keys to verify checkpoints";
   throw new UnprovenError(`${address}: ${reason}`);
 }
 
@@ -82,13 +86,12 @@ async function reasonOf(response: Response): Promise<string> {
 async function verifyWith(
   key: string,
   proof: Uint8Array,
-  verifier: ProofVerifier,
+  isCertified: (checkpoint: CheckpointProof) => Promise<boolean>,
 ): Promise<ProvenValue | null> {
   try {
     const entry = decodeProvenEntry(proof);
     const value = openProvenEntry(entry, encodeUtf8(key), digestOf);
-    const { seq, root, aggregate } = entry.checkpoint;
-    return (await verifier.isCheckpoint(seq, root, aggregate)) ? { seq, value } : null;
+    return (await isCertified(entry.checkpoint)) ? { seq: entry.checkpoint.seq, value } : null;
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;

@@ -69,6 +69,19 @@ export interface Parameters {
   readonly treeFrom?: SequenceNumber | undefined;
   /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
   readonly featureLevel?: number | undefined;
+  /**
+   * How clients are answered: by one reply with a proof, or by f + 1 equal replies. New clusters get `proven`. If absent, clients are
+   * answered as in the protocol's paper.
+   */
+  readonly replies?: "proven" | "plain" | undefined;
+}
+
+/** How a cluster with this protocol and these parameters answers its clients. */
+export function repliesOf(
+  protocol: { readonly replies: "proven" | "plain" },
+  parameters: Pick<Parameters, "replies">,
+): "proven" | "plain" {
+  return parameters.replies ?? protocol.replies;
 }
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */

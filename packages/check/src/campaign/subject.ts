@@ -1,5 +1,6 @@
 import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
 import { drawPlan } from "../plan/draw.ts";
@@ -12,6 +13,8 @@ export interface Subject {
   readonly n: number;
   /** `c` of SBFT; 0 if absent. The protocol must have a fast path then, and f above 0 with so many. */
   readonly slow?: number;
+  /** How clients are answered; as in the protocol's paper if absent. */
+  readonly replies?: ReplyStyle | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
@@ -26,11 +29,12 @@ export interface NamedSubject {
   readonly protocol: string;
   readonly n: number;
   readonly slow: number;
+  readonly replies?: ReplyStyle | undefined;
 }
 
 /** What a name stands for: the protocol as it is, with everything that may go wrong. */
-export function subjectOf({ protocol, n, slow }: NamedSubject): Subject {
-  return { protocol: present(findProtocol(protocol), "a protocol of this name"), n, slow };
+export function subjectOf({ protocol, n, slow, replies }: NamedSubject): Subject {
+  return { protocol: present(findProtocol(protocol), "a protocol of this name"), n, slow, replies };
 }
 
 /** What a seed came to. The plan comes along only where something was found. */
@@ -42,10 +46,20 @@ export interface SeedResult extends RunResult {
 const TWICE_IN = 20;
 
 export function planOf(subject: Subject, seed: number): Plan {
-  const { protocol, n, slow = 0, permanent = true } = subject;
+  const { protocol, n, slow = 0, replies, permanent = true } = subject;
   const { behaviours = BEHAVIOUR_NAMES, clientBehaviours = CLIENT_BEHAVIOUR_NAMES } = subject;
   const { kind } = protocol.faults(n, slow);
-  return drawPlan({ protocol: protocol.name, kind, n, slow, seed, behaviours, clientBehaviours, permanent });
+  const plan = drawPlan({
+    protocol: protocol.name,
+    kind,
+    n,
+    slow,
+    seed,
+    behaviours,
+    clientBehaviours,
+    permanent,
+  });
+  return replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
 }
 
 export function playSeed(subject: Subject, seed: number): SeedResult {

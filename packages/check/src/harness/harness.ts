@@ -11,7 +11,7 @@ import {
 } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { defaultParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
 import {
@@ -324,7 +324,7 @@ export class Harness {
   }
 
   #createClients(): readonly SessionClient[] {
-    const plainReplies = this.#protocol.replies === "plain";
+    const plainReplies = repliesOf(this.#protocol, this.parameters) === "plain";
     return this.plan.homes.map((coordinator, number) =>
       createClient(this, { number, key: this.#nextKey(coordinator), coordinator, plainReplies }),
     );

@@ -1,5 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
+import type { ReplyStyle } from "@destiny/core/replica/executor";
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { divergences } from "@destiny/node/live/divergences";
@@ -21,6 +22,7 @@ import {
   certificatesOption,
   protocolOption,
   replicasOption,
+  repliesOption,
   schemesOf,
   slowOption,
 } from "./options.ts";
@@ -38,6 +40,7 @@ interface BenchOptions extends LoadOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
+  readonly replies?: ReplyStyle;
   readonly certificates?: Certificates;
   readonly profile?: string;
 }
@@ -49,6 +52,7 @@ export function benchCommand(): Command {
     .addOption(replicasOption().default(5))
     .addOption(protocolOption().default("destiny"))
     .addOption(slowOption())
+    .addOption(repliesOption())
     .addOption(certificatesOption())
     .option("--profile <folder>", "write a CPU profile of each process there, for any viewer of V8 profiles")
     .addHelpText("after", EXAMPLES);
@@ -62,7 +66,7 @@ async function bench(options: BenchOptions): Promise<void> {
   faultsOf(protocol, replicas, slow);
   const runtimeOptions = profileOptions(options);
   const scene = { signal: interruption(), progress: new Progress() };
-  const parameters = { slowReplicas: slow };
+  const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { replicas, protocol, parameters, schemes: schemesOf(certificates), runtimeOptions };
   const report = await withThrowawayCluster(plan, scene, (started) =>
     underLoad(started, options, runtimeOptions),

@@ -9,7 +9,7 @@ import { Failure } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { jsonOption, protocolOption, replicasOption, slowOption, whole } from "./options.ts";
+import { jsonOption, protocolOption, replicasOption, repliesOption, slowOption, whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -28,6 +28,7 @@ interface CheckOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
+  readonly replies?: NamedSubject["replies"];
   readonly seeds: Seeds;
   readonly jobs: number;
   readonly replay?: number;
@@ -41,6 +42,7 @@ export function checkCommand(): Command {
     .addOption(replicasOption().default(4))
     .addOption(protocolOption().default("destiny"))
     .addOption(slowOption())
+    .addOption(repliesOption("as in the protocol's paper"))
     .addOption(
       new Option("--seeds <range>", "which simulations, A..B")
         .argParser(range)
@@ -56,10 +58,10 @@ export function checkCommand(): Command {
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const { protocol, replicas, slow, replay: seed, json } = options;
+  const { protocol, replicas, slow, replies, replay: seed, json } = options;
   // Says what is wrong with a choice that no cluster can be made of.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = { protocol, n: replicas, slow };
+  const subject = { protocol, n: replicas, slow, replies };
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);

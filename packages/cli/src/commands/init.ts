@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { describeProgram } from "@destiny/node/cluster/describe-program";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
@@ -15,6 +16,7 @@ import {
   programOption,
   protocolOption,
   replicasOption,
+  repliesOption,
   schemesOf,
   slowOption,
 } from "./options.ts";
@@ -35,6 +37,7 @@ interface InitOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
+  readonly replies?: ReplyStyle;
   readonly dir: string;
   readonly name: string;
   readonly program?: string;
@@ -54,6 +57,7 @@ export function initCommand(): Command {
     .addOption(replicasOption().default(5))
     .addOption(protocolOption().default("destiny"))
     .addOption(slowOption())
+    .addOption(repliesOption())
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
     .option("--name <name>", "name of the cluster, for people", "destiny")
     .addOption(programOption())
@@ -80,7 +84,7 @@ async function init(options: InitOptions): Promise<void> {
   const { replicas, protocol, slow, dir, name, program, hostTemplate, basePort } = options;
   const { http, status, origin, certificates, json } = options;
   const schemes = schemesOf(certificates);
-  const parameters = { slowReplicas: slow };
+  const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = {
     replicas,
     protocol,

@@ -49,6 +49,14 @@ export function protocolOption(): Option {
   });
 }
 
+/** How a cluster answers its clients. `usual` says what applies without the option. */
+export function repliesOption(usual = "proven"): Option {
+  return new Option(
+    "--replies <style>",
+    `proven: one reply with a proof, which receipts and browsers need; plain: f + 1 equal replies (default: ${usual})`,
+  ).choices(["proven", "plain"]);
+}
+
 /** What `--certificates` may say. */
 const CERTIFICATES = ["list", "bls", "multisig", "threshold"] as const;
 export type Certificates = (typeof CERTIFICATES)[number];

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { findProtocol } from "@destiny/core/catalogue";
+import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { describeProgram } from "@destiny/node/cluster/describe-program";
@@ -12,6 +13,7 @@ import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit } from "@destiny/node/cluster/replica-process";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
+import { provesReplies } from "@destiny/node/genesis/check-genesis";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { isThere } from "@destiny/system/files/read-text";
@@ -35,6 +37,7 @@ import {
   programOption,
   protocolOption,
   replicasOption,
+  repliesOption,
   slowOption,
 } from "./options.ts";
 
@@ -58,6 +61,7 @@ interface UpOptions {
   readonly replicas?: number;
   readonly protocol?: string;
   readonly slow?: number;
+  readonly replies?: ReplyStyle;
   readonly dir?: string;
   readonly program?: string;
   readonly origin?: readonly string[];
@@ -76,6 +80,7 @@ export function upCommand(): Command {
     )
     .addOption(withUsual(protocolOption(), PROTOCOL))
     .addOption(withUsual(slowOption(), "0"))
+    .addOption(repliesOption())
     .option("--dir <folder>", "where the cluster lives; made if it is not there")
     .addOption(programOption())
     .addOption(
@@ -128,13 +133,14 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   const { replicas = usual } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
   const service = program === undefined ? KEY_VALUE : await describeProgram(program);
-  const parameters = { slowReplicas: slow };
+  const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
   await initCluster(plan, note, signal);
 }
 
 /** What was chosen when the cluster was made cannot be chosen again. */
-function checkExisting(directory: string, { replicas, protocol, slow, http, origin }: UpOptions): void {
+function checkExisting(directory: string, options: UpOptions): void {
+  const { replicas, protocol, slow, http, replies, origin } = options;
   if (origin !== undefined) {
     throw new UsageError(
       `the cluster in ${directory} is there: list sites as "origins" in each replica.json`,
@@ -142,9 +148,10 @@ function checkExisting(directory: string, { replicas, protocol, slow, http, orig
   }
   const { genesis } = new LocalCluster(directory);
   const { replicas: all, protocol: runs, parameters } = genesis;
-  const has = [all.length, runs, parameters.slowReplicas, all[0]?.http?.port] as const;
-  const asked = [replicas, protocol, slow, http] as const;
-  for (const [index, name] of ["--replicas", "--protocol", "--slow", "--http"].entries()) {
+  const style = provesReplies(genesis) ? "proven" : "plain";
+  const has = [all.length, runs, parameters.slowReplicas, all[0]?.http?.port, style] as const;
+  const asked = [replicas, protocol, slow, http, replies] as const;
+  for (const [index, name] of ["--replicas", "--protocol", "--slow", "--http", "--replies"].entries()) {
     const [wanted, fact] = [asked[index], has[index]];
     if (wanted === undefined || wanted === fact) continue;
     throw new UsageError(

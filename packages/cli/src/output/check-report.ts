@@ -13,11 +13,23 @@ export interface CheckReport {
 
 /** The report as plain data. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow } = subject;
+  const { protocol, n, slow, replies } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
-  return { protocol, replicas: n, slow, seeds, seconds, counts, faults, violations, failures, shrunk };
+  return {
+    protocol,
+    replicas: n,
+    slow,
+    replies,
+    seeds,
+    seconds,
+    counts,
+    faults,
+    violations,
+    failures,
+    shrunk,
+  };
 }
 
 /** The report for people: each violation with the command that shows it again. */
@@ -44,7 +56,8 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
 }
 
 /** What to type to see one seed again. */
-function replayCommand({ protocol, n, slow }: NamedSubject, seed: number): string {
+function replayCommand({ protocol, n, slow, replies }: NamedSubject, seed: number): string {
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
-  return `destiny check --protocol ${protocol} --replicas ${n}${beside} --replay ${seed}`;
+  const style = replies === undefined ? "" : ` --replies ${replies}`;
+  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style} --replay ${seed}`;
 }

@@ -19,6 +19,11 @@ export class Shape {
     this.#fields = new Map(Object.entries(json));
   }
 
+  /** Whether an optional field is present. */
+  has(name: string): boolean {
+    return this.#fields.get(name) !== undefined;
+  }
+
   /** A field that is a nested object. */
   field(name: string): Shape {
     return new Shape(`"${name}" of ${this.#where}`, this.#fields.get(name));

@@ -240,6 +240,8 @@ export interface OrderingProtocol {
   readonly messages: MessageTable;
   /** Windows of slots that a correct replica may have executed above the last stable checkpoint; one if absent. */
   readonly windowsMax?: number;
+  /** The most entries that one slot can have, if that can be more than `orderEntriesMax` and more than n. */
+  readonly entriesMax?: (n: number, parameters: Parameters) => number;
   /**
    * The rules for the checker. Absent if the protocol executes decided slots, directly or by references as in
    * DQBFT.

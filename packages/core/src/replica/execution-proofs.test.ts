@@ -20,11 +20,13 @@ const share = (of: number): Uint8Array => Uint8Array.of(of);
 /** One replica's proofs, with the driver played by the test. */
 class Stage {
   readonly proven: number[] = [];
+  readonly relayed: number[] = [];
+  executed = 0;
   readonly proofs: ExecutionProofs;
   readonly #jobs: Jobs;
   readonly #effects: Effect[] = [];
 
-  constructor(self: number) {
+  constructor(self: number, entriesMax = 4) {
     const port = new Port({ push: (effect) => void this.#effects.push(effect) }, ROOT);
     this.#jobs = new Jobs(port);
     this.proofs = new ExecutionProofs({
@@ -33,7 +35,9 @@ class Stage {
       port,
       jobs: this.#jobs,
       window: 8,
-      entriesMax: 4,
+      entriesMax,
+      executed: () => this.executed,
+      relay: ({ seq }) => void this.relayed.push(seq),
       proven: ({ seq }) => void this.proven.push(seq),
     });
   }
@@ -242,4 +246,35 @@ test("after a restart the window starts at the checkpoint", () => {
   expect(stage.effects()).toEqual([]);
   stage.sig(1, 109);
   expect(stage.effects()).toHaveLength(1);
+});
+
+test("slots without commands move the window too", () => {
+  const stage = new Stage(0);
+  stage.executed = 100;
+  for (const from of [1, 2]) stage.sig(from, 101);
+  stage.execute(101);
+  expect(stage.combine(new Uint8Array(48))).toEqual([0, 1, 2]);
+});
+
+test("a peer's proof is passed on once, and only where a client waits", () => {
+  const stage = new Stage(1);
+  stage.execute(1);
+  const answered = [{ client: "c".repeat(32), timestamp: 2, reply: null }];
+  const delivery = { seq: 2, entry: 0, coordinator: 0, value: noop(digestOf) };
+  stage.proofs.onExecuted(delivery, { root: OURS, answered }, answered);
+  for (const seq of [1, 2, 2]) stage.proofs.onExecProof(0, proof(seq));
+  expect(stage.relayed).toEqual([2]);
+});
+
+test("a peer can create only so many entries ahead of the execution, until they are retired", () => {
+  const stage = new Stage(0, 65_536);
+  for (let entry = 0; entry < 16_384; entry += 1) stage.sig(1, 3, OURS, entry);
+  const signersAt = (seq: number): number[] => {
+    for (const from of [1, 2, 3]) stage.sig(from, seq);
+    stage.execute(seq);
+    return stage.combine(new Uint8Array(48));
+  };
+  expect(signersAt(1)).toEqual([0, 2, 3]);
+  stage.proofs.retire(3);
+  expect(signersAt(4)).toEqual([0, 1, 2, 3]);
 });

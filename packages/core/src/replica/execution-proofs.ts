@@ -5,7 +5,8 @@ import { ShareCollection } from "../effects/share-collection.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
-import type { Delivery } from "../ordering/orderer.ts";
+import type { Delivery, OrderingProtocol } from "../ordering/orderer.ts";
+import type { Parameters } from "../parameters.ts";
 import type { ExecutionClaim } from "../wire/claim.ts";
 import { ExecProof, ExecSig } from "../wire/messages.ts";
 import type { Answered, Execution } from "./executor.ts";
@@ -17,11 +18,23 @@ export interface ExecutionProofsOptions {
   readonly jobs: Jobs;
   /** Furthest ahead of our execution that a share of a peer is kept, in slots. */
   readonly window: number;
+  /** The last slot that the orderer has executed. Slots without commands are not reported by `onExecuted`. */
+  readonly executed: () => SequenceNumber;
   /** Entries in one slot at most. */
   readonly entriesMax: number;
   /** Called when this replica has combined a proof, so that the replies to the clients can be sent. */
   readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
+  /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
+  readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
 }
+
+/** The most entries that one slot of this ordering can have. */
+export function entriesMaxOf(ordering: OrderingProtocol, n: number, parameters: Parameters): number {
+  // Most slots hold a list of references, or one round with an entry for each instance.
+  return Math.max(parameters.orderEntriesMax, n, ordering.entriesMax?.(n, parameters) ?? 0);
+}
+
+const NOBODY: readonly Answered[] = [];
 
 /** What is known of one executed entry. */
 class Entry {
@@ -34,11 +47,18 @@ class Entry {
   proof: ExecProof | null = null;
   /** Proofs that came before we executed, by sender. */
   early: Map<ReplicaId, ExecProof> | null = null;
+  /** The answered requests whose clients get a peer's proof from this replica. */
+  waiting: readonly Answered[] = NOBODY;
+  /** The peer whose message created this entry; null once we have executed it. */
+  opener: ReplicaId | null = null;
   /** Ticks since we executed it without seeing a proof. */
   age = 0;
 }
 
-const ENTRIES = 65_536;
+/** The number of entries in a slot that messages can name. */
+export const ENTRIES = 65_536;
+/** Maximum number of entries that are not executed yet and that one peer's messages have created. */
+const OPENED_MAX = 16_384;
 /** Maximum number of unproven entries that one tick handles. */
 const HELPED_PER_TICK = 64;
 
@@ -51,6 +71,8 @@ const HELPED_PER_TICK = 64;
 export class ExecutionProofs {
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();
+  /** By peer: the number of entries whose `opener` it is. */
+  readonly #opened = new Map<ReplicaId, number>();
   /** Last slot that is known to be completely executed. */
   #executed: SequenceNumber = 0;
   #unproven = 0;
@@ -68,8 +90,11 @@ export class ExecutionProofs {
     return this.#entries.get(seq * ENTRIES + entry)?.proof ?? null;
   }
 
-  onExecuted(delivery: Delivery, execution: Execution): void {
+  /** `waiting` are the answered requests whose clients may be connected to this replica and not to the collector. */
+  onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NOBODY): void {
     const entry = this.#claim(delivery.seq, delivery.entry);
+    this.#release(entry);
+    entry.waiting = waiting;
     this.#executed = delivery.seq - 1; // Later entries of this slot may not have executed yet.
     entry.execution = execution;
     entry.coordinator = delivery.coordinator;
@@ -84,13 +109,10 @@ export class ExecutionProofs {
   }
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
-    const { window, entriesMax, port } = this.#options;
-    if (message.entry >= entriesMax || message.seq > this.#executed + window) {
-      return port.report(from, Misbehaviour.OutsideWatermarks);
-    }
-    // No record of this executed entry is kept, so the share is ignored.
-    if (message.seq <= this.#executed && !this.#entries.has(message.seq * ENTRIES + message.entry)) return;
-    const entry = this.#claim(message.seq, message.entry);
+    const { port } = this.#options;
+    if (this.#isOutside(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
+    const entry = this.#open(from, message);
+    if (entry === null) return;
     const again = !entry.shares.add(from, message.root, message.share);
     // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
     // disconnected or has restarted.
@@ -102,11 +124,8 @@ export class ExecutionProofs {
 
   /** Handles a peer's proof without verifying it. Clients verify proofs, and also receive a plain reply. */
   onExecProof(from: ReplicaId, message: ExecProof): void {
-    const { window, entriesMax } = this.#options;
-    if (message.entry >= entriesMax || message.seq > this.#executed + window) return;
-    const known = this.#entries.has(message.seq * ENTRIES + message.entry);
-    if (!known && message.seq <= this.#executed) return;
-    const entry = this.#claim(message.seq, message.entry);
+    const entry = this.#isOutside(message) ? null : this.#open(from, message);
+    if (entry === null) return;
     if (entry.execution !== null) return this.#consider(entry, from, message);
     entry.early ??= new Map();
     entry.early.set(from, message);
@@ -136,6 +155,7 @@ export class ExecutionProofs {
       if (Math.floor(key / ENTRIES) > seq) continue;
       if (entry.execution !== null && entry.proof === null) this.#unproven -= 1;
       entry.execution = null; // A running job may still refer to the entry.
+      this.#release(entry);
       this.#entries.delete(key);
     }
   }
@@ -203,6 +223,7 @@ export class ExecutionProofs {
     if (entry.execution?.root !== proof.root) {
       return this.#options.port.report(from, Misbehaviour.WrongResult);
     }
+    if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
     this.#settle(entry, proof);
   }
 
@@ -212,6 +233,30 @@ export class ExecutionProofs {
     this.#unproven -= 1;
     // Releases the results, which can be large.
     entry.execution = { root: entry.execution.root, answered: [] };
+    entry.waiting = NOBODY;
+  }
+
+  #isOutside({ seq, entry }: ExecSig | ExecProof): boolean {
+    const { window, entriesMax, executed } = this.#options;
+    return entry >= entriesMax || seq > Math.max(this.#executed, executed()) + window;
+  }
+
+  /** The entry that a peer's message names. Null if the entry is executed and forgotten, or the peer has created too many. */
+  #open(from: ReplicaId, { seq, entry: index }: ExecSig | ExecProof): Entry | null {
+    const known = this.#entries.get(seq * ENTRIES + index);
+    if (known !== undefined) return known;
+    const opened = this.#opened.get(from) ?? 0;
+    if (seq <= this.#executed || opened >= OPENED_MAX) return null;
+    this.#opened.set(from, opened + 1);
+    const entry = this.#claim(seq, index);
+    entry.opener = from;
+    return entry;
+  }
+
+  #release(entry: Entry): void {
+    if (entry.opener === null) return;
+    this.#opened.set(entry.opener, (this.#opened.get(entry.opener) ?? 0) - 1);
+    entry.opener = null;
   }
 
   #claim(seq: SequenceNumber, index: number): Entry {

@@ -23,7 +23,7 @@ import type {
   OrdererSuperior,
   OrderingProtocol,
 } from "../ordering/orderer.ts";
-import type { Parameters } from "../parameters.ts";
+import { type Parameters, repliesOf } from "../parameters.ts";
 import type { Service } from "../service/service.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
@@ -36,7 +36,8 @@ import { Roster } from "../wire/roster.ts";
 import type { Hash, Value } from "../wire/value.ts";
 import { Checkpointer, type RestoredCheckpoint } from "./checkpointer.ts";
 import { ClientTable } from "./client-table.ts";
-import { ExecutionProofs } from "./execution-proofs.ts";
+import { createProofs } from "./create-proofs.ts";
+import type { ExecutionProofs } from "./execution-proofs.ts";
 import { type ClientPolicy, Executor, type ExecutorOptions, type ReplyStyle } from "./executor.ts";
 import { LogRequests } from "./log-requests.ts";
 import { type Identities, Membership } from "./membership.ts";
@@ -59,6 +60,7 @@ export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures"
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly ordering: OrderingProtocol;
+  /** The protocol's own style, which `parameters.replies` overrides. */
   readonly replies: ReplyStyle;
   readonly parameters: Parameters;
   readonly clientPolicy: ClientPolicy;
@@ -129,7 +131,7 @@ export class Replica {
     const { self, faults, parameters, hash, service, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
     const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#checkpointer.isFetching);
-    const options = { ...given, outbox };
+    const options = { ...given, outbox, replies: repliesOf(given, parameters) };
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
@@ -142,15 +144,7 @@ export class Replica {
     this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
     const evicted = (moved: readonly Digest[]): void => this.#handler.onEvicted(moved);
     this.#executor = new Executor({ n: faults.n, partitioned, clients, members, evicted, ...options });
-    this.#proofs = new ExecutionProofs({
-      // A slot holds a list of references, or one round with an entry for each instance.
-      entriesMax: Math.max(parameters.orderEntriesMax, faults.n),
-      proven: (proof, answered) => {
-        options.observer?.onProven(proof.seq, proof.entry);
-        this.#handler.onProven(proof, answered);
-      },
-      ...common,
-    });
+    this.#proofs = createProofs({ ...options, ...common, orderer: this.#orderer }, () => this.#handler);
     this.#checkpointer = new Checkpointer({
       ...{ parameters, unheard: silence.unheard },
       ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
@@ -329,9 +323,9 @@ export class Replica {
     const { self, hash } = this.#options;
     const execution = this.#executor.execute(delivery);
     if (execution !== null) {
-      this.#handler.onExecuted(execution.answered);
+      const waiting = this.#handler.onExecuted(execution.answered);
       if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
-      else this.#proofs.onExecuted(delivery, execution);
+      else this.#proofs.onExecuted(delivery, execution, waiting);
     }
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }

@@ -124,11 +124,19 @@ export class RequestHandler {
     );
   }
 
-  onExecuted(answered: readonly Answered[]): void {
+  /**
+   * Forgets the executed requests, and returns those whose clients get the proof from this replica whoever collects it. A client can be
+   * connected to this replica alone while another replica proposes its request, as after each turn of MirBFT. The papers' protocols
+   * leave that client to its retry.
+   */
+  onExecuted(answered: readonly Answered[]): readonly Answered[] {
+    const relays = this.#options.parameters.replies === "proven";
+    const held = relays ? answered.filter(({ client, timestamp }) => this.#queue.has(client, timestamp)) : [];
     for (const { client, timestamp } of answered) {
       this.#queue.settle(client, timestamp);
       this.#options.orderer.routing.served(client, timestamp);
     }
+    return held;
   }
 
   /**
@@ -212,9 +220,7 @@ export class RequestHandler {
     for (const { client, reply } of answered) if (reply !== null) this.#options.reply(plain(client, reply));
   }
 
-  /**
-   * Sends each client a verifiable reply, using a proof that this replica collected (linear-hybster.md 5).
-   */
+  /** Sends each client a reply with the proof (linear-hybster.md 5). */
   onProven(proof: ExecProof, answered: readonly Answered[]): void {
     for (const { client, timestamp, reply } of answered) {
       const kept = reply ?? this.#options.clients.reply(client, timestamp);

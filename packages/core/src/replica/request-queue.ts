@@ -114,6 +114,10 @@ export class RequestQueue {
     }
   }
 
+  has(client: Digest, timestamp: number): boolean {
+    return this.#held.get(client)?.has(timestamp) === true;
+  }
+
   /** The held requests of a client, in timestamp order. */
   of(client: Digest): readonly Request[] {
     return [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);

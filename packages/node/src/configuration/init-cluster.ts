@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { hasFeature } from "@destiny/core/kernel/features";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/service";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -114,7 +115,7 @@ interface Dealt {
 
 async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dealt> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
-  const parameters = { ...defaultParameters(n), ...plan.parameters };
+  const parameters = withReplies({ ...defaultParameters(n), ...plan.parameters });
   faultsOf(protocol, n, parameters.slowReplicas);
   tryParameters(parameters);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
@@ -136,6 +137,12 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   // Validate the genesis now, as every replica will at startup.
   parseGenesis(cluster.genesis);
   return { cluster, addresses };
+}
+
+/** New clusters prove their replies under every protocol. A genesis for an earlier version must not have the setting. */
+function withReplies({ replies, ...others }: Parameters): Parameters {
+  if (replies !== undefined) return { ...others, replies };
+  return hasFeature(others, "applications") ? { ...others, replies: "proven" } : others;
 }
 
 /** The defaults are based on measurements: see the decision record on certificate schemes. */

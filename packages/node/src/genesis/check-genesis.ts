@@ -3,7 +3,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
-import { checkParameters, type Parameters } from "@destiny/core/parameters";
+import { checkParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
+import { ENTRIES, entriesMaxOf } from "@destiny/core/replica/execution-proofs";
 import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { nearest } from "../files/nearest.ts";
@@ -22,6 +23,7 @@ export function checkGenesis(genesis: Genesis): void {
     );
   }
   tryParameters(genesis.parameters);
+  checkProvable(genesis);
   for (const [place, replica] of genesis.replicas.entries()) checkReplica(replica, place);
   checkDistinct(genesis);
   checkFastScheme(genesis, faults);
@@ -76,6 +78,20 @@ export function tryParameters(parameters: Parameters): void {
         "referencesPerInstanceMax (b) or disseminationWindow (W_D)",
     );
   }
+}
+
+/** Whether the cluster of this genesis answers its clients with proofs of execution. */
+export function provesReplies({ protocol, parameters }: Genesis): boolean {
+  return repliesOf(protocolOf(protocol), parameters) === "proven";
+}
+
+function checkProvable(genesis: Genesis): void {
+  const { protocol, replicas, parameters } = genesis;
+  const entries = entriesMaxOf(protocolOf(protocol).ordering, replicas.length, parameters);
+  if (entries <= ENTRIES || !provesReplies(genesis)) return;
+  throw new ConfigurationError(
+    `a slot could have ${entries} batches, and proofs can name ${ENTRIES}: lower disseminationWindow`,
+  );
 }
 
 function checkReplica(replica: GenesisReplica, place: number): void {

@@ -1,10 +1,11 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { faultsOfGenesis, protocolOf } from "./check-genesis.ts";
+import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { type Genesis, preambleOf } from "./genesis.ts";
 
 /** Extracts the part of a genesis that clients need, which is stored in `client.json`. */
 export function describeCluster(genesis: Genesis): ClusterDescription {
-  const { replies } = protocolOf(genesis.protocol);
+  const proves = provesReplies(genesis);
+  const faults = faultsOfGenesis(genesis);
   return {
     ...preambleOf(genesis),
     replicas: genesis.replicas.map(({ id, client, certificate }) => ({
@@ -13,8 +14,9 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
       clientPort: client.port,
       fingerprint: certificate.fingerprint,
     })),
-    faults: faultsOfGenesis(genesis),
-    replyScheme: replies === "plain" ? { kind: "plain" } : genesis.schemes.replies,
+    faults,
+    replyScheme: proves ? genesis.schemes.replies : { kind: "plain" },
+    ...(proves && faults.kind === "byzantine" && { checkpointScheme: genesis.schemes.commits }),
     pipeline: genesis.parameters.pipeline,
   };
 }

@@ -71,6 +71,7 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
       `is above ${NEWEST_FEATURE_LEVEL}, the highest level of this version: install a newer Destiny`,
     )
     .optional(),
+  replies: z.enum(["proven", "plain"], "must be proven or plain").optional(),
 } satisfies Record<keyof Parameters, z.ZodType>);
 
 const member = z.strictObject({ publicKey: hexOf(KEY_BYTES), proof: hexOf(SHARE_BYTES) });

@@ -12,7 +12,7 @@ import { ClientRelays } from "../gateway/client-relays.ts";
 import type { HostOptions } from "../gateway/host-check.ts";
 import { type GatewayLimits, HttpGateway } from "../gateway/http-gateway.ts";
 import { route, statusRoute } from "../gateway/routes.ts";
-import { protocolOf } from "../genesis/check-genesis.ts";
+import { provesReplies } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { startReplica } from "../host/start.ts";
 import type { HostLog, RunningReplica } from "../host/types.ts";
@@ -73,7 +73,7 @@ async function serveWith(
   const { service } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const { id: self, genesis, listen } = configuration;
-  const trace = new BatchTrace({ self, proven: protocolOf(genesis.protocol).replies === "proven" });
+  const trace = new BatchTrace({ self, proven: provesReplies(genesis) });
   const live = new LiveView(trace);
   const keyValue = service.id?.name === KEY_VALUE.name;
   const own = new OwnStatus({ configuration, metrics, live, keyValue });

@@ -54,6 +54,7 @@ import { decodePart, lowIn, type PrimePart } from "./part.ts";
 import { PreOrdering } from "./pre-ordering.ts";
 import { Repair } from "./repair.ts";
 import { MatrixRules } from "./rulebook.ts";
+import { WINDOWS } from "./stream.ts";
 import { Summaries } from "./summaries.ts";
 import { Timer, Timers } from "./timers.ts";
 
@@ -389,6 +390,8 @@ export function prime(protocol: AgreementProtocol): OrderingProtocol {
   return {
     name: "prime",
     messages: mergeTables(protocol.messages, PRIME_MESSAGES),
+    // One matrix can make every batch eligible that a replica holds.
+    entriesMax: (n, { disseminationWindow }) => n * WINDOWS * disseminationWindow,
     rulebook: (context) => new MatrixRules(context),
     create: (context) => new Prime(protocol, context),
   };

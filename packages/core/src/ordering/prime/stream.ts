@@ -7,7 +7,7 @@ import type { BatchAck, PrimeBatch } from "./messages.ts";
  * Number of windows above the low watermark in which batches are accepted. The coordinator may know a stable
  * checkpoint that is up to one window ahead of this replica's.
  */
-const WINDOWS = 2;
+export const WINDOWS = 2;
 
 /** A replica's state for one batch number of one coordinator. */
 export class BatchSlot {

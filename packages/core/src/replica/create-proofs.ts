@@ -1,0 +1,27 @@
+import type { BatchObserver, Orderer, OrderingProtocol } from "../ordering/orderer.ts";
+import type { Parameters } from "../parameters.ts";
+import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "./execution-proofs.ts";
+import type { RequestHandler } from "./request-handler.ts";
+
+/** The parts of a replica that its proofs of execution need. */
+interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "port" | "jobs" | "window"> {
+  readonly ordering: OrderingProtocol;
+  readonly parameters: Parameters;
+  readonly observer?: BatchObserver | undefined;
+  readonly orderer: Pick<Orderer, "executed">;
+}
+
+/** Connects a replica's proofs of execution with its orderer, and with the handler that answers its clients. */
+export function createProofs(parts: ProofParts, handler: () => RequestHandler): ExecutionProofs {
+  const { self, faults, port, jobs, window, ordering, parameters, observer, orderer } = parts;
+  return new ExecutionProofs({
+    ...{ self, faults, port, jobs, window },
+    entriesMax: entriesMaxOf(ordering, faults.n, parameters),
+    executed: () => orderer.executed,
+    proven: (proof, answered) => {
+      observer?.onProven(proof.seq, proof.entry);
+      handler().onProven(proof, answered);
+    },
+    relay: (proof, waiting) => handler().onProven(proof, waiting),
+  });
+}
