@@ -3,8 +3,9 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import { CertifiedReader } from "./certified-reader.ts";
 import { checkOptionNames } from "./check-options.ts";
 import type { ClusterDescription } from "./cluster-description.ts";
 import {
@@ -22,6 +23,7 @@ import type { LinkEvents } from "./replica-link.ts";
 import { RequestSigner } from "./request-signer.ts";
 import { Session } from "./session.ts";
 import type { ProofJob, SessionPort, Settlement } from "./session-port.ts";
+import { SharedLinks } from "./shared-links.ts";
 import { Submission } from "./submission.ts";
 import { Timestamps } from "./timestamps.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
@@ -47,7 +49,7 @@ interface Pending {
 interface ClientParts {
   readonly cluster: ClusterDescription;
   readonly options: FullOptions;
-  readonly signer: RequestSigner;
+  readonly key: Ed25519Key;
   readonly proofs: ProofVerifier | null;
   readonly pool: Pick<LinkPool, "open">;
   /** Whether other clients may use the same connections. Closing a link to a shared connection frees nothing at the replica. */
@@ -67,7 +69,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const seed = options.seed ?? (await drawSeed(cluster, full));
   if (seed.length !== SEED_BYTES)
     throw new RangeError(`a client's seed has ${SEED_BYTES} bytes, not ${seed.length}`);
-  const signer = new RequestSigner(cluster, openEd25519().keyFromSeed(seed), new Timestamps());
+  const key = openEd25519().keyFromSeed(seed);
   const opened =
     options.proofs === undefined
       ? await openProofVerifier(cluster, options.log)
@@ -81,7 +83,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     release: opened.close,
   };
   const connectMillis = Math.max(1, full.connectMillis - (now() - begun) / 1000);
-  const client = new Client({ ...shared, options: { ...full, connectMillis }, signer });
+  const client = new Client({ ...shared, options: { ...full, connectMillis }, key });
   try {
     client.start();
     if (options.awaitReplicas !== false) await client.reached();
@@ -114,12 +116,14 @@ export class Client {
   /** The client's public key: its name in requests, replies and genesis. */
   readonly id: Digest;
   readonly #parts: ClientParts;
+  readonly #pool: SharedLinks;
   readonly #session: Session;
   readonly #hello: Uint8Array;
   readonly #links = new Map<ReplicaId, Link>();
   readonly #pending = new Map<number, Pending>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   readonly #troubles = new Map<ReplicaId, string>();
+  #reader: CertifiedReader | undefined;
   #tickets = 0;
   #timer: NodeJS.Timeout | undefined;
   #seeking: NodeJS.Timeout | undefined;
@@ -130,10 +134,12 @@ export class Client {
 
   /** For {@link connect}. */
   constructor(parts: ClientParts) {
-    const { cluster, options, signer } = parts;
+    const { cluster, options, key, pool } = parts;
+    const signer = new RequestSigner(cluster, key, new Timestamps());
     const { coordinator } = options;
     this.id = signer.client;
     this.#parts = parts;
+    this.#pool = new SharedLinks(pool);
     this.#hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: signer.client });
     const session = {
       faults: cluster.faults,
@@ -152,6 +158,17 @@ export class Client {
   /** The replica that this client believes to be its coordinator. */
   get coordinator(): ReplicaId | null {
     return this.#session.coordinator;
+  }
+
+  /** Makes certified reads under this client's key and over its links. It closes with the client. */
+  get reader(): CertifiedReader {
+    const { cluster, key, proofs, pool } = this.#parts;
+    this.#reader ??= new CertifiedReader({
+      ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool) },
+      ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined },
+    });
+    if (this.#closed.signal.aborted) void this.#reader.close();
+    return this.#reader;
   }
 
   /** Number of protocol violations seen from each replica. */
@@ -229,6 +246,7 @@ export class Client {
   async #close(): Promise<void> {
     this.#closed.abort();
     clearTimeout(this.#seeking);
+    void this.#reader?.close();
     this.#session.close();
     clearTimeout(this.#timer);
     for (const link of this.#links.values()) link.close();
@@ -249,7 +267,7 @@ export class Client {
 
   #dial(replica: ReplicaId): void {
     const user = { client: this.id, hello: this.#hello, events: this.#events() };
-    const link = this.#parts.pool.open(replica, user);
+    const link = this.#pool.open(replica, user);
     if (link !== null) this.#links.set(replica, link);
   }
 

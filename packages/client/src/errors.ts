@@ -1,4 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { RefusalCode } from "@destiny/core/wire/reply";
 
 /** No reply that could be verified came before the deadline, or before the cluster forgot the request. */
@@ -53,6 +54,49 @@ export class ConnectError extends Error {
 /** A replica gave no proof of an entry, or one that does not hold. */
 export class UnprovenError extends Error {
   override readonly name = "UnprovenError";
+}
+
+/** A certified read was refused, either by this client's own checks or by f + 1 replicas. */
+export class ReadRefusedError extends Error {
+  override readonly name = "ReadRefusedError";
+  readonly code: ReadRefusal;
+
+  constructor(code: ReadRefusal) {
+    super(READ_REFUSALS.get(code));
+    this.code = code;
+  }
+}
+
+const READ_REFUSALS: ReadonlyMap<number, string> = new Map([
+  [
+    ReadRefusal.Unsupported,
+    "this cluster serves no such reads: they need a cluster that version 0.3.0 or later has created",
+  ],
+  [ReadRefusal.Forbidden, "this client's key may not read this"],
+  [ReadRefusal.Malformed, "the replicas cannot decode the request to read"],
+]);
+
+/** The cluster has certified that it no longer keeps the next event of a stream. */
+export class CursorTooOldError extends Error {
+  override readonly name = "CursorTooOldError";
+
+  constructor(after: number, expired: number) {
+    super(`the events ${after + 1} to ${expired} are no longer kept`);
+  }
+}
+
+/** A value is not a cursor, or is the cursor of another cluster. */
+export class BadCursorError extends Error {
+  override readonly name = "BadCursorError";
+}
+
+/** The cluster runs another service than the one whose events were asked for. */
+export class OtherServiceError extends Error {
+  override readonly name = "OtherServiceError";
+
+  constructor(wanted: string, running: string) {
+    super(`the cluster runs the service ${JSON.stringify(running)}, not ${JSON.stringify(wanted)}`);
+  }
 }
 
 export function describeRefusal(code: number): string {

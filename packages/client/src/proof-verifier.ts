@@ -2,8 +2,15 @@ import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { checkpointClaim } from "@destiny/core/wire/checkpoint-claim";
 import { statementOf } from "@destiny/core/wire/claim";
+import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { CheckpointProof } from "@destiny/core/wire/messages";
-import { checkpointStatement, executionStatement, type Preamble } from "@destiny/core/wire/statement";
+import { subjectOf } from "@destiny/core/wire/read-messages";
+import {
+  checkpointStatement,
+  executionStatement,
+  type Preamble,
+  readStatement,
+} from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme } from "@destiny/crypto/certificates/keys";
@@ -53,6 +60,12 @@ export class ProofVerifier {
   isCheckpoint(seq: SequenceNumber, root: Digest, aggregate: Uint8Array): Promise<boolean> {
     const statement = checkpointStatement(this.#preamble, seq, root);
     return this.#verify(`${nameOf(statement)}${nameOf(aggregate)}`, statement, aggregate);
+  }
+
+  /** Whether the read's certificate is valid for its answer to its question on this topic. */
+  isRead(topic: number, { question, answer, certificate }: CertifiedRead): Promise<boolean> {
+    const statement = readStatement(this.#preamble, subjectOf(topic, question, digestOf), digestOf(answer));
+    return this.#verify(`${nameOf(statement)}${nameOf(certificate)}`, statement, certificate);
   }
 
   /** Concurrent calls for the same statement and certificate share one verification. */

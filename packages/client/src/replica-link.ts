@@ -7,8 +7,15 @@ import {
   REPLY_BYTES_MAX,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
+import {
+  decodeReadMessage,
+  decodeReadReply,
+  isReadMessage,
+  ReadRefusal,
+  type ReadReply,
+} from "@destiny/core/wire/client-reads";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import { DecodeError } from "@destiny/core/wire/reader";
+import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "./cluster-description.ts";
@@ -23,9 +30,13 @@ import { RequestWriter } from "./request-writer.ts";
  */
 export const CLIENT_PROTOCOL = "destiny-client/1";
 /** The client protocol with heartbeats and notices (`core/wire/client-link`). Used if both ends offer it. */
-export const NOTICE_PROTOCOL = "destiny-client/2";
+const NOTICE_PROTOCOL = "destiny-client/2";
+/** The client protocol that also has certified reads (`core/wire/client-reads`). */
+export const READ_PROTOCOL = "destiny-client/3";
+/** The protocols that have heartbeats and notices. */
+export const NOTICE_PROTOCOLS: readonly unknown[] = [READ_PROTOCOL, NOTICE_PROTOCOL];
 /** The ALPN protocols that clients and replicas offer, in order of preference. */
-export const CLIENT_PROTOCOLS: readonly string[] = [NOTICE_PROTOCOL, CLIENT_PROTOCOL];
+export const CLIENT_PROTOCOLS: readonly string[] = [READ_PROTOCOL, NOTICE_PROTOCOL, CLIENT_PROTOCOL];
 
 /** Timeout from the start of a connection attempt to the replica's welcome. */
 const GREETING_MILLIS = 5000;
@@ -47,6 +58,8 @@ export interface LinkEvents {
   down(replica: ReplicaId, reason: Error): void;
   message(replica: ReplicaId, reply: Reply): void;
   notice(replica: ReplicaId, notice: Notice): void;
+  /** The reply to a certified read, which comes only to a client that has asked. */
+  read?(replica: ReplicaId, reply: ReadReply): void;
 }
 
 /** A client that uses a link. */
@@ -94,6 +107,7 @@ export class ReplicaLink {
   #heartbeat: NodeJS.Timeout | undefined;
   /** Ends the connection, or the attempt to open one; undefined if there is neither. */
   #end: ((reason: Error) => void) | undefined;
+  #takesReads = false;
   #hasSpoken = false;
   #silentHeartbeats = 0;
   #welcomedAt = Number.POSITIVE_INFINITY;
@@ -189,8 +203,21 @@ export class ReplicaLink {
    */
   send(client: Digest, message: Uint8Array): void {
     if (!this.isUp(client)) return;
+    if (!this.#takesReads && isReadMessage(message)) return this.#refuseRead(message);
     this.#hasSpoken = true;
     this.#writer?.offer(message);
+  }
+
+  /** Answers in place of a replica of an earlier version, which would close the connection. */
+  #refuseRead(frame: Uint8Array): void {
+    const message = unlessMalformed(() => decodeReadMessage(frame));
+    if (message?.type !== "read") return;
+    const { client, id } = message;
+    queueMicrotask(() => this.#onRead({ client, id, outcome: ReadRefusal.Unsupported }));
+  }
+
+  #onRead(reply: ReadReply): void {
+    this.#users.get(reply.client)?.user.events.read?.(this.#options.address.id, reply);
   }
 
   #hello(attachment: Attachment): void {
@@ -223,7 +250,8 @@ export class ReplicaLink {
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
     this.#writer = new RequestWriter(socket);
-    if (socket.alpnProtocol === NOTICE_PROTOCOL) {
+    this.#takesReads = socket.alpnProtocol === READ_PROTOCOL;
+    if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol)) {
       const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;
       this.#heartbeat = setInterval(() => this.#beat(fail), heartbeatMillis);
     }
@@ -246,6 +274,8 @@ export class ReplicaLink {
     const { address } = this.#options;
     const notice = decodeNotice(frame);
     if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
+    const read = decodeReadReply(frame);
+    if (read !== null) return this.#onRead(read);
     const message = decodeReplicaMessage(frame);
     if (message.type === "welcome") return this.#onWelcome(message);
     if (message.type === "refusal" && message.code === RefusalCode.Busy) this.#writer?.allowRepeats();

@@ -67,6 +67,10 @@ export interface Parameters {
    * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it.
    */
   readonly treeFrom?: SequenceNumber | undefined;
+  /** Number of the newest events that are kept; 5,000,000 if absent. Up to an eighth more are stored. */
+  readonly eventsKept?: number | undefined;
+  /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
+  readonly eventBytesKept?: number | undefined;
   /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
   readonly featureLevel?: number | undefined;
   /**
@@ -83,6 +87,9 @@ export function repliesOf(
 ): "proven" | "plain" {
   return parameters.replies ?? protocol.replies;
 }
+
+/** The retention of events where the parameters name none: about six days at ten events of 200 bytes a second. State digests depend on it. */
+export const DEFAULT_RETENTION = { eventsKept: 5_000_000, eventBytesKept: 1_073_741_824 } as const;
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
 const WINDOW_BYTES_MAX = 536_870_912;

@@ -43,6 +43,8 @@ import { LogRequests } from "./log-requests.ts";
 import { type Identities, Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
+import { CertifiedReads, READ_TIMER } from "./reads/certified-reads.ts";
+import type { ReadSource } from "./reads/read-source.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
 import { Silence } from "./silence.ts";
@@ -72,6 +74,8 @@ export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures"
   readonly observer?: BatchObserver | undefined;
   /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */
   readonly memory?: MemoryOrigin | undefined;
+  /** Sources of certified reads beside the event log. */
+  readonly readSources?: readonly ReadSource[] | undefined;
 }
 
 /** A replica's state, for operators and metrics. */
@@ -105,6 +109,8 @@ export interface ReplicaStatus {
  * `ExecutionProofs` certifies the results, `RequestHandler` replies, and `Checkpointer` takes checkpoints.
  */
 export class Replica {
+  /** Takes the certified reads of clients. */
+  readonly reads: CertifiedReads;
   readonly #options: ReplicaOptions;
   readonly #port: Port;
   readonly #orderer: Orderer;
@@ -175,7 +181,13 @@ export class Replica {
       messages: options.ordering.messages,
       ...common,
     });
-    this.#handlers = { proofs: this.#proofs, status: this.#status, handler: this.#handler };
+    this.reads = new CertifiedReads({ ...options, ...common }, given.readSources ?? []);
+    this.#handlers = {
+      proofs: this.#proofs,
+      status: this.#status,
+      handler: this.#handler,
+      reads: this.reads,
+    };
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -327,6 +339,7 @@ export class Replica {
       if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
       else this.#proofs.onExecuted(delivery, execution, waiting);
     }
+    this.reads.onExecuted();
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 
@@ -353,6 +366,7 @@ export class Replica {
       this.#checkpointer.help();
     } else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
     else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
+    else if (timer === READ_TIMER) this.reads.tick();
     else this.#pacer.expire();
   }
 
@@ -362,6 +376,7 @@ export class Replica {
   #pump(): void {
     this.#checkpointer.settle();
     this.#orderer.propose(this.#batches);
+    this.reads.proceed();
     if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;
     this.#helpTimerSet = true;
     this.#port.setTimer(HELP_TIMER, this.#options.parameters.pullDelay);

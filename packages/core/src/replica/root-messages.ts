@@ -13,8 +13,10 @@ import {
   Status,
 } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
+import { ReadAsk, ReadShare } from "../wire/read-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
+import type { CertifiedReads } from "./reads/certified-reads.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
@@ -23,11 +25,12 @@ export interface RootHandlers {
   readonly proofs: ExecutionProofs;
   readonly status: StatusExchange;
   readonly handler: RequestHandler;
+  readonly reads: CertifiedReads;
 }
 
 const PLAIN: readonly (abstract new (...args: never[]) => Message)[] = [
   ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
-  ...[FetchState, FetchNodes, StatePages, StateDigests],
+  ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
 ];
 
 /** What must hold for a message of the replica layer to be authentic; null if it is none of its messages. */
@@ -47,6 +50,8 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
+  else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
+  else if (message instanceof ReadShare) parts.reads.onShare(from, message);
   else {
     invariant(message instanceof Status, "a message that the checks let through");
     parts.status.onStatus(from, message);

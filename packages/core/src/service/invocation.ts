@@ -9,6 +9,12 @@ export interface ServiceEvent {
   readonly data: Uint8Array;
 }
 
+/** Selects the events whose key equals `key`, or begins with `key`. The empty prefix selects all events. */
+export interface EventFilter {
+  readonly key: Uint8Array;
+  readonly isPrefix: boolean;
+}
+
 /**
  * What a replica tells a service about one operation, and what the operation may ask of the replica. Every answer is equal at all
  * replicas. Events and scheduled commands take effect only if the operation returns. The object is valid only during the operation.

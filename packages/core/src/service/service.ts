@@ -1,6 +1,7 @@
+import type { Digest } from "../kernel/ids.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import type { Json } from "./canonical-json.ts";
-import type { Invocation } from "./invocation.ts";
+import type { EventFilter, Invocation } from "./invocation.ts";
 import type { ServiceDescription } from "./service-description.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
@@ -24,6 +25,11 @@ export interface Service {
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array;
   /** Answers a question without changing the state. A throw becomes a failed outcome. */
   query(question: Uint8Array, invocation?: Invocation): Uint8Array;
+  /**
+   * Whether an admitted client may read the events that a filter selects; all may if the method is absent. A replica asks for every page,
+   * outside the order, so the method must not change the state. A throw counts as false. A service that wraps another must pass it on.
+   */
+  mayReadEvents?(client: Digest, filter: EventFilter): boolean;
   readonly state: PagedState;
   /** Lists the commands, queries and events of a service whose calls are JSON. A service that wraps another should forward this method. */
   describe?(): ServiceDescription;

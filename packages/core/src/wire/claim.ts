@@ -9,6 +9,7 @@ import {
   fastStatement,
   independentStatement,
   type Preamble,
+  readStatement,
   requestStatement,
   trustedMacStatement,
   voteStatement,
@@ -31,7 +32,7 @@ export type TrustedClaim =
   | VoteClaim;
 
 /** The claims that a replica signs with its own keys, outside the trusted subsystem. */
-export type HostClaim = FastClaim | ExecutionClaim | CheckpointClaim | RequestClaim;
+export type HostClaim = FastClaim | ExecutionClaim | CheckpointClaim | ReadClaim | RequestClaim;
 
 /** A message bound to one value of the instance's ordering counter: `T` of linear-hybster.md 1. */
 export interface SlotClaim {
@@ -108,6 +109,14 @@ export interface CheckpointClaim {
   readonly root: Digest;
 }
 
+/** The answer to a question about the past. */
+export interface ReadClaim {
+  readonly type: "read";
+  /** The digest of the topic and the question. */
+  readonly subject: Digest;
+  readonly answer: Digest;
+}
+
 /** A request that the replica itself submits as a client of its cluster, signed with its host key. */
 export interface RequestClaim {
   readonly type: "request";
@@ -138,7 +147,9 @@ export function viewNamedBy(claim: Claim): View | null {
 /** Whether the trusted subsystem signs the claim, rather than the host. */
 export function isTrusted(claim: Claim): claim is TrustedClaim {
   const { type } = claim;
-  return type !== "execution" && type !== "checkpoint" && type !== "fast" && type !== "request";
+  return (
+    type !== "execution" && type !== "checkpoint" && type !== "fast" && type !== "request" && type !== "read"
+  );
 }
 
 export function schemeOf(claim: Claim): Scheme {
@@ -174,6 +185,8 @@ export function statementOf(claim: Claim, preamble: Preamble, hash: Hash): Uint8
       return executionStatement(preamble, claim, claim.root);
     case "checkpoint":
       return checkpointStatement(preamble, claim.seq, claim.root);
+    case "read":
+      return readStatement(preamble, claim.subject, claim.answer);
     case "request":
       return requestStatement(preamble, claim.digest);
   }

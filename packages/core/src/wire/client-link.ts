@@ -5,7 +5,7 @@ import { Writer } from "./writer.ts";
 
 /**
  * Kinds of frames between a client and a replica in addition to those of `client-protocol.ts`. They have the
- * same format, and are sent only if TLS has negotiated `destiny-client/2`. Clients and replicas that know
+ * same format, and are sent only if TLS has negotiated `destiny-client/2` or later. Clients and replicas that know
  * only `destiny-client/1` never receive them.
  */
 const Kind = { Heartbeat: 8, Notice: 9 } as const;

@@ -7,6 +7,7 @@ import { LIMITS } from "./limits.ts";
 import { type MessageCodec, type MessageTable, mergeTables } from "./message-table.ts";
 import { CheckpointSig, ExecProof, ExecSig, MessageKind, Pull, Status } from "./messages.ts";
 import { MILESTONE_MESSAGES } from "./milestones.ts";
+import { READ_MESSAGES } from "./read-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
 import { SUSPICION_MESSAGES } from "./suspicion.ts";
@@ -81,4 +82,5 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   FORWARD_MESSAGES,
   ROSTER_MESSAGES,
   MILESTONE_MESSAGES,
+  READ_MESSAGES,
 );

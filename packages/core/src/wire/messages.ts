@@ -106,6 +106,9 @@ export const MessageKind = {
   Contradiction: 57,
   /** The newest milestone of each replica, for detecting a replica that runs on old data. Also in the log. */
   Milestones: 58,
+  /** Certified reads, 59 to 63: asks a peer to sign its answer to a question. */
+  ReadAsk: 59,
+  ReadShare: 60,
 } as const;
 export type MessageKind = number;
 

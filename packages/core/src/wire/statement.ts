@@ -39,10 +39,14 @@ export const Purpose = {
   Vote: 12,
   /** A share or certificate of all but c replicas (`sigma` of sbft.md 1). */
   Fast: 13,
+  /** A share or certificate of the answer to a question, scheme pi. */
+  Read: 14,
   /** A client's signature over its request. */
   Request: 20,
   /** A client's signature over its request for another coordinator. */
   Assign: 21,
+  /** A client's signature over its request for a certified read. */
+  ReadRequest: 22,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 
@@ -159,4 +163,14 @@ export function requestStatement(preamble: Preamble, request: Digest): Uint8Arra
 /** What a client signs to be served by another coordinator (DQBFT 3.2.6). */
 export function assignStatement(preamble: Preamble, coordinator: ReplicaId, nonce: number): Uint8Array {
   return begin(preamble, Purpose.Assign).u16(coordinator).u48(nonce).finish();
+}
+
+/** What a share of a certified read signs: the digest of the topic and the question (`subjectOf`), and the digest of the answer. */
+export function readStatement(preamble: Preamble, subject: Digest, answer: Digest): Uint8Array {
+  return begin(preamble, Purpose.Read).digest(subject).digest(answer).finish();
+}
+
+/** What a client signs to read from one replica. That replica cannot use the signature at another replica. */
+export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
+  return begin(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
 }

@@ -17,6 +17,7 @@ import { Contradiction } from "./contradiction.ts";
 import { Forward } from "./forward.ts";
 import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
+import { ReadAsk, ReadShare } from "./read-messages.ts";
 import {
   decodeOutcome,
   encodeOutcome,
@@ -200,6 +201,12 @@ describe("frames between replicas", () => {
     ),
     forward: new Forward(request),
     reinstate: new composition.Reinstate({ instance: 2, view: 8, signer: 1, certificate: bytes(5, 0xc0) }),
+    readAsk: new ReadAsk({ topic: 1, question: bytes(3, 1) }),
+    readShare: new ReadShare({
+      subject: digest("question"),
+      answer: digest("answer"),
+      share: bytes(3, 0x50),
+    }),
   };
   pinFrames(file("frames"), samples);
 
@@ -284,6 +291,7 @@ describe("statements that are signed", () => {
     "vote claim": { type: "vote", instance: 0x0102, message: bytes(5, 1) },
     "fast claim": { type: "fast", instance: 0x0102, message: bytes(5, 1) },
     "checkpoint claim": { type: "checkpoint", seq: 128, root: digest("root") },
+    "read claim": { type: "read", subject: digest("question"), answer: digest("answer") },
   };
   const independent = statements.independentStatement(preamble, at, message);
   const samples: Record<string, Uint8Array> = {
@@ -297,6 +305,8 @@ describe("statements that are signed", () => {
     checkpoint: statements.checkpointStatement(preamble, 128, digest("root")),
     request: statements.requestStatement(preamble, request.digest),
     assign: statements.assignStatement(preamble, 2, 9),
+    read: statements.readStatement(preamble, digest("question"), digest("answer")),
+    "read request": statements.readRequestStatement(preamble, 2, digest("request")),
     ...Object.fromEntries(
       Object.entries(claims).map(([name, claim]) => [name, statementOf(claim, preamble, hash)]),
     ),

@@ -4,6 +4,7 @@ import { TICKS_PER_MILLI } from "@destiny/client/timestamps";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { decodeReadReply } from "@destiny/core/wire/client-reads";
 import { decodeBroken, type Relayed } from "@destiny/core/wire/relayed";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { GatewayRelay } from "./gateway-relay.ts";
@@ -82,12 +83,23 @@ export class GatewayLinks {
 
   #receive(gateway: Gateway, { replica, message }: Relayed): void {
     const path = this.#paths.get(replica);
-    if (path === undefined) return;
-    gateway.failures = 0;
     const broken = decodeBroken(message);
+    if (path === undefined) {
+      // The gateway keeps a link that this client has closed, and the client may open the link again.
+      return broken === undefined
+        ? this.#noteWelcome(gateway, replica, message)
+        : void gateway.welcomes.delete(replica);
+    }
+    gateway.failures = 0;
     if (broken !== undefined) return this.#onBroken(gateway, replica, path, broken);
     if (path.up && this.#gateways[path.gateway] !== gateway)
       return this.#noteWelcome(gateway, replica, message);
+    this.#pass(gateway, { replica, message }, path);
+  }
+
+  #pass(gateway: Gateway, { replica, message }: Relayed, path: Path): void {
+    const read = decodeReadReply(message);
+    if (read !== null) return this.#user?.events.read?.(replica, read);
     const notice = decodeNotice(message);
     if (notice !== null) return this.#user?.events.notice(replica, bounded(notice));
     const reply = decodeReplicaMessage(message);
@@ -102,7 +114,7 @@ export class GatewayLinks {
 
   /** The link goes through another gateway. This gateway will not repeat its welcome if the link returns to it. */
   #noteWelcome(gateway: Gateway, replica: ReplicaId, message: Uint8Array): void {
-    if (decodeNotice(message) !== null) return;
+    if (decodeNotice(message) !== null || decodeReadReply(message) !== null) return;
     const reply = decodeReplicaMessage(message);
     if (reply.type === "welcome") gateway.welcomes.set(replica, reply.coordinator);
   }

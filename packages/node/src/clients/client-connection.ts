@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import { NOTICE_PROTOCOL } from "@destiny/client/replica-link";
+import { NOTICE_PROTOCOLS, READ_PROTOCOL } from "@destiny/client/replica-link";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
@@ -51,6 +51,8 @@ export class ClientConnection {
   proven = false;
   /** Whether the client knows heartbeats and notices. */
   readonly takesNotices: boolean;
+  /** Whether the client knows certified reads. */
+  readonly takesReads: boolean;
   /** Bytes of this connection's requests that are still being verified. */
   underWayBytes = 0;
   readonly #socket: TLSSocket;
@@ -69,7 +71,8 @@ export class ClientConnection {
   constructor(socket: TLSSocket, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#owner = owner;
-    this.takesNotices = socket.alpnProtocol === NOTICE_PROTOCOL;
+    this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
+    this.takesReads = socket.alpnProtocol === READ_PROTOCOL;
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));

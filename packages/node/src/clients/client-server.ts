@@ -16,13 +16,15 @@ import {
   encodeReplicaMessage,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
-import { DecodeError } from "@destiny/core/wire/reader";
+import { decodeReadMessage, isReadMessage } from "@destiny/core/wire/client-reads";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
+import { ClientReads } from "./client-reads.ts";
 import { ClientRegistry } from "./client-registry.ts";
 import { FrameBudget } from "./frame-budget.ts";
 import {
@@ -63,6 +65,7 @@ export class ClientServer {
   readonly #registry = new ClientRegistry();
   readonly #turns = new ReadingTurns();
   readonly #frames: FrameBudget;
+  readonly #reads: ClientReads;
   readonly #budget: ReadingBudget;
   readonly #owner: ConnectionOwner;
   /**
@@ -84,6 +87,7 @@ export class ClientServer {
   private constructor(options: ClientServerOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
+    this.#reads = new ClientReads(options.reads);
     this.#frames = new FrameBudget(this.#limits.incompleteBytesMax);
     this.#budget = new ReadingBudget(this.#limits.underWayBytesMax, this.#limits.underWayBytesTotalMax);
     this.#owner = {
@@ -175,13 +179,24 @@ export class ClientServer {
     if (connection.takesNotices && first !== undefined && isHeartbeat(frame)) {
       return connection.send(HEARTBEAT);
     }
-    const message = decode(frame);
+    if (connection.takesReads && first !== undefined && isReadMessage(frame)) {
+      return this.#onReadMessage(connection, frame, first);
+    }
+    const message = unlessMalformed(() => decodeClientMessage(frame, digestOf));
     if (message?.type === "hello") return this.#onHello(connection, message);
     if (first === undefined) return connection.refuse(refusalOf(NOBODY), "hello");
-    if (message === undefined) return connection.refuse(refusalOf(first), "malformed");
+    if (message === null) return connection.refuse(refusalOf(first), "malformed");
     const named = message.type === "submit" ? message.request.client : message.assign.client;
     if (!connection.clients.has(named)) return connection.refuse(refusalOf(first), "impostor");
     this.#deliver(connection, message, frame.length);
+  }
+
+  #onReadMessage(connection: ClientConnection, frame: Uint8Array, first: Digest): void {
+    const message = unlessMalformed(() => decodeReadMessage(frame));
+    if (message === null) return connection.refuse(refusalOf(first), "malformed");
+    if (!connection.clients.has(message.client)) return connection.refuse(refusalOf(first), "impostor");
+    const link: ClientLink = { prove: () => this.#prove(connection) };
+    this.#charge(connection, frame.length, this.#reads.receive(connection, message, link));
   }
 
   #onHello(connection: ClientConnection, { client, cluster }: ClientMessage & { type: "hello" }): void {
@@ -257,7 +272,11 @@ export class ClientServer {
       this.#notify(connection, message.assign.client);
     const link: ClientLink = { prove: () => this.#prove(connection) };
     const done = message.type === "submit" ? onSubmit(message.request, link) : onAssign(message.assign, link);
-    if (done === undefined) return;
+    if (done !== undefined) this.#charge(connection, bytes, done);
+  }
+
+  /** Counts a message against its connection's budget until the message is verified. */
+  #charge(connection: ClientConnection, bytes: number, done: Promise<void>): void {
     this.#budget.take(connection, bytes);
     // A rejection is a bug in the handler. It is left unhandled on purpose, so that it stops the process.
     void done.finally(() => this.#budget.give(connection, bytes));
@@ -270,6 +289,7 @@ export class ClientServer {
   #onClosed(connection: ClientConnection, fault: ClientFault | undefined): void {
     this.#budget.forget(connection);
     this.#turns.forget(connection);
+    this.#reads.forget(connection);
     this.#frames.release(connection);
     this.#registry.remove(connection);
     const [first] = connection.clients;
@@ -302,15 +322,6 @@ export class ClientServer {
 
 function refusalOf(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
   return { type: "refusal", client, timestamp: 0, code, coordinator: 0 };
-}
-
-function decode(frame: Uint8Array): ClientMessage | undefined {
-  try {
-    return decodeClientMessage(frame, digestOf);
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
 }
 
 /**

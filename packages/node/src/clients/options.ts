@@ -1,5 +1,7 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Notice } from "@destiny/core/wire/client-link";
+import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 
@@ -103,6 +105,14 @@ export interface ClientLink {
   prove(): void;
 }
 
+/** What the client server needs of a replica for certified reads. */
+export interface ReadHandler {
+  /** Whether the client has signed this request for this replica. */
+  isSigned(request: ReadRequest): Promise<boolean>;
+  open(read: ClientRead): void;
+  cancel(read: ClientRead): void;
+}
+
 /** Options of the client server. */
 export interface ClientServerOptions {
   readonly replica: ReplicaId;
@@ -129,6 +139,8 @@ export interface ClientServerOptions {
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
   /** Handles a client's request for another coordinator. The signature is not verified yet. */
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
+  /** Certified reads are refused if absent. */
+  readonly reads?: ReadHandler;
   /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
   readonly report: (fault: ClientFault, client: Digest | undefined) => void;
 }

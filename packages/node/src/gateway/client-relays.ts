@@ -10,6 +10,7 @@ import {
   encodeReplicaMessage,
   REPLY_BYTES_MAX,
 } from "@destiny/core/wire/client-protocol";
+import { encodeReadReply } from "@destiny/core/wire/client-reads";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import {
@@ -145,6 +146,7 @@ export class ClientRelays {
         down: (from, { message }) => answer(from, encodeBroken(message)),
         notice: (from, notice) => answer(from, encodeNotice(notice)),
         message: (from, reply) => answer(from, encodeReplicaMessage(reply)),
+        read: (from, reply) => answer(from, encodeReadReply(reply)),
       },
     });
     if (link !== null) relay.links.set(replica, link);

@@ -65,6 +65,8 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   intakeBytesMax: whole(LIMITS.requestBytesMax, 2 ** 40),
   clientsMax: whole(1, CLIENTS_MAX),
   treeFrom: whole(0, EPOCH_MAX).optional(),
+  eventsKept: whole(1, 2 ** 40).optional(),
+  eventBytesKept: whole(1, 2 ** 40).optional(),
   featureLevel: whole(1, Number.MAX_SAFE_INTEGER)
     .max(
       NEWEST_FEATURE_LEVEL,

@@ -16,6 +16,7 @@ import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
+import type { ReadHandler } from "../clients/options.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../store/state/checkpoint.ts";
 import type { Store } from "../store/store.ts";
@@ -183,6 +184,15 @@ export class ReplicaDriver<R extends Driven> {
     await this.#options.verifier.clientsOnly([assignCheck(request)]);
     this.#step(() => this.replica.reassign(request));
     return request.valid === true;
+  }
+
+  /** Passes clients' certified reads to the replica. */
+  get reads(): ReadHandler {
+    return {
+      isSigned: (request) => this.#options.verifier.isReadSigned(request, this.#options.self),
+      open: (read) => this.#step(() => this.replica.reads?.open(read)),
+      cancel: (read) => this.#step(() => this.replica.reads?.cancel(read)),
+    };
   }
 
   /** Stops the driver: later events are ignored and no further effect leaves. */

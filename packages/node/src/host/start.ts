@@ -281,6 +281,7 @@ async function openClientServer(
     onAssign: async (assign, from) => {
       if (await driver.reassign(assign)) from.prove();
     },
+    reads: driver.reads,
     report: (fault) => node.report(undefined, `client-${fault}`),
   });
   node.onStop(() => server.close());

@@ -45,6 +45,7 @@ export class StateChecksums {
       ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
       apply: (operation, invocation) => service.apply(operation, invocation),
       query: (question, invocation) => service.query(question, invocation),
+      ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
       state: this.#observeState(service.state),
     };
   }

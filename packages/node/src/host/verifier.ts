@@ -1,3 +1,4 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type {
   AdmissionCheck,
@@ -8,11 +9,14 @@ import type {
   ShareCheck,
 } from "@destiny/core/wire/check";
 import { type Claim, schemeOf, statementOf } from "@destiny/core/wire/claim";
+import type { ReadRequest } from "@destiny/core/wire/client-reads";
+import { subjectOf } from "@destiny/core/wire/read-messages";
 import { fromDigest } from "@destiny/core/wire/reader";
 import {
   assignStatement,
   identityStatement,
   type Preamble,
+  readRequestStatement,
   requestStatement,
 } from "@destiny/core/wire/statement";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
@@ -87,6 +91,13 @@ export class Verifier {
     }
     if (reassignments.length > 0) await Promise.all(reassignments);
     await this.#verifyRequests(unknown);
+  }
+
+  /** Whether a client has signed this request for a certified read at this replica. */
+  isReadSigned({ client, topic, request, signature }: ReadRequest, replica: ReplicaId): Promise<boolean> {
+    const { preamble, signatures } = this.#options;
+    const message = readRequestStatement(preamble, replica, subjectOf(topic, request, digestOf));
+    return signatures.verify({ publicKey: fromDigest(client), message, signature });
   }
 
   async #verifyRequests(unknown: readonly ClientCheck[]): Promise<void> {

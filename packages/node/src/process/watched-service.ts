@@ -64,6 +64,7 @@ export class WatchedService {
       ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
       apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
       query: (question, invocation) => this.#run(service, "query", question, invocation),
+      ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
       state: service.state,
     };
     Reflect.set(globalThis, Symbol.for(HOOK), () => this.#onStuck());

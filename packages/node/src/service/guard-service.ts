@@ -32,6 +32,10 @@ export function guardService(service: Service, { featureLevel = 1 }: Level, log:
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
     ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
+    ...(service.mayReadEvents && {
+      mayReadEvents: (client, filter) =>
+        inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
+    }),
     state: withUnguardedStore(service.state),
     apply: (operation, invocation) => inScope(scope, () => service.apply(operation, invocation)),
     query: (question, invocation) => inScope(scope, () => service.query(question, invocation)),

@@ -17,4 +17,6 @@ export interface ReadSource {
   resolve(request: Uint8Array): Uint8Array | null;
   /** `later`: this replica has not executed so far. `unknown`: this replica no longer has the data, or the question exceeds the limits. */
   answer(question: Uint8Array): Uint8Array | "later" | "unknown";
+  /** The work of answering beside what the size of the answer shows, in quarters of a millisecond. Counts against the asker's budget. */
+  effort?(question: Uint8Array): number;
 }

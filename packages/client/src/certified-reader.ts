@@ -1,0 +1,156 @@
+import { randomBytes, randomInt } from "node:crypto";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
+import { QUESTION_BYTES_MAX } from "@destiny/core/wire/read-messages";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { runningMillis } from "@destiny/system/time/running-time";
+import type { ClusterDescription } from "./cluster-description.ts";
+import { ClosedError, ReadRefusedError } from "./errors.ts";
+import { LinkPool } from "./link-pool.ts";
+import {
+  type OpenProofVerifier,
+  openProofVerifier,
+  type ProofVerifier,
+  withProofs,
+} from "./proof-verifier.ts";
+import { ReadLinks } from "./read-links.ts";
+import { RunningRead } from "./running-read.ts";
+
+/** A reader moves on after this time, so that a replica that answers truly but too little cannot hold the reader back. */
+const STAY_MILLIS = 10_000;
+
+export interface CertifiedReaderOptions {
+  readonly cluster: ClusterDescription;
+  /** Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that admit anyone. */
+  readonly seed?: Uint8Array | undefined;
+  readonly key?: Ed25519Key | undefined;
+  /** The way to the replicas. A pool has one link for each key and replica, so a `Client` of the same key offers its own `reader`. */
+  readonly links?: Pick<LinkPool, "open"> | undefined;
+  /** Verifies certificates; the caller closes it. Without one, the reader opens its own. */
+  readonly proofs?: ProofVerifier | undefined;
+  /** Whether `links` lead through gateways. */
+  readonly isRelayed?: boolean | undefined;
+  /** The replica that is asked first; a random one by default. */
+  readonly first?: ReplicaId | undefined;
+}
+
+export interface ReadOptions {
+  /** Gives the read up: the promise rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Whether an answer to this question serves the request. A certificate proves only that the answer fits the question, and a faulty
+   * replica may choose any question. A `DecodeError` counts as false.
+   */
+  readonly accepts: (question: Uint8Array) => boolean;
+}
+
+/** Reads what f + 1 replicas certify, from any one replica and without a slot. The reader changes the replica by itself. */
+export class CertifiedReader {
+  readonly cluster: ClusterDescription;
+  readonly isRelayed: boolean;
+  readonly #links: ReadLinks;
+  readonly #closeListeners = new Set<() => void>();
+  /** For each running read, the function that rejects it. */
+  readonly #running = new Set<(error: unknown) => void>();
+  readonly #proofs: ProofVerifier | undefined;
+  #ownProofs: Promise<OpenProofVerifier> | undefined;
+  #replica: ReplicaId;
+  #leaveAt = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  constructor({ cluster, seed, key, links, proofs, first, isRelayed = false }: CertifiedReaderOptions) {
+    this.cluster = cluster;
+    this.isRelayed = isRelayed;
+    const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
+    this.#links = new ReadLinks(cluster, signer, links ?? new LinkPool(cluster));
+    this.#proofs = proofs;
+    this.#replica = first ?? randomInt(cluster.faults.n);
+  }
+
+  /** The replicas that cannot be reached at present, each with the reason. */
+  get troubles(): ReadonlyMap<ReplicaId, string> {
+    return this.#links.troubles;
+  }
+
+  /**
+   * Resolves with a verified answer as soon as a replica has one, however long that takes. Rejects with `ReadRefusedError` if f + 1
+   * replicas refuse the request, with `ClosedError`, or with the signal's reason.
+   */
+  read(topic: number, request: Uint8Array, { signal, accepts }: ReadOptions): Promise<CertifiedRead> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      this.#check(request);
+      const end = (): void => {
+        running.stop();
+        signal?.removeEventListener("abort", abort);
+        this.#running.delete(fail);
+      };
+      const fail = (error: unknown): void => {
+        end();
+        reject(error);
+      };
+      const abort = (): void => fail(signal?.reason);
+      const running = new RunningRead({
+        faults: this.cluster.faults,
+        first: this.#choose(),
+        poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
+        holds: async (read) =>
+          unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
+        resolve: (read, replica) => {
+          end();
+          this.#replica = replica;
+          resolve(read);
+        },
+        reject: fail,
+      });
+      signal?.addEventListener("abort", abort);
+      this.#running.add(fail);
+    });
+  }
+
+  /** Has `listener` called when the reader closes. Returns the function that removes the listener. */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.add(listener);
+    return () => void this.#closeListeners.delete(listener);
+  }
+
+  /** Rejects all reads with `ClosedError`, and closes the links. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const listener of this.#closeListeners) listener();
+    for (const fail of this.#running) fail(new ClosedError("the connection was closed"));
+    this.#links.close();
+    const own = await this.#ownProofs?.catch(() => undefined);
+    await own?.close();
+  }
+
+  #check(request: Uint8Array): void {
+    if (this.#isClosed) throw new ClosedError("the connection was closed");
+    if (this.cluster.replyScheme.kind === "plain") throw new ReadRefusedError(ReadRefusal.Unsupported);
+    if (request.length > QUESTION_BYTES_MAX) throw new ReadRefusedError(ReadRefusal.Malformed);
+  }
+
+  #choose(): ReplicaId {
+    const now = runningMillis();
+    if (now >= this.#leaveAt) this.#replica = (this.#replica + 1) % this.cluster.faults.n;
+    if (now >= this.#leaveAt || !Number.isFinite(this.#leaveAt)) this.#leaveAt = now + STAY_MILLIS;
+    return this.#replica;
+  }
+
+  async #verify(topic: number, read: CertifiedRead): Promise<boolean> {
+    if (this.#proofs !== undefined) return this.#proofs.isRead(topic, read);
+    this.#ownProofs ??= openProofVerifier(this.cluster);
+    const { proofs } = await this.#ownProofs;
+    return (await proofs?.isRead(topic, read)) === true;
+  }
+}
+
+/** Whether f + 1 replicas of the cluster have certified this answer to this question. Works offline. `proofs` saves opening a verifier. */
+export async function verifyRead(
+  cluster: ClusterDescription,
+  read: CertifiedRead & { readonly topic: number },
+  proofs?: ProofVerifier,
+): Promise<boolean> {
+  return (await withProofs(cluster, proofs, (verifier) => verifier.isRead(read.topic, read))) === true;
+}

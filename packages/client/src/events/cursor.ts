@@ -1,0 +1,29 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { BadCursorError } from "../errors.ts";
+import { toHex } from "../hex.ts";
+
+const CLUSTER_BYTES = 8;
+const DIGITS = 15;
+const FORM = /^([0-9a-f]{16})-(\d{15})$/;
+
+/** The cursor of the event with this number; 0 stands for the place before the first event. Later cursors of a cluster sort later. */
+export function cursorOf({ cluster }: { readonly cluster: Digest }, number: number): string {
+  return `${toHex(cluster.slice(0, CLUSTER_BYTES))}-${String(number).padStart(DIGITS, "0")}`;
+}
+
+/** The number of the event that a cursor names. Throws {@link BadCursorError} unless the cursor is one of this cluster. */
+export function numberOfCursor({ cluster }: { readonly cluster: Digest }, cursor: unknown): number {
+  const [, owner, digits] = (typeof cursor === "string" && FORM.exec(cursor.trim().toLowerCase())) || [];
+  if (owner === undefined || Number(digits) > COUNTER_MAX) {
+    const shown =
+      typeof cursor === "string" ? JSON.stringify(cursor.slice(0, 64)) : `a value of type ${typeof cursor}`;
+    throw new BadCursorError(`${shown} is not a cursor: pass the member "cursor" of an event`);
+  }
+  if (owner !== toHex(cluster.slice(0, CLUSTER_BYTES))) {
+    throw new BadCursorError(
+      "the cursor belongs to another cluster: read without a cursor, from the oldest event",
+    );
+  }
+  return Number(digits);
+}

@@ -1,0 +1,180 @@
+import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import {
+  ALL_EVENTS,
+  FILTER_BYTES_MAX,
+  type NumberedEvent,
+} from "@destiny/core/replica/events/event-questions";
+import type { EventFilter } from "@destiny/core/service/invocation";
+import type { CertifiedReader } from "../certified-reader.ts";
+import { BadCursorError, ClosedError, CursorTooOldError, OtherServiceError } from "../errors.ts";
+import type { EventPage } from "./read-log.ts";
+import { type NamedFilter, SharedPages } from "./shared-pages.ts";
+import type { Waiter } from "./shared-work.ts";
+
+export interface EventStreamOptions<T> {
+  /** The number of the event after which the stream begins. If absent, it begins with the oldest event that is kept. */
+  readonly after?: number | undefined;
+  /** All events if absent. */
+  readonly filter?: EventFilter | undefined;
+  /** Ends the stream without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** The stream fails with `OtherServiceError` unless the cluster runs the service of this name. */
+  readonly service?: string | undefined;
+  /** Makes what the stream yields. Other streams get the same event object, so its bytes must be copied before anybody changes them. */
+  readonly present: (event: NumberedEvent) => T;
+  /** Translates the errors that the stream throws. */
+  readonly explain?: ((error: unknown) => unknown) | undefined;
+}
+
+const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
+
+/**
+ * The events of a cluster in order: verified, with no gap and none twice. The stream holds one page, and asks for the next one when its
+ * consumer has taken all. It ends on `return`, by its signal, and when its reader closes. It throws `CursorTooOldError` if its next event
+ * has expired, and `ReadRefusedError`. This is no generator, which would cost several times more for each event and could not be left while it waits.
+ */
+export class EventStream<T> implements AsyncIterableIterator<T> {
+  readonly #reader: CertifiedReader;
+  readonly #options: EventStreamOptions<T>;
+  readonly #filter: NamedFilter;
+  #pages: SharedPages | undefined;
+  /** The number of the last event that the present page covers. */
+  #position: number;
+  #maySkipExpired: boolean;
+  #events: readonly NumberedEvent[] = [];
+  #index = 0;
+  /** Settles when the call of `next` that waits for a page has settled. */
+  #turn: Promise<unknown> | undefined;
+  #interrupt: (() => void) | undefined;
+  #release: (() => void) | undefined;
+  #hasEnded = false;
+
+  /** Throws `RangeError` for a filter that is too long, and `BadCursorError`. */
+  constructor(reader: CertifiedReader, options: EventStreamOptions<T>) {
+    const { after = 0, filter: { key, isPrefix } = ALL_EVENTS } = options;
+    if (!Number.isInteger(after) || after < 0 || after > COUNTER_MAX)
+      throw new BadCursorError(`${after} is not the number of an event`);
+    if (key.length > FILTER_BYTES_MAX)
+      throw new RangeError(`a key or a prefix has at most ${FILTER_BYTES_MAX} bytes, not ${key.length}`);
+    this.#reader = reader;
+    this.#options = options;
+    this.#filter = {
+      key: Uint8Array.from(key),
+      isPrefix,
+      name: `${isPrefix} ${String.fromCharCode(...key)}`,
+    };
+    this.#position = after;
+    this.#maySkipExpired = options.after === undefined;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<IteratorResult<T, undefined>> {
+    if (this.#turn !== undefined) return this.#turn.then(() => this.next());
+    if (this.#hasEnded || this.#index < this.#events.length) return this.#take();
+    const result = this.#fill().then(
+      () => this.#take(),
+      (error: unknown) => this.#fail(error),
+    );
+    const pass = (): void => {
+      this.#turn = undefined;
+    };
+    this.#turn = result.then(pass, pass);
+    return result;
+  }
+
+  return(): Promise<IteratorResult<T, undefined>> {
+    this.#end();
+    return Promise.resolve(DONE);
+  }
+
+  #take(): Promise<IteratorResult<T, undefined>> {
+    const event = this.#events[this.#index];
+    if (event === undefined) return Promise.resolve(DONE);
+    this.#index += 1;
+    try {
+      return Promise.resolve({ done: false, value: this.#options.present(event) });
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): Promise<never> {
+    this.#end();
+    return Promise.reject(this.#options.explain?.(error) ?? error);
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#events = [];
+    this.#pages = undefined;
+    this.#interrupt?.();
+    this.#release?.();
+  }
+
+  /** Resolves when there is an event to take, or the stream has ended. */
+  async #fill(): Promise<void> {
+    if (this.#pages === undefined) await this.#begin();
+    while (this.#pages !== undefined && this.#index >= this.#events.length) {
+      const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetch(this.#pages));
+      if (page !== undefined && !this.#hasEnded) this.#turnTo(page);
+    }
+  }
+
+  /** Every stream begins with a read under its own key, so no stream gets shared pages that its key may not read. */
+  async #begin(): Promise<void> {
+    const reader = this.#reader;
+    const { signal, service } = this.#options;
+    if (signal?.aborted === true) return this.#end();
+    const end = (): void => this.#end();
+    const forget = reader.onClose(end);
+    signal?.addEventListener("abort", end);
+    this.#release = () => {
+      forget();
+      signal?.removeEventListener("abort", end);
+    };
+    const own = SharedPages.ofReader(reader);
+    const facts = await this.#wait<{ service: string; isPublic: boolean }>((waiter) =>
+      own.awaitFacts(reader, this.#filter, waiter),
+    );
+    if (facts === undefined || this.#hasEnded) return;
+    if (service !== undefined && facts.service !== service)
+      throw new OtherServiceError(service, facts.service);
+    // A reader behind gateways of its own must not depend on the gateways of another reader.
+    this.#pages = facts.isPublic && !reader.isRelayed ? SharedPages.ofCluster(reader) : own;
+  }
+
+  /** Resolves with undefined if the stream has ended, or if the page was being fetched by another reader that has closed. */
+  async #fetch(pages: SharedPages): Promise<EventPage | undefined> {
+    try {
+      return await this.#wait<EventPage>((waiter) =>
+        pages.awaitPage(this.#reader, this.#filter, this.#position, waiter),
+      );
+    } catch (error) {
+      if (error instanceof ClosedError) return undefined;
+      throw error;
+    }
+  }
+
+  #wait<Value>(join: (waiter: Waiter<Value>) => () => void): Promise<Value | undefined> {
+    return new Promise((resolve, reject) => {
+      const leave = join({ resolve, reject });
+      this.#interrupt = () => {
+        leave();
+        resolve(undefined);
+      };
+    });
+  }
+
+  #turnTo({ after, last, events }: EventPage): void {
+    const position = this.#position;
+    if (events === null && !this.#maySkipExpired) throw new CursorTooOldError(position, last);
+    this.#position = last;
+    if (events === null) return;
+    this.#maySkipExpired = false;
+    this.#events = after === position ? events : events.filter(({ number }) => number > position);
+    this.#index = 0;
+  }
+}

@@ -1,0 +1,92 @@
+import type { EventFilter } from "@destiny/core/service/invocation";
+import type { CertifiedReader } from "../certified-reader.ts";
+import { clusterDescriptionToJson } from "../cluster-description.ts";
+import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
+import { SharedWork, type Waiter } from "./shared-work.ts";
+
+/** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
+export const PACE_MILLIS = 25;
+const KEPT_PAGES_MAX = 64;
+const KEPT_BYTES_MAX = 4_194_304;
+
+/** A filter with a name that equal filters share. */
+export interface NamedFilter extends EventFilter {
+  readonly name: string;
+}
+
+interface Kept {
+  readonly filter: string;
+  readonly page: EventPage;
+  readonly askedAt: number;
+}
+
+type Facts = Awaited<ReturnType<typeof readLogFacts>>;
+
+const byReader = new WeakMap<CertifiedReader, SharedPages>();
+const byCluster = new Map<string, WeakRef<SharedPages>>();
+
+/** Fetches and verifies each page once for all streams that need it, and keeps the newest pages for streams that are a little behind. */
+export class SharedPages {
+  readonly #facts = new SharedWork<Facts>();
+  readonly #fetches = new SharedWork<EventPage>();
+  /** Newest first. */
+  readonly #kept: Kept[] = [];
+  #keptBytes = 0;
+
+  /** The pages of the streams that use this reader, and so the same key. */
+  static ofReader(reader: CertifiedReader): SharedPages {
+    const pages = byReader.get(reader) ?? new SharedPages();
+    byReader.set(reader, pages);
+    return pages;
+  }
+
+  /** The pages of all streams in this process that trust the same description. Only for events that every client may read. */
+  static ofCluster({ cluster }: CertifiedReader): SharedPages {
+    const name = JSON.stringify(clusterDescriptionToJson(cluster));
+    const known = byCluster.get(name)?.deref();
+    if (known !== undefined) return known;
+    for (const [other, pages] of byCluster) if (pages.deref() === undefined) byCluster.delete(other);
+    const pages = new SharedPages();
+    byCluster.set(name, new WeakRef(pages));
+    return pages;
+  }
+
+  /** Asks for the facts about the log. Returns the function that ends the wait. */
+  awaitFacts(reader: CertifiedReader, filter: NamedFilter, waiter: Waiter<Facts>): () => void {
+    return this.#facts.join(filter.name, (signal) => readLogFacts(reader, filter, signal), waiter);
+  }
+
+  /** A kept page that covers the event `after` + 1. */
+  find(filter: NamedFilter, after: number): EventPage | undefined {
+    const covers = ({ filter: name, page }: Kept) =>
+      name === filter.name && page.after <= after && after < page.last;
+    return this.#kept.find(covers)?.page;
+  }
+
+  /** Asks for the page after an event, through this reader unless another one is asking already. Returns the function that ends the wait. */
+  awaitPage(
+    reader: CertifiedReader,
+    filter: NamedFilter,
+    after: number,
+    waiter: Waiter<EventPage>,
+  ): () => void {
+    const fetch = async (signal: AbortSignal): Promise<EventPage> => {
+      const before = this.#kept.find((kept) => kept.filter === filter.name && kept.page.last === after);
+      const early = before === undefined ? 0 : before.askedAt + PACE_MILLIS - performance.now();
+      if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
+      const askedAt = performance.now();
+      const page = await readEventPage(reader, { filter, after }, signal);
+      if (page.events !== null) this.#keep({ filter: filter.name, page, askedAt });
+      return page;
+    };
+    return this.#fetches.join(`${after} ${filter.name}`, fetch, waiter);
+  }
+
+  #keep(kept: Kept): void {
+    this.#kept.unshift(kept);
+    this.#keptBytes += kept.page.bytes;
+    while (this.#kept.length > KEPT_PAGES_MAX || this.#keptBytes > KEPT_BYTES_MAX) {
+      this.#keptBytes -= this.#kept.pop()?.page.bytes ?? 0;
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/** Gets the result of shared work. */
+export interface Waiter<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Work<T> {
+  readonly waiters: Set<Waiter<T>>;
+  readonly controller: AbortController;
+}
+
+/** Runs work of one name once for all who wait for it at the same time, and aborts the work when the last of them has left. */
+export class SharedWork<T> {
+  readonly #running = new Map<string, Work<T>>();
+
+  /** Calls `start` unless work of this name is running. Returns the function by which the waiter leaves. */
+  join(name: string, start: (signal: AbortSignal) => Promise<T>, waiter: Waiter<T>): () => void {
+    const work = this.#running.get(name) ?? this.#start(name, start);
+    work.waiters.add(waiter);
+    return () => {
+      work.waiters.delete(waiter);
+      if (work.waiters.size > 0 || this.#running.get(name) !== work) return;
+      this.#running.delete(name);
+      work.controller.abort();
+    };
+  }
+
+  #start(name: string, start: (signal: AbortSignal) => Promise<T>): Work<T> {
+    const work: Work<T> = { waiters: new Set(), controller: new AbortController() };
+    this.#running.set(name, work);
+    const end = (tell: (waiter: Waiter<T>) => void): void => {
+      if (this.#running.get(name) === work) this.#running.delete(name);
+      for (const waiter of work.waiters) tell(waiter);
+    };
+    start(work.controller.signal).then(
+      (value) => end((waiter) => waiter.resolve(value)),
+      (error: unknown) => end((waiter) => waiter.reject(error)),
+    );
+    return work;
+  }
+}

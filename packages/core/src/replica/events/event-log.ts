@@ -1,0 +1,152 @@
+import { present } from "../../kernel/invariant.ts";
+import { DEFAULT_RETENTION, type Parameters } from "../../parameters.ts";
+import type { ServiceEvent } from "../../service/invocation.ts";
+import type { Entries } from "../../state-tree/state-tree.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { type DirectPart, Part } from "../tree-parts.ts";
+import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
+
+/** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
+export const RECENT_KEYS = 1_024;
+/** An event is split into entries of at most this size. */
+const PIECE_BYTES = 65_536;
+/** An event's first entry begins with the log's size before and after the event. */
+const HEADER_BYTES = 12;
+/** The key of the entry with the three marks. The entry exists from the first event on. */
+const MARKS_KEY = new Uint8Array(0);
+/** The log stores an eighth more than it keeps, so that a reader of the oldest kept event is not overtaken by new events at once. */
+const STORED_PER_KEPT = 1.125;
+
+/** A place in the log: the number of events before it, and their size. */
+interface Mark {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+const START: Mark = { count: 0, bytes: 0 };
+
+/** The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new ones come. */
+export class EventLog implements DirectPart {
+  readonly part: Part = Part.Events;
+  readonly #kept: Mark;
+  readonly #stored: Mark;
+  /** Null while the state is not a tree. */
+  #entries: Entries | null = null;
+  #end = START;
+  #expired = START;
+  #deleted = START;
+  /** A ring by event number. Keys are cut to a length that no filter can tell from the whole key. */
+  readonly #recentKeys: Uint8Array[] = [];
+  /** The count when the log was opened. The ring has no keys of earlier events. */
+  #openedAt = 0;
+
+  constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept">) {
+    const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
+    const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
+    this.#kept = { count, bytes };
+    // The factor is exact in binary, so all replicas compute the same products.
+    this.#stored = { count: Math.ceil(count * STORED_PER_KEPT), bytes: Math.ceil(bytes * STORED_PER_KEPT) };
+  }
+
+  /** Whether the log has a place in the state. */
+  get isOpen(): boolean {
+    return this.#entries !== null;
+  }
+
+  /** The number of the newest event; 0 if there is none. */
+  get count(): number {
+    return this.#end.count;
+  }
+
+  /** The number of the newest event that the retention no longer covers. */
+  get expired(): number {
+    return this.#expired.count;
+  }
+
+  /** The number of the newest event that is no longer stored. At most {@link expired}. */
+  get deleted(): number {
+    return this.#deleted.count;
+  }
+
+  open(entries: Entries): void {
+    this.#entries = entries;
+    const marks = entries.get(MARKS_KEY);
+    const input = marks === undefined ? null : new Reader(marks);
+    const read = (): Mark => (input === null ? START : { count: input.u48(), bytes: input.u48() });
+    [this.#end, this.#expired, this.#deleted] = [read(), read(), read()];
+    this.#openedAt = this.count;
+  }
+
+  append(event: ServiceEvent): void {
+    const entries = this.#entries;
+    if (entries === null) return;
+    const encoded = encodeEvent(event);
+    const before = this.#end;
+    this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
+    const out = new Writer(HEADER_BYTES + encoded.length).u48(before.bytes).u48(this.#end.bytes);
+    const record = out.raw(encoded).finish();
+    for (let at = 0; at < record.length; at += PIECE_BYTES) {
+      entries.put(keyOf(this.count, at / PIECE_BYTES), record.subarray(at, at + PIECE_BYTES));
+    }
+    this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
+    this.#trim(entries);
+    const marks = new Writer(36);
+    for (const { count, bytes } of [this.#end, this.#expired, this.#deleted]) marks.u48(count).u48(bytes);
+    entries.put(MARKS_KEY, marks.finish());
+  }
+
+  /** The key of an event, if the key is in memory. */
+  recentKey(number: number): Uint8Array | undefined {
+    const isRecent = number > this.#openedAt && number > this.count - RECENT_KEYS;
+    return isRecent ? this.#recentKeys[number % RECENT_KEYS] : undefined;
+  }
+
+  /** The size of the stored events `after` + 1 to `last`. */
+  bytesOf(after: number, last: number): number {
+    return this.#header(last).end - this.#header(after + 1).start;
+  }
+
+  /** A stored event, encoded. The bytes are valid until the log changes. */
+  read(number: number): Uint8Array {
+    const first = this.#piece(number, 0);
+    if (first.length < PIECE_BYTES) return first.subarray(HEADER_BYTES);
+    const { start, end } = this.#header(number);
+    const out = new Writer(end - start).raw(first.subarray(HEADER_BYTES));
+    for (let piece = 1; out.length < end - start; piece += 1) out.raw(this.#piece(number, piece));
+    return out.finish();
+  }
+
+  #trim(entries: Entries): void {
+    while (this.#exceeds(this.#expired, this.#kept)) this.#expired = this.#next(this.#expired);
+    while (this.#exceeds(this.#deleted, this.#stored)) {
+      const next = this.#next(this.#deleted);
+      const length = HEADER_BYTES + next.bytes - this.#deleted.bytes;
+      for (let at = 0; at < length; at += PIECE_BYTES) entries.delete(keyOf(next.count, at / PIECE_BYTES));
+      this.#deleted = next;
+    }
+  }
+
+  /** Whether the events after a mark are more than a limit allows. The newest event is always allowed. */
+  #exceeds(from: Mark, limit: Mark): boolean {
+    const count = this.#end.count - from.count;
+    return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);
+  }
+
+  #next({ count }: Mark): Mark {
+    return { count: count + 1, bytes: this.#header(count + 1).end };
+  }
+
+  #header(number: number): { readonly start: number; readonly end: number } {
+    const input = new Reader(this.#piece(number, 0));
+    return { start: input.u48(), end: input.u48() };
+  }
+
+  #piece(number: number, piece: number): Uint8Array {
+    return present(this.#entries?.get(keyOf(number, piece)), "an event that the log stores");
+  }
+}
+
+function keyOf(number: number, piece: number): Uint8Array {
+  return new Writer(7).u48(number).u8(piece).finish();
+}

@@ -1,0 +1,121 @@
+import type { Digest } from "../../kernel/ids.ts";
+import type { EventFilter } from "../../service/invocation.ts";
+import type { Service } from "../../service/service.ts";
+import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import { NOTHING } from "../../wire/messages.ts";
+import { type ReadSource, ReadTopic } from "../reads/read-source.ts";
+import { type EventLog, RECENT_KEYS } from "./event-log.ts";
+import {
+  decodeEventQuestion,
+  decodeEventRequest,
+  type EventQuestion,
+  encodeEventPage,
+  encodeEventQuestion,
+  encodeLogFacts,
+  keyOfEvent,
+  passes,
+} from "./event-questions.ts";
+
+/** Events that one page covers, whether they pass its filter or not. */
+export const PAGE_EVENTS_MAX = 1_024;
+/** Size of the events that one page covers. A larger event has a page of its own. */
+export const PAGE_EVENT_BYTES_MAX = 524_288;
+/** Events that are read from the tree for one unit of work. */
+const EVENTS_PER_UNIT = 64;
+
+/** Answers certified reads from the event log. */
+export class EventSource implements ReadSource {
+  readonly topic: ReadTopic = ReadTopic.Events;
+  readonly #log: EventLog;
+  readonly #service: Pick<Service, "id" | "mayReadEvents">;
+  /** Where the newest page ends. Readers behind it get pages that end there too, and then share their next page. */
+  #cut = 0;
+
+  constructor(log: EventLog, service: Pick<Service, "id" | "mayReadEvents">) {
+    this.#log = log;
+    this.#service = service;
+  }
+
+  allows(client: Digest, request: Uint8Array): boolean {
+    const { key, isPrefix } = decodeEventRequest(request).filter;
+    if (this.#service.mayReadEvents === undefined) return true;
+    try {
+      return this.#service.mayReadEvents(client, { key: key.slice(), isPrefix }) === true;
+    } catch (error) {
+      if (error instanceof DamagedStateError) throw error;
+      return false;
+    }
+  }
+
+  resolve(request: Uint8Array): Uint8Array | null {
+    const { filter, after } = decodeEventRequest(request);
+    const question =
+      after === null ? { type: "facts" as const, last: this.#log.count } : this.#after(filter, after);
+    return question && encodeEventQuestion(question);
+  }
+
+  answer(bytes: Uint8Array): Uint8Array | "later" | "unknown" {
+    const question = decodeEventQuestion(bytes);
+    const { count, expired, deleted } = this.#log;
+    if (question.last > (question.type === "expired" ? expired : count)) return "later";
+    if (question.type === "expired") return NOTHING;
+    if (question.type === "facts") {
+      const { id, mayReadEvents } = this.#service;
+      return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
+    }
+    const { filter, after, last } = question;
+    return after < deleted || !this.#fits(after, last) ? "unknown" : this.#page(filter, after, last);
+  }
+
+  effort(bytes: Uint8Array): number {
+    const question = decodeEventQuestion(bytes);
+    if (question.type !== "page") return 0;
+    let read = 0;
+    for (let number = question.after + 1; number <= question.last; number += 1) {
+      if (!this.#isKnownToFail(question.filter, number)) read += 1;
+    }
+    return Math.floor(read / EVENTS_PER_UNIT);
+  }
+
+  #after(filter: EventFilter, after: number): EventQuestion | null {
+    const { count, expired, deleted } = this.#log;
+    if (after < deleted) return { type: "expired", last: expired };
+    const needed = this.#lastNeeded(filter, after);
+    if (needed > count) return null;
+    if (needed > this.#cut) this.#cut = count;
+    let last = Math.min(this.#cut, after + PAGE_EVENTS_MAX);
+    while (!this.#fits(after, last)) last = after + Math.ceil((last - after) / 2);
+    return { type: "page", filter, after, last };
+  }
+
+  /** The event up to which the next page should reach; above the count while a page would tell nothing. */
+  #lastNeeded(filter: EventFilter, after: number): number {
+    const { count, expired } = this.#log;
+    // A reader whose filter passes nothing gets an empty page now and then, so that its position does not expire.
+    const span = expired > 0 ? Math.min(RECENT_KEYS, count - expired) : RECENT_KEYS;
+    if (count - after > span / 2) return count;
+    let number = after + 1;
+    while (number <= count && this.#isKnownToFail(filter, number)) number += 1;
+    return number;
+  }
+
+  #isKnownToFail(filter: EventFilter, number: number): boolean {
+    const key = this.#log.recentKey(number);
+    return key !== undefined && !passes(filter, key);
+  }
+
+  #fits(after: number, last: number): boolean {
+    if (last === after + 1) return true;
+    return last - after <= PAGE_EVENTS_MAX && this.#log.bytesOf(after, last) <= PAGE_EVENT_BYTES_MAX;
+  }
+
+  #page(filter: EventFilter, after: number, last: number): Uint8Array {
+    const events = new Map<number, Uint8Array>();
+    for (let number = after + 1; number <= last; number += 1) {
+      if (this.#isKnownToFail(filter, number)) continue;
+      const encoded = this.#log.read(number);
+      if (passes(filter, keyOfEvent(encoded))) events.set(number, encoded);
+    }
+    return encodeEventPage(events);
+  }
+}

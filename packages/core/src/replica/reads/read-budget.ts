@@ -1,0 +1,44 @@
+import type { Micros } from "../../kernel/ids.ts";
+import type { ReadSource } from "./read-source.ts";
+
+/** The period of the timer that renews budgets and ends waits. The timer runs only while reads are under way. */
+export const TICK_MICROS: Micros = 50_000;
+
+/** A unit of work is about a quarter of a millisecond. A signature costs four units. */
+const SIGNATURE_UNITS = 4;
+const BYTES_PER_UNIT = 16_384;
+
+/** The units that answering and signing a question has cost. */
+export function costOf(source: ReadSource, question: Uint8Array, answer: Uint8Array): number {
+  return SIGNATURE_UNITS + Math.floor(answer.length / BYTES_PER_UNIT) + (source.effort?.(question) ?? 0);
+}
+
+/** The work that each party has caused. A party that exceeds its allowance waits until later ticks have paid for the excess. */
+export class ReadBudget<Party> {
+  readonly #unitsPerTick: number;
+  readonly #spent = new Map<Party, number>();
+
+  constructor(unitsPerTick: number) {
+    this.#unitsPerTick = unitsPerTick;
+  }
+
+  /** Whether a tick would change nothing. */
+  get isIdle(): boolean {
+    return this.#spent.size === 0;
+  }
+
+  allows(party: Party): boolean {
+    return (this.#spent.get(party) ?? 0) < this.#unitsPerTick;
+  }
+
+  spend(party: Party, units: number): void {
+    if (units > 0) this.#spent.set(party, (this.#spent.get(party) ?? 0) + units);
+  }
+
+  tick(): void {
+    for (const [party, spent] of this.#spent) {
+      if (spent > this.#unitsPerTick) this.#spent.set(party, spent - this.#unitsPerTick);
+      else this.#spent.delete(party);
+    }
+  }
+}

@@ -1,0 +1,148 @@
+import { ShareCollection } from "../../effects/share-collection.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import { type Digest, peersOf, type ReplicaId } from "../../kernel/ids.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { ReadClaim } from "../../wire/claim.ts";
+import type { CertifiedRead } from "../../wire/client-reads.ts";
+import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
+import { costOf } from "./read-budget.ts";
+import type { ReadSignerOptions } from "./read-signer.ts";
+import type { ReadSource } from "./read-source.ts";
+
+/** Memory for certified answers that other readers may ask for. */
+export const CACHE_BYTES_MAX = 16_777_216;
+/** Estimated memory of a cached answer beside its bytes. */
+const ENTRY_BYTES = 2_048;
+const ASK_AGAIN_TICKS = 4;
+const GIVE_UP_TICKS = 40;
+
+export interface ReadCollectorOptions extends Omit<ReadSignerOptions, "sources"> {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+}
+
+/** Gets the certified answer, or null if there is none. */
+type Done = (read: CertifiedRead | null) => void;
+
+interface Collection {
+  readonly ask: ReadAsk;
+  readonly answer: Uint8Array;
+  readonly claim: ReadClaim;
+  readonly shares: ShareCollection;
+  readonly unheard: Set<ReplicaId>;
+  readonly waiting: Done[];
+  age: number;
+}
+
+/** Has this replica's answers certified: asks the peers for shares, combines f + 1 of them, and caches the result. */
+export class ReadCollector {
+  readonly #options: ReadCollectorOptions;
+  readonly #collections = new Map<Digest, Collection>();
+  /** Oldest first. */
+  readonly #cache = new Map<Digest, CertifiedRead>();
+  #cacheBytes = 0;
+
+  constructor(options: ReadCollectorOptions) {
+    this.#options = options;
+  }
+
+  get isIdle(): boolean {
+    return this.#collections.size === 0;
+  }
+
+  /** Calls `done` once, now or later. Returns the units of work that the call has cost. */
+  certify(source: ReadSource, question: Uint8Array, done: Done): number {
+    const subject = subjectOf(source.topic, question, this.#options.hash);
+    const running = this.#collections.get(subject);
+    const cached = this.#cache.get(subject);
+    if (running !== undefined) running.waiting.push(done);
+    else if (cached !== undefined) done(cached);
+    if (running !== undefined || cached !== undefined) return 0;
+
+    const answer = source.answer(question);
+    if (typeof answer === "string") {
+      done(null);
+      return 1;
+    }
+    if (answer.length > ANSWER_BYTES_MAX) done(null);
+    else this.#begin(subject, new ReadAsk({ topic: source.topic, question }), answer, done);
+    return costOf(source, question, answer);
+  }
+
+  onShare(from: ReplicaId, { subject, answer, share }: ReadShare): void {
+    const collection = this.#collections.get(subject);
+    if (collection === undefined || !collection.unheard.delete(from)) return;
+    if (answer !== collection.claim.answer) return this.#options.port.report(from, Misbehaviour.WrongResult);
+
+    collection.shares.add(from, answer, share);
+    this.#combine(collection);
+  }
+
+  tick(): void {
+    for (const collection of this.#collections.values()) {
+      collection.age += 1;
+      if (collection.age >= GIVE_UP_TICKS) this.#end(collection, null);
+      else if (collection.age % ASK_AGAIN_TICKS === 0) {
+        for (const peer of collection.unheard) this.#options.port.send(peer, collection.ask);
+      }
+    }
+  }
+
+  #begin(subject: Digest, ask: ReadAsk, answer: Uint8Array, done: Done): void {
+    const { self, faults, port, jobs, hash } = this.#options;
+    const claim = { type: "read", subject, answer: hash(answer) } as const;
+    const [shares, unheard] = [new ShareCollection(), new Set(peersOf(self, faults.n))];
+    const collection = { ask, answer, claim, shares, unheard, waiting: [done], age: 0 };
+    this.#collections.set(subject, collection);
+    port.broadcast(ask);
+    jobs.certify(claim, (result) => {
+      if (result.type !== "certified") return;
+      shares.add(self, claim.answer, result.share);
+      this.#combine(collection);
+    });
+  }
+
+  #combine(collection: Collection): void {
+    const { faults, jobs, port } = this.#options;
+    const { claim, shares, ask, answer } = collection;
+    if (shares.combining || !this.#isRunning(collection)) return;
+    const supporting = shares.supporting(claim.answer, faults.oneCorrect);
+    if (supporting.length < faults.oneCorrect) return;
+
+    shares.combining = true;
+    jobs.combine(claim, supporting, (result) => {
+      if (result.type !== "combined") return;
+      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
+      shares.condemn(result.culprits);
+      shares.combining = false;
+      if (result.aggregate === null) return this.#combine(collection);
+      if (!this.#isRunning(collection)) return;
+      const read = { question: ask.question, answer, certificate: result.aggregate };
+      this.#remember(claim.subject, read);
+      this.#end(collection, read);
+    });
+  }
+
+  #isRunning(collection: Collection): boolean {
+    return this.#collections.get(collection.claim.subject) === collection;
+  }
+
+  #end({ claim, waiting }: Collection, read: CertifiedRead | null): void {
+    this.#collections.delete(claim.subject);
+    for (const done of waiting) done(read);
+  }
+
+  #remember(subject: Digest, read: CertifiedRead): void {
+    this.#cache.set(subject, read);
+    this.#cacheBytes += sizeOf(read);
+    for (const [oldest, evicted] of this.#cache) {
+      if (this.#cacheBytes <= CACHE_BYTES_MAX) return;
+      this.#cache.delete(oldest);
+      this.#cacheBytes -= sizeOf(evicted);
+    }
+  }
+}
+
+function sizeOf({ question, answer }: CertifiedRead): number {
+  return ENTRY_BYTES + question.length + answer.length;
+}

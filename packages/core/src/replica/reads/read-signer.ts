@@ -1,0 +1,102 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import { BoundedMap } from "../../kernel/bounded-map.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import { type ReadAsk, ReadShare, subjectOf } from "../../wire/read-messages.ts";
+import { unlessMalformed } from "../../wire/reader.ts";
+import type { Hash } from "../../wire/value.ts";
+import { costOf, ReadBudget } from "./read-budget.ts";
+import type { ReadSource } from "./read-source.ts";
+
+/** Twice what a correct peer spends on its own readers. */
+const PEER_UNITS_PER_TICK = 192;
+/** Questions of one peer that wait for execution or for the peer's budget. The peer repeats the ones that are dropped. */
+export const HELD_PER_PEER_MAX = 128;
+const HELD_TICKS_MAX = 40;
+const SHARES_KEPT = 1_024;
+
+export interface ReadSignerOptions {
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly hash: Hash;
+  readonly sources: ReadonlyMap<number, ReadSource>;
+}
+
+interface Held {
+  readonly source: ReadSource;
+  readonly question: Uint8Array;
+  age: number;
+}
+
+/** Answers the questions of peers from this replica's own data, and sends them its shares. */
+export class ReadSigner {
+  readonly #options: ReadSignerOptions;
+  readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
+  readonly #held = new Map<ReplicaId, Map<Digest, Held>>();
+  readonly #shares = new BoundedMap<Digest, ReadShare>(SHARES_KEPT);
+
+  constructor(options: ReadSignerOptions) {
+    this.#options = options;
+  }
+
+  get isIdle(): boolean {
+    return this.#held.size === 0 && this.#budget.isIdle;
+  }
+
+  onAsk(from: ReplicaId, { topic, question }: ReadAsk): void {
+    const source = this.#options.sources.get(topic);
+    if (source === undefined) return;
+    const subject = subjectOf(topic, question, this.#options.hash);
+    const held = this.#held.get(from) ?? new Map<Digest, Held>();
+    if (held.has(subject)) return;
+
+    const asked = { source, question, age: 0 };
+    if (this.#serve(from, subject, asked) || held.size >= HELD_PER_PEER_MAX) return;
+    this.#held.set(from, held.set(subject, asked));
+  }
+
+  /** Tries the held questions again, after this replica has executed more. */
+  retry(): void {
+    for (const [peer, held] of this.#held) {
+      for (const [subject, asked] of held) {
+        if (asked.age > HELD_TICKS_MAX || this.#serve(peer, subject, asked)) held.delete(subject);
+      }
+      if (held.size === 0) this.#held.delete(peer);
+    }
+  }
+
+  tick(): void {
+    this.#budget.tick();
+    for (const held of this.#held.values()) for (const asked of held.values()) asked.age += 1;
+    this.retry();
+  }
+
+  /** Returns false if the question must wait. */
+  #serve(peer: ReplicaId, subject: Digest, { source, question }: Held): boolean {
+    const { port, jobs, hash } = this.#options;
+    if (!this.#budget.allows(peer)) return false;
+    const known = this.#shares.get(subject);
+    if (known !== undefined) {
+      this.#budget.spend(peer, 1);
+      port.send(peer, known);
+      return true;
+    }
+    const answer = unlessMalformed(() => source.answer(question));
+    if (answer === "later") return false;
+    if (answer === null || answer === "unknown") {
+      this.#budget.spend(peer, 1);
+      if (answer === null) port.report(peer, Misbehaviour.BadValue);
+      return true;
+    }
+    this.#budget.spend(peer, costOf(source, question, answer));
+    const claim = { type: "read", subject, answer: hash(answer) } as const;
+    jobs.certify(claim, (result) => {
+      if (result.type !== "certified") return;
+      const share = new ReadShare({ ...claim, share: result.share });
+      this.#shares.set(subject, share);
+      port.send(peer, share);
+    });
+    return true;
+  }
+}

@@ -1,0 +1,168 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { type CertifiedRead, ReadRefusal } from "../../wire/client-reads.ts";
+import { subjectOf } from "../../wire/read-messages.ts";
+import { unlessMalformed } from "../../wire/reader.ts";
+import type { Hash } from "../../wire/value.ts";
+import { ReadBudget } from "./read-budget.ts";
+import type { ReadCollector } from "./read-collector.ts";
+import type { ReadSource } from "./read-source.ts";
+
+/** Reads that may wait at one replica. */
+export const WAITING_MAX = 16_384;
+/** Reads of one key that may wait at one replica. */
+export const WAITING_PER_CLIENT_MAX = 1_024;
+/** A read waits for five seconds. The client then asks again. */
+const WAIT_TICKS = 100;
+const UNITS_PER_TICK = 96;
+/** Less than the whole budget, so that one client cannot starve the others. */
+const CLIENT_UNITS_PER_TICK = 64;
+const RESOLVED_PER_TICK_MAX = 1_024;
+/** A source may get new data without an execution, so all requests are also resolved at this interval. */
+const RESOLVE_ALL_TICKS = 4;
+
+/** One request of a client whose signature the driver has checked. */
+export interface ClientRead {
+  readonly client: Digest;
+  readonly topic: number;
+  readonly request: Uint8Array;
+  /** Called once, unless the read is cancelled. Must not call the replica. */
+  readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
+}
+
+/** All waiting reads with the same request. They are resolved and answered together. */
+interface Group {
+  readonly name: Digest;
+  readonly source: ReadSource;
+  readonly request: Uint8Array;
+  readonly reads: Set<ClientRead>;
+  isCertifying: boolean;
+}
+
+/** The reads that wait for something to tell, for their turn, or for a certificate. */
+export class WaitingReads {
+  readonly #collector: ReadCollector;
+  readonly #hash: Hash;
+  /** Oldest first. */
+  readonly #reads = new Map<ClientRead, { readonly group: Group; readonly endTick: number }>();
+  readonly #counts = new Map<Digest, number>();
+  readonly #groups = new Map<Digest, Group>();
+  /** The groups that are resolved next, in this order. */
+  readonly #due = new Set<Group>();
+  /** The groups that are due, but whose client has used up its budget. */
+  readonly #deferred = new Set<Group>();
+  readonly #total = new ReadBudget<null>(UNITS_PER_TICK);
+  readonly #byClient = new ReadBudget<Digest>(CLIENT_UNITS_PER_TICK);
+  #hasNews = false;
+  #resolved = 0;
+  #ticks = 0;
+
+  constructor(collector: ReadCollector, hash: Hash) {
+    this.#collector = collector;
+    this.#hash = hash;
+  }
+
+  get isIdle(): boolean {
+    return this.#reads.size === 0 && this.#resolved === 0 && this.#total.isIdle && this.#byClient.isIdle;
+  }
+
+  add(read: ClientRead, source: ReadSource): void {
+    const { client, topic, request } = read;
+    const count = this.#counts.get(client) ?? 0;
+    if (this.#reads.size >= WAITING_MAX || count >= WAITING_PER_CLIENT_MAX)
+      return read.reply(ReadRefusal.Busy);
+
+    const name = subjectOf(topic, request, this.#hash);
+    const group = this.#groups.get(name) ?? { name, source, request, reads: new Set(), isCertifying: false };
+    if (group.reads.size === 0) this.#due.add(group);
+    this.#groups.set(name, group);
+    group.reads.add(read);
+    this.#reads.set(read, { group, endTick: this.#ticks + WAIT_TICKS });
+    this.#counts.set(client, count + 1);
+    this.#resolveDue();
+  }
+
+  remove(read: ClientRead): void {
+    const group = this.#reads.get(read)?.group;
+    if (group === undefined) return;
+    this.#reads.delete(read);
+    const count = this.#counts.get(read.client) ?? 0;
+    if (count > 1) this.#counts.set(read.client, count - 1);
+    else this.#counts.delete(read.client);
+    group.reads.delete(read);
+    if (group.reads.size > 0) return;
+    this.#groups.delete(group.name);
+    this.#due.delete(group);
+    this.#deferred.delete(group);
+  }
+
+  /** The sources may have something new to tell. */
+  onNews(): void {
+    this.#hasNews = true;
+    this.#resolveDue();
+  }
+
+  tick(): void {
+    this.#ticks += 1;
+    this.#resolved = 0;
+    this.#total.tick();
+    this.#byClient.tick();
+    for (const [read, { endTick }] of this.#reads) {
+      if (endTick > this.#ticks) break;
+      this.#end(read, ReadRefusal.Nothing);
+    }
+    for (const group of this.#deferred) this.#due.add(group);
+    this.#deferred.clear();
+    this.#hasNews ||= this.#ticks % RESOLVE_ALL_TICKS === 0;
+    this.#resolveDue();
+  }
+
+  /** A round over all groups begins only when the last one has ended, so that every group gets its turn. */
+  #resolveDue(): void {
+    if (!(this.#resolveWithinBudget() && this.#hasNews)) return;
+    this.#hasNews = false;
+    for (const group of this.#groups.values()) {
+      if (!(group.isCertifying || this.#deferred.has(group))) this.#due.add(group);
+    }
+    this.#resolveWithinBudget();
+  }
+
+  /** Returns whether no group is due any more. */
+  #resolveWithinBudget(): boolean {
+    for (const group of this.#due) {
+      if (this.#resolved >= RESOLVED_PER_TICK_MAX || !this.#total.allows(null)) return false;
+      this.#due.delete(group);
+      this.#resolved += 1;
+      this.#resolve(group);
+    }
+    return true;
+  }
+
+  #resolve(group: Group): void {
+    const { source, request, reads } = group;
+    const [payer] = reads;
+    if (payer === undefined) return;
+    if (!this.#byClient.allows(payer.client)) return void this.#deferred.add(group);
+    const resolved = unlessMalformed(() => ({ question: source.resolve(request) }));
+    if (resolved === null) return this.#endAll(group, ReadRefusal.Malformed);
+    if (resolved.question === null) return;
+
+    group.isCertifying = true;
+    const done = (read: CertifiedRead | null): void => this.#endAll(group, read ?? ReadRefusal.Unavailable);
+    const units = this.#collector.certify(source, resolved.question, done);
+    this.#total.spend(null, units);
+    this.#byClient.spend(payer.client, units);
+  }
+
+  #endAll({ source, request, reads }: Group, outcome: CertifiedRead | ReadRefusal): void {
+    for (const read of reads) {
+      // The client may have lost its permission while it waited.
+      const isAllowed = typeof outcome === "number" || source.allows(read.client, request);
+      this.#end(read, isAllowed ? outcome : ReadRefusal.Forbidden);
+    }
+  }
+
+  #end(read: ClientRead, outcome: CertifiedRead | ReadRefusal): void {
+    this.remove(read);
+    read.reply(outcome);
+  }
+}

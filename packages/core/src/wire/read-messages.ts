@@ -1,0 +1,54 @@
+import type { Digest } from "../kernel/ids.ts";
+import { bytes, digest, messageOf, share, u16 } from "./fields.ts";
+import type { MessageTable } from "./message-table.ts";
+import { type Message, MessageKind } from "./messages.ts";
+import type { Hash } from "./value.ts";
+import { Writer } from "./writer.ts";
+
+/** Maximum size of a client's request and of a question. */
+export const QUESTION_BYTES_MAX = 4_096;
+/** Maximum size of an answer, which must fit into one frame with its question and its certificate. */
+export const ANSWER_BYTES_MAX = 4_186_112;
+
+/** The digest that names a question, or a request, of one topic in messages and statements. */
+export function subjectOf(topic: number, question: Uint8Array, hash: Hash): Digest {
+  return hash(new Writer(2 + question.length).u16(topic).raw(question).finish());
+}
+
+/** Asks a peer to answer a question from its own data, and to sign the answer. */
+export class ReadAsk implements Message {
+  readonly kind: MessageKind = MessageKind.ReadAsk;
+  readonly topic: number;
+  readonly question: Uint8Array;
+
+  constructor(fields: Omit<ReadAsk, "kind">) {
+    this.topic = fields.topic;
+    this.question = fields.question;
+  }
+}
+
+/** A replica's share over a question and the digest of its answer. */
+export class ReadShare implements Message {
+  readonly kind: MessageKind = MessageKind.ReadShare;
+  readonly subject: Digest;
+  readonly answer: Digest;
+  readonly share: Uint8Array;
+
+  constructor(fields: Omit<ReadShare, "kind">) {
+    this.subject = fields.subject;
+    this.answer = fields.answer;
+    this.share = fields.share;
+  }
+}
+
+export const READ_MESSAGES: MessageTable = {
+  [MessageKind.ReadAsk]: {
+    name: "ReadAsk",
+    ...messageOf({ topic: u16, question: bytes(QUESTION_BYTES_MAX) }, (fields) => new ReadAsk(fields)),
+  },
+  [MessageKind.ReadShare]: {
+    name: "ReadShare",
+    fixedSize: true,
+    ...messageOf({ subject: digest, answer: digest, share }, (fields) => new ReadShare(fields)),
+  },
+};

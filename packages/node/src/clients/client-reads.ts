@@ -1,0 +1,61 @@
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import {
+  encodeReadReply,
+  type ReadMessage,
+  ReadRefusal,
+  type ReadRequest,
+} from "@destiny/core/wire/client-reads";
+import type { ClientConnection } from "./client-connection.ts";
+import type { ClientLink, ReadHandler } from "./options.ts";
+
+/** A connection with more unread bytes gets `Busy` in place of an answer, so a slow reader cannot pile up answers. */
+export const UNREAD_BYTES_MAX = 4_194_304;
+
+type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
+
+/** The open reads of each connection: passes them to the replica, sends their replies, and cancels them when the client has gone. */
+export class ClientReads {
+  readonly #handler: ReadHandler | undefined;
+  readonly #open = new Map<Connection, Map<string, ClientRead>>();
+
+  constructor(handler: ReadHandler | undefined) {
+    this.#handler = handler;
+  }
+
+  /** Handles a message of a client that has said hello on the connection. Resolves when the signature is checked. */
+  async receive(connection: Connection, message: ReadMessage, link: ClientLink): Promise<void> {
+    const name = `${message.client}${message.id}`;
+    const reads = this.#open.get(connection) ?? new Map<string, ClientRead>();
+    this.#open.set(connection, reads);
+    const earlier = reads.get(name);
+    reads.delete(name);
+    if (earlier !== undefined) this.#handler?.cancel(earlier);
+    if (message.type === "cancel") return;
+
+    const read = readOf(message, connection, () => reads.get(name) === read && reads.delete(name));
+    reads.set(name, read);
+    if (this.#handler === undefined) return read.reply(ReadRefusal.Unsupported);
+    if (!(await this.#handler.isSigned(message))) return read.reply(ReadRefusal.Malformed);
+    if (reads.get(name) !== read) return;
+    link.prove();
+    this.#handler.open(read);
+  }
+
+  forget(connection: Connection): void {
+    const reads = this.#open.get(connection);
+    this.#open.delete(connection);
+    for (const read of reads?.values() ?? []) this.#handler?.cancel(read);
+    reads?.clear();
+  }
+}
+
+/** `take` removes the read from its connection, and returns false if the read was cancelled. */
+function readOf(message: ReadRequest, connection: Connection, take: () => boolean): ClientRead {
+  const { client, id, topic, request } = message;
+  const reply: ClientRead["reply"] = (outcome) => {
+    if (!take()) return;
+    const isSlow = typeof outcome !== "number" && connection.backlogBytes > UNREAD_BYTES_MAX;
+    connection.send(encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : outcome }));
+  };
+  return { client, topic, request, reply };
+}
