@@ -1,3 +1,4 @@
+import type { Answer, Arguments, Name } from "@destiny/core/service/call-types";
 import type { DefinedService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
@@ -29,12 +30,6 @@ export interface Answered<T> {
 
 /** A {@link Client}, or any object with the same `submit` method. */
 export type Submitter = Pick<Client, "submit">;
-
-type Name<Functions> = keyof Functions & string;
-type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown ? Args : never;
-/** The type that `DefinedService.decode` returns: the function's result, with null in place of undefined. */
-type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
-type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
 
 /** The commands and queries of a service as calls. Both reject as {@link Client.submit}, or with {@link OperationFailedError}. */
 export interface ServiceClient<Commands, Queries> {

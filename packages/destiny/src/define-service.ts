@@ -1,4 +1,11 @@
-import type { CollectionKinds, Collections } from "@destiny/core/service/collection";
+import type {
+  Answer,
+  Arguments as ArgumentsOf,
+  CommandsOver,
+  NoFunctions,
+  QueriesOver,
+} from "@destiny/core/service/call-types";
+import type { CollectionKinds } from "@destiny/core/service/collection";
 import {
   type AnyDefinition,
   type CollectionsDefinition,
@@ -6,22 +13,17 @@ import {
   defineService as define,
   type ServiceDefinition,
 } from "@destiny/core/service/define-service";
+import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import { DestinyError } from "./errors.ts";
 import type { CallOptions, Operation } from "./transport.ts";
 
-type Functions<State> = Readonly<Record<string, (state: State, args: never) => unknown>>;
-type NoFunctions = Readonly<Record<never, never>>;
 /** What was passed to a call: nothing, or one argument. */
 type Arguments = readonly unknown[];
-type ArgumentsOf<Function> = Function extends (state: never, ...args: infer Args) => unknown ? Args : never;
-type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
-/** Nothing travels as null. */
-type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
 
-/** The functions of a service as a client calls them: without the state, and with a promise of what they return. */
+/** The functions of a service as a client calls them: without the state and the context, and with a promise of what they return. */
 export type Calls<Functions> = {
   readonly [Name in keyof Functions & string]: (
     ...args: ArgumentsOf<Functions[Name]>
@@ -29,27 +31,36 @@ export type Calls<Functions> = {
 };
 
 /** A service: replicas run it, and clients call it through a connection, `await ledger(db).transfer({ … })`. */
-export type Service<Commands, Queries> = DefinedService<Commands, Queries> &
+export type Service<Commands, Queries, Events = AnyEvents> = DefinedService<Commands, Queries, Events> &
   ((connection: Pick<Connection, "execute">, options?: CallOptions) => Calls<Commands> & Calls<Queries>);
 
 /**
  * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON has it. Commands
  * change the state in place; one that throws changes nothing. Queries only read. Every replica executes them and must come to
- * the same result, so they are synchronous and do no input or output. In a replica, the clock, randomness, timers and the locale throw
- * inside them. An async function is a type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
+ * the same result, so they are synchronous and do no input or output. The third parameter has the caller and the agreed time.
+ * Inside them `Date.now()` and `Math.random()` give agreed values, while other clocks and random sources, timers and the locale throw.
+ * An async function is a type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
  */
 export function defineService<
   Kinds extends CollectionKinds,
-  Commands extends Functions<Collections<Kinds>>,
-  Queries extends Functions<Collections<Kinds>> = NoFunctions,
->(definition: CollectionsDefinition<Kinds, Commands, Queries>): Service<Commands, Queries>;
+  Commands extends object,
+  Queries extends object = NoFunctions,
+  Events extends EventKinds = EventKinds,
+  Founding = unknown,
+>(
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding>,
+): Service<Commands, Queries, EventsOf<Events, "output">>;
 export function defineService<
   State extends object,
-  Commands extends Functions<State>,
-  Queries extends Functions<State> = NoFunctions,
->(definition: ServiceDefinition<State, Commands, Queries>): Service<Commands, Queries>;
-export function defineService(definition: AnyDefinition): Service<Functions<object>, Functions<object>> {
-  const defined = define(definition as ServiceDefinition<object, Functions<object>, Functions<object>>);
+  Commands extends object,
+  Queries extends object = NoFunctions,
+  Events extends EventKinds = EventKinds,
+  Founding = unknown,
+>(
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding>,
+): Service<Commands, Queries, EventsOf<Events, "output">>;
+export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
+  const defined = define(definition as Exclude<AnyDefinition, { collections: unknown }>);
   const commands = Object.keys(definition.commands);
   const queries = Object.keys(definition.queries ?? {});
   if ([...commands, ...queries].includes("then")) {
@@ -68,10 +79,10 @@ export function defineService(definition: AnyDefinition): Service<Functions<obje
       ]);
     return Object.fromEntries([
       ...calls(commands, (name, args) => ({
-        bytes: encodeOperation(OperationKind.Command, defined.command(name, ...(args as [never]))),
+        bytes: encodeOperation(OperationKind.Command, defined.command(name, ...(args as []))),
       })),
       ...calls(queries, (name, args) => ({
-        bytes: encodeOperation(OperationKind.Query, defined.query(name, ...(args as [never]))),
+        bytes: encodeOperation(OperationKind.Query, defined.query(name, ...(args as []))),
       })),
     ]);
   };

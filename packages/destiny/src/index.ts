@@ -1,4 +1,10 @@
+export type { Json } from "@destiny/core/service/canonical-json";
+export { command, query } from "@destiny/core/service/checked-function";
 export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";
+export type { Context, QueryContext } from "@destiny/core/service/context";
+export { type EventKind, event } from "@destiny/core/service/event-kinds";
+export type { ServiceDescription } from "@destiny/core/service/service-description";
+export type { StandardSchema } from "@destiny/core/service/standard-schema";
 export type { Call, Proven } from "./call.ts";
 export type { ClusterSource } from "./cluster.ts";
 export { type ConnectOptions, connect, verifyProof } from "./connect.ts";

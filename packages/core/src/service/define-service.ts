@@ -1,54 +1,58 @@
+import type {
+  Answer,
+  Arguments,
+  CommandsOver,
+  Name,
+  NoFunctions,
+  QueriesOver,
+  Synchronous,
+} from "./call-types.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
+import { type AnyFunction, type FunctionParts, partsOf } from "./checked-function.ts";
 import { type CollectionKinds, type Collections, CollectionsState } from "./collection.ts";
-import { CustomState, type HeldState, PlainState, type Snapshots } from "./held-state.ts";
+import { describeService } from "./describe-service.ts";
+import type { AnyEvents, EventKinds, EventsOf } from "./event-kinds.ts";
+import { type Beginning, parameterAt } from "./founding.ts";
+import { CustomState, PlainState, type Snapshots } from "./held-state.ts";
 import type { Service, ServiceId } from "./service.ts";
+import type { ServiceDescription } from "./service-description.ts";
+import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
 
-/** Functions by name. Each function receives the state and the client's arguments. */
-type Functions<State> = Readonly<Record<string, (state: State, args: never) => unknown>>;
-type NoFunctions = Readonly<Record<never, never>>;
-
-/** What the caller passes to a function, besides its state. */
-type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown ? Args : never;
-/** The result type that a client sees: the function's return type, with null in place of undefined. */
-type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
-type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
-type Name<Functions> = keyof Functions & string;
-
-/** Makes a function that returns a promise a type error. */
-type Synchronous<Functions> = NoInfer<{
-  readonly [Key in keyof Functions]: Functions[Key] extends (...args: never) => infer Result
-    ? NotPromise<Result>
-    : unknown;
-}>;
-/** The first condition lets `any` pass. */
-type NotPromise<Result> = unknown extends Result
-  ? unknown
-  : [Extract<Result, PromiseLike<unknown>>] extends [never]
-    ? unknown
-    : "a command or query must not be async or return a promise";
-
-/**
- * A service as its author writes it. State, arguments and results are plain data (see `canonical-json.ts`). Commands
- * change the state in place; one that throws changes nothing. Queries only read. All are synchronous and deterministic. The types say
- * what honest clients send: a command checks what it must rely on, and throws `MalformedOperation` or anything. The client
- * gets the text of an `Error` or of a class of your own; of a `TypeError`, a `RangeError` and the like only the class, since the
- * runtime throws them too, in words that differ between its versions.
- */
-export interface ServiceDefinition<
-  State extends object,
-  Commands extends Functions<State>,
-  Queries extends Functions<State>,
-> {
+/** What both forms of a definition have. */
+interface CommonDefinition<State, Commands, Queries, Events, Founding> {
   readonly name: string;
   /**
    * Version of its rules, `1` if absent. Raise it when the same commands would lead to another state or other results: a
    * cluster runs the version that it was made for.
    */
   readonly version?: string | number;
-  readonly initial: () => State;
-  readonly commands: Commands & Synchronous<Commands>;
-  readonly queries?: Queries & Functions<State> & Synchronous<Queries>;
+  /** Checks the founding data (`destiny init --with FILE`). `initial` gets the schema's output. */
+  readonly founding?: StandardSchema<unknown, Founding>;
+  /** The types of events, each declared by `event<Data>()` or by a schema. A service that declares none may emit any. */
+  readonly events?: Events;
+  readonly commands: Commands &
+    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">> &
+    Synchronous<Commands>;
+  readonly queries?: Queries & QueriesOver<State> & Synchronous<Queries>;
+}
+
+/**
+ * A service as its author writes it. State, arguments and results are plain data (see `canonical-json.ts`). Commands
+ * change the state in place; one that throws changes nothing. Queries only read. All are synchronous and deterministic. The types say
+ * what honest clients send: a command has a schema, or checks what it must rely on and throws. The client
+ * gets the text of an `Error` or of a class of your own; of a `TypeError`, a `RangeError` and the like only the class, since the
+ * runtime throws them too, in words that differ between its versions.
+ */
+export interface ServiceDefinition<
+  State extends object,
+  Commands extends object,
+  Queries extends object,
+  Events extends EventKinds = EventKinds,
+  Founding = void,
+> extends CommonDefinition<State, Commands, Queries, Events, Founding> {
+  /** The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside `command(…)` and `query(…)`. */
+  readonly initial: (founding: Founding) => State;
   /** Needed, with `restore`, for a state that is not plain data. A snapshot is taken after every command. */
   readonly snapshot?: Snapshots<State>["snapshot"];
   readonly restore?: Snapshots<State>["restore"];
@@ -60,25 +64,23 @@ export interface ServiceDefinition<
  */
 export interface CollectionsDefinition<
   Kinds extends CollectionKinds,
-  Commands extends Functions<Collections<Kinds>>,
-  Queries extends Functions<Collections<Kinds>>,
-> {
-  readonly name: string;
-  readonly version?: string | number;
+  Commands extends object,
+  Queries extends object,
+  Events extends EventKinds = EventKinds,
+  Founding = void,
+> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding> {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
-  readonly initial?: (collections: Collections<Kinds>) => void;
-  readonly commands: Commands & Synchronous<Commands>;
-  readonly queries?: Queries & Functions<Collections<Kinds>> & Synchronous<Queries>;
+  readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
 }
 
 /** Either form of definition, with the type parameters erased. */
 export type AnyDefinition =
-  | ServiceDefinition<object, Functions<object>, Functions<object>>
-  | CollectionsDefinition<CollectionKinds, Functions<object>, Functions<object>>;
+  | ServiceDefinition<object, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>
+  | CollectionsDefinition<CollectionKinds, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>;
 
-/** A service for replicas to run, and the codec for clients to speak to it. */
-export interface DefinedService<Commands, Queries> extends ServiceId {
+/** A service for replicas to run, and the codec for clients to speak to it. `Events` has the data of events by their type. */
+export interface DefinedService<Commands, Queries, Events = AnyEvents> extends ServiceId {
   /** A replica's own state machine, in the initial state. Commands run as at the newest feature level until a replica sets another. */
   create(): Service;
   /** The bytes of a command. Throws a TypeError if the arguments are not plain data. */
@@ -87,47 +89,111 @@ export interface DefinedService<Commands, Queries> extends ServiceId {
   query<N extends Name<Queries>>(name: N, ...args: Arguments<Queries[N]>): Uint8Array;
   /** Decodes a verified result of the command or query `name`. Throws a `DecodeError`. */
   decode<N extends Name<Commands & Queries>>(name: N, result: Uint8Array): Answer<(Commands & Queries)[N]>;
+  /** Lists the commands, queries and events. `defineService` always provides this method. */
+  describe?(): ServiceDescription;
+  /** Exists only for type inference, and is never set. */
+  readonly eventTypes?: Events;
 }
 
 /** Makes a service of functions over a state. Throws a TypeError for a definition that contradicts itself. */
 export function defineService<
   Kinds extends CollectionKinds,
-  Commands extends Functions<Collections<Kinds>>,
-  Queries extends Functions<Collections<Kinds>> = NoFunctions,
->(definition: CollectionsDefinition<Kinds, Commands, Queries>): DefinedService<Commands, Queries>;
+  Commands extends object,
+  Queries extends object = NoFunctions,
+  Events extends EventKinds = EventKinds,
+  Founding = unknown,
+>(
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding>,
+): DefinedService<Commands, Queries, EventsOf<Events, "output">>;
 export function defineService<
   State extends object,
-  Commands extends Functions<State>,
-  Queries extends Functions<State> = NoFunctions,
->(definition: ServiceDefinition<State, Commands, Queries>): DefinedService<Commands, Queries>;
+  Commands extends object,
+  Queries extends object = NoFunctions,
+  Events extends EventKinds = EventKinds,
+  Founding = unknown,
+>(
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding>,
+): DefinedService<Commands, Queries, EventsOf<Events, "output">>;
 export function defineService(
   definition: AnyDefinition,
-): DefinedService<Functions<object>, Functions<object>> {
-  const commands = new Map(Object.entries(definition.commands));
-  const queries = new Map(Object.entries(definition.queries ?? {}));
+): DefinedService<CommandsOver<object>, QueriesOver<object>> {
+  const commands = functionsOf(definition.commands);
+  const queries = functionsOf(definition.queries ?? {});
   for (const name of commands.keys()) {
     if (queries.has(name)) throw new TypeError(`${name} is a command and a query of ${definition.name}`);
   }
-  const hold = holder(definition);
+  const events = eventsOf(definition);
+  const parts = {
+    beginning: beginningOf(definition),
+    initial: definition.initial,
+    commands,
+    queries,
+    events,
+  };
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   return {
     ...id,
-    create: () => new TypedService(id, { hold, initial: definition.initial, commands, queries }),
-    command: (name, ...args) => encodeJson([name, ...args]),
-    query: (name, ...args) => encodeJson([name, ...args]),
+    create: () => new TypedService(id, parts),
+    command: (name, ...args) => encodeCall(name, args),
+    query: (name, ...args) => encodeCall(name, args),
     decode: (_name, result) => decodeJson(result) as never,
+    describe: () => describeService(id, parts),
   };
 }
 
-function holder(definition: AnyDefinition): (plainReferences: boolean) => HeldState<object> {
+/** An optional argument that is undefined travels as no argument. */
+function encodeCall(name: string, args: readonly unknown[]): Uint8Array {
+  return encodeJson(args.length === 1 && args[0] === undefined ? [name] : [name, ...args]);
+}
+
+function functionsOf(functions: Readonly<Record<string, AnyFunction>>): Map<string, FunctionParts> {
+  return new Map(Object.entries(functions).map(([name, defined]) => [name, partsOf(defined)]));
+}
+
+function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSchema | undefined> {
+  return new Map(
+    Object.entries(events).map(([type, kind]) => {
+      if (isSchema(kind)) checkSchema(kind, `the event ${type} of ${name}`);
+      else if (typeof kind !== "object" || kind === null || Object.keys(kind).length > 0)
+        throw new TypeError(`the event ${type} of ${name} must be declared by event() or by a schema`);
+      return [type, isSchema(kind) ? kind : undefined];
+    }),
+  );
+}
+
+function beginningOf(definition: AnyDefinition): Beginning<object> {
+  const { founding: schema } = definition;
+  if (schema !== undefined) checkSchema(schema, `the member founding of ${definition.name}`);
   if ("collections" in definition) {
-    const names = Object.keys(definition.collections);
-    return (plainReferences) => new CollectionsState(names, plainReferences, definition.initial);
+    const { collections, initial } = definition;
+    const names = Object.keys(collections);
+    return {
+      schema,
+      parameter: parameterAt(initial, 1),
+      hold: (plainReferences, founding) =>
+        new CollectionsState(
+          names,
+          plainReferences,
+          initial && ((state) => initial(state as never, founding)),
+        ),
+      empty: () => new CollectionsState(names, true),
+    };
   }
   const { initial, snapshot, restore } = definition;
-  if (snapshot === undefined && restore === undefined) return () => new PlainState(initial());
+  const common = { schema, parameter: parameterAt(initial, 0) };
+  if (snapshot === undefined && restore === undefined) {
+    return {
+      ...common,
+      hold: (_, founding) => new PlainState(initial(founding)),
+      empty: () => new PlainState({}),
+    };
+  }
   if (snapshot === undefined || restore === undefined) {
     throw new TypeError(`${definition.name} needs both snapshot and restore, or neither`);
   }
-  return () => new CustomState(initial(), { snapshot, restore });
+  return {
+    ...common,
+    hold: (_, founding) => new CustomState({ snapshot, restore }, () => initial(founding)),
+    empty: () => new CustomState({ snapshot, restore }),
+  };
 }

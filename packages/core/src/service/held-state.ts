@@ -76,12 +76,14 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
   readonly #snapshots: Snapshots<State>;
   plainReferences = true;
-  #bytes: Uint8Array;
-  #state: State;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #state!: State;
 
-  constructor(initial: State, snapshots: Snapshots<State>) {
+  /** Without `initial`, pages must be loaded before the first command or query. */
+  constructor(snapshots: Snapshots<State>, initial?: () => State) {
     this.#snapshots = snapshots;
-    this.#bytes = snapshots.snapshot(initial);
+    if (initial === undefined) return;
+    this.#bytes = snapshots.snapshot(initial());
     this.#state = snapshots.restore(copyOf(this.#bytes));
   }
 

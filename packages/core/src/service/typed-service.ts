@@ -2,19 +2,34 @@ import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { hasFeature } from "../kernel/features.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
-import { decodeJson, encodeJson, PlainDataError } from "./canonical-json.ts";
+import { CallContext, type Declarations } from "./call-context.ts";
+import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import type { FunctionParts } from "./checked-function.ts";
+import { describeService } from "./describe-service.ts";
+import { type Beginning, foundState } from "./founding.ts";
 import type { HeldState } from "./held-state.ts";
-import { MalformedOperation, type PagedState, type Service, type ServiceId } from "./service.ts";
-
-type ServiceFunction<State> = (state: State, args: never) => unknown;
+import type { Invocation } from "./invocation.ts";
+import {
+  InvalidArguments,
+  MalformedOperation,
+  type PagedState,
+  type Service,
+  type ServiceId,
+} from "./service.ts";
+import type { ServiceDescription } from "./service-description.ts";
+import { applySchema } from "./standard-schema.ts";
 
 /** What `defineService` takes from a definition. */
-export interface ServiceParts<State> {
-  /** Runs `initial` and returns the resulting state. */
-  readonly hold: (plainReferences: boolean) => HeldState<State>;
+export interface ServiceParts<State> extends Declarations {
+  readonly beginning: Beginning<State>;
   readonly initial: unknown;
-  readonly commands: ReadonlyMap<string, ServiceFunction<State>>;
-  readonly queries: ReadonlyMap<string, ServiceFunction<State>>;
+}
+
+/** A call as a client has sent it, with the function that it names. */
+interface ParsedCall {
+  readonly name: string;
+  readonly args: unknown;
+  readonly target: FunctionParts;
 }
 
 /** The state machine of a service that `defineService` made. */
@@ -24,29 +39,60 @@ export class TypedService<State> implements Service {
   readonly #held: HeldState<State>;
   readonly #parts: ServiceParts<State>;
   #refusesPromises = true;
-  /** Whether the state is still the result of the constructor's call of `initial`. */
+  #hasApplications = true;
+  /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
+  /** Whether the constructor could not make a state, because `initial` needs the founding data. */
+  #awaitsFounding = false;
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
     this.#parts = parts;
-    // The feature level is not known yet, and an old cluster needs the initial state with which it began.
-    this.#held = parts.hold(false);
+    this.#held = this.#provisionalState();
     this.#held.plainReferences = true;
     this.state = this.#held.pages;
-    this.state.setFeatureLevel = (featureLevel) => this.#setFeatureLevel(featureLevel);
+    this.state.setFeatureLevel = (featureLevel, founding) => this.#setFeatureLevel(featureLevel, founding);
   }
 
-  apply(operation: Uint8Array): Uint8Array {
-    const run = parseCall(operation, this.#parts.commands);
+  apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    const call = parseCall(operation, this.#parts.commands);
+    if (this.#awaitsFounding) this.#found(undefined);
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
-    return this.#held.change((state) => encodeResult(this.#checkResult(run(state))));
+    return this.#held.change((state) => this.#run(call, state, invocation, this.#parts));
   }
 
-  query(question: Uint8Array): Uint8Array {
-    const run = parseCall(question, this.#parts.queries);
-    return this.#held.read((state) => encodeResult(this.#checkResult(run(state))));
+  query(question: Uint8Array, invocation?: Invocation): Uint8Array {
+    const call = parseCall(question, this.#parts.queries);
+    if (this.#awaitsFounding) this.#found(undefined);
+    return this.#held.read((state) => this.#run(call, state, invocation, null));
+  }
+
+  describe(): ServiceDescription {
+    return describeService(this.id, this.#parts);
+  }
+
+  #run(
+    { name, args, target: { run, schema } }: ParsedCall,
+    state: State,
+    invocation: Invocation | undefined,
+    declarations: Declarations | null,
+  ): Uint8Array {
+    const context = new CallContext(invocation, declarations);
+    // Clients of an older cluster may not know the outcome that InvalidArguments becomes.
+    const Failure = this.#hasApplications ? InvalidArguments : Error;
+    try {
+      const checked = schema === undefined ? args : applySchema(schema, args, name, Failure);
+      // In an older cluster, a third parameter with a default value keeps that value.
+      const takesContext = this.#hasApplications || run.length > 2;
+      return encodeResult(
+        this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
+      );
+    } finally {
+      context.end();
+      // The function may have caught TimeNeeded, and then have returned or thrown another error.
+      invocation?.check();
+    }
   }
 
   #checkResult(result: unknown): unknown {
@@ -57,17 +103,31 @@ export class TypedService<State> implements Service {
     throw new PlainDataError("a command or query must not be async or return a promise");
   }
 
-  #setFeatureLevel(featureLevel: number): void {
+  /** The feature level is not known yet, and an old cluster needs the initial state with which it began. */
+  #provisionalState(): HeldState<State> {
+    const { hold, empty, parameter, schema } = this.#parts.beginning;
+    try {
+      if (schema === undefined) return hold(false, undefined);
+    } catch (error) {
+      if (parameter === "none") throw error;
+    }
+    this.#awaitsFounding = true;
+    return empty();
+  }
+
+  #setFeatureLevel(featureLevel: number, founding: Json | undefined): void {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
+    this.#hasApplications = hasFeature({ featureLevel }, "applications");
     this.#held.plainReferences = hasFeature({ featureLevel }, "plainReferences");
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
-    if (this.#held.plainReferences && this.#isProvisional) this.#initializeAgain();
+    if (this.#awaitsFounding || (this.#held.plainReferences && this.#isProvisional)) this.#found(founding);
     this.#isProvisional = false;
   }
 
   #refuseAsyncFunctions(): void {
     const { initial, commands, queries } = this.#parts;
-    const names = [["initial", initial] as const, ...commands, ...queries]
+    const functions = [...commands, ...queries].map(([name, { run }]) => [name, run] as const);
+    const names = [["initial", initial] as const, ...functions]
       .filter(([, each]) => tagOf(each) === "AsyncFunction" || tagOf(each) === "AsyncGeneratorFunction")
       .map(([name]) => name);
     if (names.length === 0) return;
@@ -78,15 +138,10 @@ export class TypedService<State> implements Service {
   }
 
   /** Runs `initial` under the same rules as a command, which include the caller's guard against the clock and randomness. */
-  #initializeAgain(): void {
-    let pages: PagedState;
-    try {
-      pages = this.#parts.hold(true).pages;
-    } catch (error) {
-      const cause = error instanceof Error ? error.message : String(error);
-      throw new ConfigurationError(`the function initial of the service "${this.id.name}" failed: ${cause}`);
-    }
+  #found(founding: Json | undefined): void {
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
+    this.#awaitsFounding = false;
   }
 }
 
@@ -95,16 +150,13 @@ function tagOf(value: unknown): unknown {
 }
 
 /** A call as clients send it: a list of the name and, if there are any, the arguments. */
-function parseCall<State>(
-  bytes: Uint8Array,
-  functions: ReadonlyMap<string, ServiceFunction<State>>,
-): (state: State) => unknown {
+function parseCall(bytes: Uint8Array, functions: ReadonlyMap<string, FunctionParts>): ParsedCall {
   const call = parse(bytes);
   if (!Array.isArray(call) || call.length > 2)
     throw new MalformedOperation("not a list of a name and arguments");
-  const run = functions.get(call[0]);
-  if (run === undefined) throw new MalformedOperation("nothing of this name");
-  return (state) => run(state, call[1] as never);
+  const target = functions.get(call[0]);
+  if (target === undefined) throw new MalformedOperation("nothing of this name");
+  return { name: call[0], args: call[1], target };
 }
 
 function parse(bytes: Uint8Array): unknown {

@@ -4,14 +4,18 @@ import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { currentScope } from "./command-scope.ts";
+import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
 
 // These texts become part of replies, on which replicas must agree. Changing one needs a new feature level.
-const CLOCK = "each replica has its own clock. Pass the time as an argument";
-const RANDOM = "each replica would draw another value. Pass the value as an argument";
+const CLOCK = "each replica has its own clock. Use context.now";
+const RANDOM =
+  "each replica would draw another value. Use context.id or context.random(), or pass the value as an argument";
+const NOT_AGREED =
+  "only commands and queries have an agreed time and agreed random numbers. Put the value into the founding data";
 const LATER = "a command must finish its work before it returns";
 const LOCALE =
   "the result depends on the machine's locale and version of Node. Compare with <, and format in the client";
@@ -21,6 +25,8 @@ const NODE_RANDOM = ["randomBytes", "randomFill", "randomFillSync", "randomInt",
 const NODE_KEYS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
 
 let isInstalled = false;
+/** Functions that put back what the guard has replaced. */
+const restorers: (() => void)[] = [];
 
 /**
  * Replaces the built-in functions whose results differ between replicas. A replacement calls the original unless a guarded service is
@@ -41,6 +47,24 @@ export function installDeterminismGuard(): void {
   syncBuiltinESMExports();
 }
 
+/** Runs a function with the guard installed and in UTC, and then puts back the built-in functions and the time zone. For unit tests. */
+export function withDeterminismGuard<Result>(run: () => Result): Result {
+  if (isInstalled) return run();
+  const zone = process.env["TZ"];
+  try {
+    // A worker thread cannot change its time zone, and then keeps the machine's.
+    process.env["TZ"] = "UTC";
+    installDeterminismGuard();
+    return run();
+  } finally {
+    for (const restore of restorers.splice(0).reverse()) restore();
+    syncBuiltinESMExports();
+    isInstalled = false;
+    if (zone === undefined) delete process.env["TZ"];
+    else process.env["TZ"] = zone;
+  }
+}
+
 /** Sets the time zone of this process to UTC, so that local dates mean the same at every replica. */
 export function useUtc(): void {
   process.env["TZ"] = "UTC";
@@ -49,7 +73,7 @@ export function useUtc(): void {
 }
 
 function guardClock(): void {
-  refuse(Date, "Date.", ["now"], CLOCK);
+  replace(Date, "now", () => agreed("Date.now").now());
   refuse(Object.getPrototypeOf(performance), "performance.", ["now"], CLOCK);
   refuse(process.hrtime, "process.hrtime.", ["bigint"], CLOCK);
   refuse(process, "process.", ["hrtime", "uptime"], CLOCK);
@@ -59,18 +83,26 @@ function guardClock(): void {
 
   const NativeDate = Date;
   function GuardedDate(...args: unknown[]): unknown {
-    if (currentScope() === "guarded service" && (new.target === undefined || args.length === 0))
-      throw refusal(new.target === undefined ? "Date" : "new Date", CLOCK);
-    if (new.target === undefined) return NativeDate();
-    return Reflect.construct(NativeDate, args, new.target === GuardedDate ? NativeDate : new.target);
+    const isGuarded = currentScope() === "guarded service";
+    if (new.target === undefined)
+      return isGuarded ? String(new NativeDate(agreed("Date").now())) : NativeDate();
+    const given = isGuarded && args.length === 0 ? [agreed("new Date").now()] : args;
+    return Reflect.construct(NativeDate, given, new.target === GuardedDate ? NativeDate : new.target);
   }
   Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
-  NativeDate.prototype.constructor = GuardedDate;
-  globalThis.Date = GuardedDate as unknown as DateConstructor;
+  assign(NativeDate.prototype, "constructor", GuardedDate);
+  assign(globalThis, "Date", GuardedDate);
+}
+
+/** Throws in `initial`, which every replica runs at another time. */
+function agreed(name: string): AgreedValues {
+  const values = agreedValues();
+  if (values === undefined) throw new Error(`${name}() cannot be used here: ${NOT_AGREED}`);
+  return values;
 }
 
 function guardRandomness(): void {
-  refuse(Math, "Math.", ["random"], RANDOM);
+  replace(Math, "random", () => agreed("Math.random").random());
   refuse(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM);
   refuse(nodeCrypto, "crypto.", [...NODE_RANDOM, ...NODE_KEYS], RANDOM);
 }
@@ -105,6 +137,7 @@ function guardIntlMethods(prototype: object): void {
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (name !== "constructor" && get === undefined) replace(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;
+    restorers.push(() => Object.defineProperty(prototype, name, { get }));
     // These two getters return bound functions, which a module may keep.
     Object.defineProperty(prototype, name, {
       get(this: unknown) {
@@ -128,7 +161,14 @@ function refusal(name: string, reason: string): Error {
 
 function replace(owner: object, name: string, substitute: Substitute): void {
   const original: unknown = Reflect.get(owner, name);
-  if (typeof original === "function") Reflect.set(owner, name, guarded(original as AnyFunction, substitute));
+  if (typeof original === "function") assign(owner, name, guarded(original as AnyFunction, substitute));
+}
+
+function assign(owner: object, name: string, value: unknown): void {
+  const original: unknown = Reflect.get(owner, name);
+  const isOwn = Object.hasOwn(owner, name);
+  Reflect.set(owner, name, value);
+  restorers.push(() => (isOwn ? Reflect.set(owner, name, original) : Reflect.deleteProperty(owner, name)));
 }
 
 function guarded(original: AnyFunction, substitute: Substitute): AnyFunction {

@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
+import type { Invocation } from "@destiny/core/service/invocation";
 import { expect, test } from "vitest";
 import { guardService } from "./guard-service.ts";
 
@@ -17,13 +18,9 @@ function resultOf(command: (state: { list: number[] }) => unknown, featureLevel 
 const collator = new Intl.Collator();
 
 test.each<[string, () => unknown]>([
-  ["Date.now()", () => Date.now()],
-  ["new Date()", () => new Date()],
-  ["Date()", () => Date()],
   ["performance.now()", () => performance.now()],
   ["process.hrtime()", () => process.hrtime()],
   ["process.hrtime.bigint()", () => process.hrtime.bigint()],
-  ["Math.random()", () => Math.random()],
   ["crypto.randomUUID()", () => crypto.randomUUID()],
   ["crypto.randomUUID()", () => randomUUID()],
   ["crypto.randomBytes()", () => randomBytes(1)],
@@ -60,9 +57,48 @@ test("local dates are in UTC, whatever the machine's time zone", () => {
   ]);
 });
 
-test("the clock in initial refuses the start", () => {
-  const defined = defineService({ name: "born", initial: () => ({ at: Date.now() }), commands: {} });
-  expect(() => guardService(defined.create(), { featureLevel: 3 }, log)).toThrow(/initial .* Date\.now/);
+test.each<[string, () => unknown]>([
+  ["Date.now()", () => Date.now()],
+  ["new Date()", () => new Date().getTime()],
+  ["Date()", () => Date()],
+  ["Math.random()", () => Math.random()],
+])("%s in initial refuses the start", (name, use) => {
+  const defined = defineService({ name: "born", initial: () => ({ at: use() }), commands: {} });
+  expect(() => guardService(defined.create(), { featureLevel: 3 }, log)).toThrow(
+    `initial of the service "born" failed: ${name} cannot be used here`,
+  );
+});
+
+test("Date and Math.random give the agreed values, and the invocation itself runs with the real clock", () => {
+  const agreed = () => [Date.now(), new Date().getTime(), Date(), Math.random(), Math.random()];
+  const defined = defineService({
+    name: "any",
+    initial: () => ({}),
+    commands: { agreed },
+    queries: { asked: agreed },
+  });
+  const service = guardService(defined.create(), { featureLevel: 3 }, log);
+  const invocation = (seed: string): Invocation => ({
+    ...{
+      caller: "c".repeat(32),
+      isScheduled: false,
+      id: () => "i".repeat(32),
+      emit: log,
+      schedule: log,
+      check: log,
+    },
+    seed: () => seed.repeat(32),
+    now: () => 1000 * Math.sign(performance.now()),
+  });
+  const first = decodeJson(service.apply(defined.command("agreed"), invocation("a"))) as unknown[];
+  expect(first.slice(0, 3)).toEqual([
+    1000,
+    1000,
+    "Thu Jan 01 1970 00:00:01 GMT+0000 (Coordinated Universal Time)",
+  ]);
+  expect(first[3]).not.toBe(first[4]);
+  expect(decodeJson(service.query(defined.query("asked"), invocation("a")))).toEqual(first);
+  expect(decodeJson(service.apply(defined.command("agreed"), invocation("b")))).not.toEqual(first);
 });
 
 test("structuredClone copies a part of the state", () => {

@@ -1,10 +1,12 @@
 import { hasFeature } from "@destiny/core/kernel/features";
+import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { HostLog } from "../host/types.ts";
-import { inScope, type Scope } from "./command-scope.ts";
+import { inScope } from "./command-scope.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
+import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
 
 interface Level {
@@ -20,15 +22,23 @@ export function guardProcess(parameters: Level): boolean {
 }
 
 /**
- * Tells a service the feature level of its cluster, and returns the service that the replica runs. From level 3 on, the clock,
- * randomness, timers and the locale throw inside the service's functions, and the process uses UTC. Throws a `ConfigurationError` if
- * the service cannot run at this level.
+ * Tells a service the feature level and the founding data of its cluster, and returns the service that the replica runs. From level 3 on,
+ * `Date` and `Math.random` give the agreed values inside commands and queries; other clocks and random sources, timers and the locale throw;
+ * and the process uses UTC. Throws a `ConfigurationError` if the service cannot run at this level or with this data.
  */
-export function guardService(service: Service, { featureLevel = 1 }: Level, log: HostLog): Service {
+export function guardService(
+  service: Service,
+  { featureLevel = 1, founding }: Level & { readonly founding?: Json | undefined },
+  log: HostLog,
+): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  const scope: Scope = guardProcess({ featureLevel }) ? "guarded service" : "unguarded service";
-  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel));
+  const isGuarded = guardProcess({ featureLevel });
+  const scope = isGuarded ? "guarded service" : "unguarded service";
+  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding));
+  const run: typeof runGuarded = isGuarded
+    ? runGuarded
+    : (invocation, call) => inScope(scope, () => call(invocation));
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
     ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
@@ -37,8 +47,8 @@ export function guardService(service: Service, { featureLevel = 1 }: Level, log:
         inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
     }),
     state: withUnguardedStore(service.state),
-    apply: (operation, invocation) => inScope(scope, () => service.apply(operation, invocation)),
-    query: (question, invocation) => inScope(scope, () => service.query(question, invocation)),
+    apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
+    query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
   };
 }
 

@@ -1,0 +1,158 @@
+import type { Digest } from "../kernel/ids.ts";
+import { isWellFormed } from "../wire/utf8.ts";
+import { agreedRandom } from "./agreed-random.ts";
+import { decodeJson, encodeJson, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
+import type { FunctionParts } from "./checked-function.ts";
+import type { Context } from "./context.ts";
+import type { Invocation } from "./invocation.ts";
+import { applySchema, type StandardSchema } from "./standard-schema.ts";
+import { StateOutsideCommandError } from "./transaction.ts";
+
+/** What a service has declared, against which `emit` and `schedule` are checked. */
+export interface Declarations {
+  readonly commands: ReadonlyMap<string, FunctionParts>;
+  readonly queries: ReadonlyMap<string, FunctionParts>;
+  /** The types of events with their schemas. Empty if the service declares none, and may therefore emit any. */
+  readonly events: ReadonlyMap<string, StandardSchema | undefined>;
+}
+
+/** The latest time that a `Date` can hold. */
+const TIME_MAX = 8_640_000_000_000_000;
+const NO_KEY = new Uint8Array(0);
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+
+/** A replica survives this error in a callback, as it survives a late use of the state. */
+class ContextOutsideCommandError extends StateOutsideCommandError {
+  override readonly message =
+    "the context was used after its command or query had ended: do not keep it in outer variables, callbacks or promises";
+}
+
+/**
+ * The {@link Context} of one command or query. Every member is a getter, so that a function pays only for what it reads, and can take
+ * the context apart. The texts of errors become part of replies, so changing one needs a new feature level.
+ */
+export class CallContext implements Context {
+  readonly #invocation: Invocation | undefined;
+  /** Null in a query. */
+  readonly #declarations: Declarations | null;
+  #hasEnded = false;
+  #caller: string | undefined;
+  #random: (() => number) | undefined;
+
+  constructor(invocation: Invocation | undefined, declarations: Declarations | null) {
+    this.#invocation = invocation;
+    this.#declarations = declarations;
+  }
+
+  /** Makes every later use throw. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  get caller(): string {
+    const invocation = this.#use("caller");
+    this.#caller ??= invocation.callerName ?? hexOf(invocation.caller);
+    return this.#caller;
+  }
+
+  get now(): number {
+    return this.#use("now").now();
+  }
+
+  get id(): string {
+    return hexOf(this.#use("id").id());
+  }
+
+  get scheduled(): boolean {
+    return this.#use("scheduled").isScheduled;
+  }
+
+  get random(): () => number {
+    return () => {
+      const invocation = this.#use("random");
+      this.#random ??= agreedRandom(invocation.seed(), 0);
+      return this.#random();
+    };
+  }
+
+  get emit(): (type: string, data: unknown) => void {
+    return (type, data) => {
+      const invocation = this.#use("emit");
+      invocation.emit({ type, key: NO_KEY, data: encodeEvent(this.#ofCommand("emit").events, type, data) });
+    };
+  }
+
+  get schedule(): (at: number, command: string, args?: Json) => void {
+    return (at, command, args) => {
+      const invocation = this.#use("schedule");
+      const { commands } = this.#ofCommand("schedule");
+      invocation.schedule(checkTime(at), encodeScheduled(commands, command, args));
+    };
+  }
+
+  #use(member: string): Invocation {
+    if (this.#hasEnded) throw new ContextOutsideCommandError();
+    if (this.#invocation !== undefined) return this.#invocation;
+    throw new Error(
+      `context.${member} needs a cluster of feature level 3: create the cluster with version 0.3.0 or newer. ` +
+        "In a unit test, use testService of destiny/testing",
+    );
+  }
+
+  #ofCommand(member: string): Declarations {
+    if (this.#declarations !== null) return this.#declarations;
+    throw new Error(`a query cannot call context.${member}: only a command can`);
+  }
+}
+
+function encodeEvent(events: Declarations["events"], type: string, data: unknown): Uint8Array {
+  if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
+    throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
+  }
+  if (events.size > 0 && !events.has(type)) {
+    throw new Error(`emit: the service declares no event "${type}", only ${[...events.keys()].join(", ")}`);
+  }
+  const subject = `emit ${type}`;
+  const schema = events.get(type);
+  return naming(subject, () => {
+    if (schema === undefined) return encodeJson(data ?? null);
+    // The data may be a part of the state, which a schema must not change, and whose objects inherit nothing.
+    const copy = data === undefined ? data : ownedCopy(data, 0);
+    return encodeJson(applySchema(schema, copy, subject) ?? null);
+  });
+}
+
+function checkTime(at: unknown): number {
+  if (typeof at === "number" && at >= 0 && at <= TIME_MAX) return Math.ceil(at);
+  const given = typeof at === "number" ? String(at) : `a value of the type ${typeof at}`;
+  throw new Error(
+    `schedule: the time must be milliseconds since 1970, such as context.now + 1000, not ${given}`,
+  );
+}
+
+/** The schema is applied here too, so that the mistake fails the command whose client is still there to learn of it. */
+function encodeScheduled(commands: Declarations["commands"], name: string, args: unknown): Uint8Array {
+  if (typeof name !== "string")
+    throw new Error("schedule: the second argument must be the name of a command");
+  const command = commands.get(name);
+  if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
+  const subject = `schedule ${name}`;
+  const call = naming(subject, () => encodeJson(args === undefined ? [name] : [name, args]));
+  if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
+  return call;
+}
+
+/** Adds the subject to the complaint about a value that is not plain data. */
+function naming(subject: string, encode: () => Uint8Array): Uint8Array {
+  try {
+    return encode();
+  } catch (error) {
+    throw error instanceof PlainDataError ? new PlainDataError(`${subject}: ${error.message}`) : error;
+  }
+}
+
+function hexOf(digest: Digest): string {
+  let hex = "";
+  for (let i = 0; i < digest.length; i += 1) hex += HEX[digest.charCodeAt(i)];
+  return hex;
+}

@@ -1,0 +1,44 @@
+import type { Context, QueryContext } from "./context.ts";
+import type { AnyEvents } from "./event-kinds.ts";
+
+/** Commands by name. Each command receives the state, the client's arguments and a context. */
+export type CommandsOver<State, Events = AnyEvents> = Readonly<
+  Record<string, (state: State, args: never, context: Context<Events>) => unknown>
+>;
+
+/** Queries by name. */
+export type QueriesOver<State> = Readonly<
+  Record<string, (state: State, args: never, context: QueryContext) => unknown>
+>;
+
+/** The queries of a service that has none. */
+export type NoFunctions = Readonly<Record<never, never>>;
+
+/** The name of one of these functions. */
+export type Name<Functions> = keyof Functions & string;
+
+/** What a client passes to a function: the function's parameters without the state and the context. */
+export type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown
+  ? 2 extends Args["length"]
+    ? Only<Args[0]>
+    : Args
+  : never;
+/** A parameter that only stands before the context has no annotation, and therefore the type `never`. */
+type Only<Value> = [Value] extends [never] ? [] : undefined extends Value ? [args?: Value] : [args: Value];
+
+/** The result type that a client sees: the function's return type, with null in place of undefined. */
+export type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
+type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
+
+/** Makes a function that returns a promise a type error. */
+export type Synchronous<Functions> = NoInfer<{
+  readonly [Key in keyof Functions]: Functions[Key] extends (...args: never) => infer Result
+    ? NotPromise<Result>
+    : unknown;
+}>;
+/** The first condition lets `any` pass. */
+type NotPromise<Result> = unknown extends Result
+  ? unknown
+  : [Extract<Result, PromiseLike<unknown>>] extends [never]
+    ? unknown
+    : "a command or query must not be async or return a promise";

@@ -1,0 +1,24 @@
+import type { Json } from "./canonical-json.ts";
+import type { AnyEvents } from "./event-kinds.ts";
+
+/** The third parameter of a query. Its values are equal at all replicas, and can be read only until the query returns. */
+export interface QueryContext {
+  /** The verified public key that signed the call, in hexadecimal: the client's `db.id`. */
+  readonly caller: string;
+  /** The agreed time in milliseconds since 1970, which never goes back. A call that reads the time waits until the replicas agree on one. */
+  readonly now: number;
+}
+
+/** The third parameter of a command. Events and scheduled commands take effect only if the command returns. */
+export interface Context<Events = AnyEvents> extends QueryContext {
+  /** 64 hexadecimal digits that no other call of this cluster has. */
+  readonly id: string;
+  /** Whether `schedule` has caused this call. `caller` is then the caller of the command that called `schedule`. */
+  readonly scheduled: boolean;
+  /** A number from 0 up to, but not including, 1. Replicas can predict and influence the number, so it must not decide anything of value. */
+  random(): number;
+  /** Adds an event with plain data to the service's events. */
+  emit<K extends keyof Events>(type: K, data: Events[K]): void;
+  /** Has a command of this service executed once, when the agreed time has reached `at`, in milliseconds since 1970. */
+  schedule(at: number, command: string, args?: Json): void;
+}

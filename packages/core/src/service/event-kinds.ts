@@ -1,0 +1,28 @@
+import type { StandardSchema } from "./standard-schema.ts";
+
+/** Declares the type of an event's data, without a check when the event is emitted. */
+export interface EventKind<Data> {
+  /** Exists only for type inference, and is never set. */
+  readonly eventData?: Data;
+}
+
+/** Declares a type of event in a service's definition: `events: { bid: event<{ id: string }>() }`. A schema can stand in its place. */
+export function event<Data>(): EventKind<Data> {
+  return {};
+}
+
+/** The member `events` of a definition. */
+export type EventKinds = Readonly<Record<string, EventKind<unknown> | StandardSchema>>;
+
+/** The data of events by their type, for a service that declares none: any type, and any plain data. */
+export type AnyEvents = Readonly<Record<string, unknown>>;
+
+/** The data of events by their type: what `emit` takes (`input`), or what a reader gets (`output`). */
+export type EventsOf<Kinds, Side extends "input" | "output"> = string extends keyof Kinds
+  ? AnyEvents
+  : { readonly [Type in keyof Kinds]: DataOf<Kinds[Type]>[Side] };
+
+type DataOf<Kind> =
+  Kind extends StandardSchema<infer Input, infer Output>
+    ? { input: Input; output: Output }
+    : Record<"input" | "output", Kind extends EventKind<infer Data> ? Data : never>;

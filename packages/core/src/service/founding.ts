@@ -1,0 +1,60 @@
+import { ConfigurationError } from "../kernel/configuration-error.ts";
+import { type Json, ownedCopy } from "./canonical-json.ts";
+import type { HeldState } from "./held-state.ts";
+import { applySchema, type StandardSchema } from "./standard-schema.ts";
+
+/** How a defined service gets its first state. */
+export interface Beginning<State> {
+  /** Runs `initial` and returns the resulting state. */
+  readonly hold: (plainReferences: boolean, founding: unknown) => HeldState<State>;
+  /** A state without content, into which the first state can be loaded. */
+  readonly empty: () => HeldState<State>;
+  /** Whether `initial` has a parameter for founding data: one without a default value, one with a default value, or none. */
+  readonly parameter: "required" | "optional" | "none";
+  readonly schema: StandardSchema | undefined;
+}
+
+/** Which parameter `initial` has at this index. */
+export function parameterAt(initial: unknown, index: number): Beginning<unknown>["parameter"] {
+  if (typeof initial !== "function") return "none";
+  if (initial.length > index) return "required";
+  // `length` counts neither default values nor a rest parameter. A doubtful case counts as a parameter.
+  const [head = ""] = String(initial).split(/\)\s*(?:=>|\{)/, 1);
+  return /=(?!>)|\.\.\./.test(head) ? "optional" : "none";
+}
+
+/** The first state of a cluster with this founding data. Throws a {@link ConfigurationError} that says what to change. */
+export function foundState<State>(
+  name: string,
+  beginning: Beginning<State>,
+  founding: Json | undefined,
+): HeldState<State> {
+  const { hold, parameter, schema } = beginning;
+  if (founding !== undefined && parameter === "none") {
+    throw new ConfigurationError(
+      `the service "${name}" takes no founding data: give its function initial a parameter for the data, or pass none`,
+    );
+  }
+  const advice =
+    founding === undefined && (parameter === "required" || schema !== undefined)
+      ? ". No founding data was given: pass it with --with FILE, or in a test with the option with"
+      : "";
+  // Keys are sorted in the copy, so the layout of the file does not reach the state.
+  let data: unknown = founding === undefined ? founding : ownedCopy(founding, 0);
+  try {
+    if (schema !== undefined) data = applySchema(schema, data, `the founding data of the service "${name}"`);
+  } catch (error) {
+    throw new ConfigurationError(`${messageOf(error)}${advice}`);
+  }
+  try {
+    return hold(true, data);
+  } catch (error) {
+    throw new ConfigurationError(
+      `the function initial of the service "${name}" failed: ${messageOf(error)}${advice}`,
+    );
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

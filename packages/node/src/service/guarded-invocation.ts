@@ -1,0 +1,83 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { agreedRandom } from "@destiny/core/service/agreed-random";
+import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { inScope } from "./command-scope.ts";
+
+/** What `Date.now()` and `Math.random()` give inside a command or query. */
+export interface AgreedValues {
+  now(): number;
+  random(): number;
+}
+
+let running: GuardedInvocation | undefined;
+
+/** The agreed values of the command or query that is running. Undefined in `initial` and outside the service. */
+export function agreedValues(): AgreedValues | undefined {
+  return running;
+}
+
+/** Runs a command or query under the guard, which takes the agreed time and random numbers from the invocation. */
+export function runGuarded<Result>(
+  invocation: Invocation | undefined,
+  run: (invocation: Invocation | undefined) => Result,
+): Result {
+  const outer = running;
+  const own = invocation && new GuardedInvocation(invocation);
+  running = own;
+  try {
+    return inScope("guarded service", () => run(own));
+  } finally {
+    running = outer;
+  }
+}
+
+/** An invocation whose methods leave the guard: they may read the replica's store, which needs the real clock and timers. */
+class GuardedInvocation implements Invocation, AgreedValues {
+  readonly #inner: Invocation;
+  #random: (() => number) | undefined;
+
+  constructor(inner: Invocation) {
+    this.#inner = inner;
+  }
+
+  get caller(): Digest {
+    return this.#inner.caller;
+  }
+
+  get callerName(): string | undefined {
+    return this.#inner.callerName;
+  }
+
+  get isScheduled(): boolean {
+    return this.#inner.isScheduled;
+  }
+
+  id(): Digest {
+    return inScope("replica", () => this.#inner.id());
+  }
+
+  seed(): Digest {
+    return inScope("replica", () => this.#inner.seed());
+  }
+
+  now(): number {
+    return inScope("replica", () => this.#inner.now());
+  }
+
+  emit(event: ServiceEvent): void {
+    inScope("replica", () => this.#inner.emit(event));
+  }
+
+  schedule(at: number, command: Uint8Array): void {
+    inScope("replica", () => this.#inner.schedule(at, command));
+  }
+
+  check(): void {
+    this.#inner.check();
+  }
+
+  random(): number {
+    this.#random ??= agreedRandom(this.seed(), 1);
+    return this.#random();
+  }
+}
