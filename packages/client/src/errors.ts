@@ -70,7 +70,7 @@ export class ReadRefusedError extends Error {
 const READ_REFUSALS: ReadonlyMap<number, string> = new Map([
   [
     ReadRefusal.Unsupported,
-    "this cluster serves no such reads: they need a cluster that version 0.3.0 or later has created",
+    "this cluster serves no such reads: they need a cluster with proven replies that version 0.3.0 or later has created",
   ],
   [ReadRefusal.Forbidden, "this client's key may not read this"],
   [ReadRefusal.Malformed, "the replicas cannot decode the request to read"],

@@ -12,6 +12,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
 import { DestinyError } from "./errors.ts";
+import { type EmittedEvent, type EventOptions, serviceEvents } from "./events.ts";
 import { bytesOf } from "./store/arguments.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";
@@ -64,6 +65,17 @@ export class Connection extends Store {
   /** Removes a key. Gives whether it had a value. */
   delete(key: string, options?: CallOptions): Call<boolean> {
     return this.#write(() => encodeDelete(key), options);
+  }
+
+  /**
+   * The events that the service's commands have emitted, and then each new one: in order, verified, with no gap and none twice. The stream
+   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes.
+   */
+  events<Events = Readonly<Record<string, unknown>>>(
+    service: { readonly name: string; readonly eventTypes?: Events },
+    options?: EventOptions,
+  ): AsyncIterableIterator<EmittedEvent<Events>> {
+    return serviceEvents(this.#transport, service, options) as AsyncIterableIterator<EmittedEvent<Events>>;
   }
 
   /** Has an operation executed that is neither of the store nor of a defined service. */

@@ -1,8 +1,12 @@
 import {
+  BadCursorError,
   ClosedError,
   ConnectError,
+  CursorTooOldError,
   DeadlineError,
+  OtherServiceError,
   OverloadedError,
+  ReadRefusedError,
   RefusedError,
   SupersededError,
 } from "@destiny/client/errors";
@@ -10,6 +14,7 @@ import { OperationFailedError } from "@destiny/client/service-client";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 
@@ -45,6 +50,12 @@ export type ErrorCode =
   | "LEASE_NOT_FOUND"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "LIMIT_EXCEEDED"
+  /** The events after the cursor are no longer kept. */
+  | "CURSOR_TOO_OLD"
+  /** The value is not the cursor of an event, or is a cursor of another cluster. */
+  | "BAD_CURSOR"
+  /** The cluster was created by a version that does not have this feature. */
+  | "UNSUPPORTED"
   /** The value is not text: read it with `getBytes`. */
   | "NOT_TEXT"
   /** The cluster's protocol makes no proofs. The command has executed. */
@@ -101,6 +112,7 @@ function describe(error: unknown): Described | undefined {
       : ["TIMEOUT", ". It was not sent: try again"];
   }
   if (error instanceof RefusedError) return describeRefused(error);
+  if (error instanceof ReadRefusedError) return [READ_CODES.get(error.code) ?? "REFUSED", ""];
   if (error instanceof OperationFailedError) return describeFailed(error);
   return OTHERS.find(([type]) => error instanceof type)?.[1];
 }
@@ -122,11 +134,22 @@ function describeRefused({ code }: RefusedError): Described {
   ];
 }
 
+const READ_CODES: ReadonlyMap<ReadRefusal, ErrorCode> = new Map([
+  [ReadRefusal.Unsupported, "UNSUPPORTED"],
+  [ReadRefusal.Forbidden, "ACCESS_DENIED"],
+]);
+
 const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] = [
   [ConnectError, ["UNREACHABLE", ". Is the cluster running, and is its client.json up to date?"]],
   [SupersededError, ["KEY_IN_USE", ". Give every process a key of its own", true]],
   [OverloadedError, ["OVERLOADED", ": await some calls before you make more"]],
   [ClosedError, ["CLOSED", "", true]],
+  [
+    CursorTooOldError,
+    ["CURSOR_TOO_OLD", ". Read the present state, and continue from there or from the oldest event"],
+  ],
+  [BadCursorError, ["BAD_CURSOR", ""]],
+  [OtherServiceError, ["UNKNOWN_OPERATION", ""]],
   [ConfigurationError, ["BAD_CONFIGURATION", ""]],
   [MalformedOperation, ["BAD_ARGUMENT", ""]],
 ];

@@ -3,6 +3,7 @@ import { checkOptionNames } from "@destiny/client/check-options";
 import { connect } from "@destiny/client/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/connect-options";
 import { RefusedError } from "@destiny/client/errors";
+import { EventStream } from "@destiny/client/events/event-stream";
 import { toHex } from "@destiny/client/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
@@ -40,6 +41,10 @@ export async function openConnection(
     const bundler = new Bundler(client);
     return new Connection({
       id: toHex(client.id),
+      events: {
+        cluster: surroundings.cluster.cluster,
+        stream: (asked) => new EventStream(client.reader, asked),
+      },
       execute: ({ bytes, resultBytesMax }, call) =>
         bundler
           .execute(bytes, {

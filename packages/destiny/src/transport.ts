@@ -1,3 +1,4 @@
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { type Answered, call } from "@destiny/client/service-client";
 import type { Executed } from "@destiny/client/verified-reply";
 import { type Answer, Call } from "./call.ts";
@@ -20,10 +21,19 @@ export interface Operation {
   readonly resultBytesMax?: number;
 }
 
+/** The way to a cluster's log of events. */
+export interface EventAccess {
+  /** The cluster's identity, which cursors name. */
+  readonly cluster: string;
+  /** Opens an `EventStream`. */
+  stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T>;
+}
+
 /** What carries operations to a cluster, and verifies what comes back. */
 export interface Transport {
   /** The client's public key in hexadecimal. */
   readonly id: string;
+  readonly events?: EventAccess;
   execute(operation: Operation, options: CallOptions): Promise<Executed>;
   close(): Promise<void>;
 }

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { describeProgram } from "@destiny/node/cluster/describe-program";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
@@ -19,6 +20,7 @@ import {
   repliesOption,
   schemesOf,
   slowOption,
+  whole,
 } from "./options.ts";
 
 const EXAMPLES = `
@@ -33,10 +35,15 @@ where the program is; on a machine that has it elsewhere, name it once with dest
 Copy each replica-N folder, and nothing else, to its machine, and run it there with destiny start. Clients need
 client.json; client.key is a key that the genesis admits.`;
 
+const MIB = 1_048_576;
+const { eventsKept, eventBytesKept } = DEFAULT_RETENTION;
+
 interface InitOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
+  readonly keepEvents: number;
+  readonly keepEventsMib: number;
   readonly replies?: ReplyStyle;
   readonly dir: string;
   readonly name: string;
@@ -61,6 +68,13 @@ export function initCommand(): Command {
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
     .option("--name <name>", "name of the cluster, for people", "destiny")
     .addOption(programOption())
+    .option("--keep-events <count>", "how many of the newest events are kept", whole(1, 2 ** 40), eventsKept)
+    .option(
+      "--keep-events-mib <size>",
+      "and how many MiB of them at most",
+      whole(1, MIB),
+      eventBytesKept / MIB,
+    )
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
     .addOption(portOption("--base-port <port>", "first port on each host: mesh, clients and HTTP in a row"))
     .addOption(
@@ -84,7 +98,8 @@ async function init(options: InitOptions): Promise<void> {
   const { replicas, protocol, slow, dir, name, program, hostTemplate, basePort } = options;
   const { http, status, origin, certificates, json } = options;
   const schemes = schemesOf(certificates);
-  const parameters = { slowReplicas: slow, replies: options.replies };
+  const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };
+  const parameters = { slowReplicas: slow, replies: options.replies, ...retention };
   const plan = {
     replicas,
     protocol,

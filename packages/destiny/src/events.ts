@@ -1,0 +1,110 @@
+import { checkOptionNames } from "@destiny/client/check-options";
+import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { DestinyError, toDestinyError } from "./errors.ts";
+import type { EventAccess, Transport } from "./transport.ts";
+
+/** Options of `db.events`. */
+export interface EventOptions {
+  /** The cursor of the last event that the caller has handled. If undefined or null, the stream begins with the oldest event that is kept. */
+  readonly after?: string | null | undefined;
+  /** Ends the stream, without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** One event of a service. `Events` has the data of the events by their type. */
+export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
+  readonly [Type in keyof Events & string]: {
+    readonly type: Type;
+    readonly data: Events[Type];
+    /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
+    readonly cursor: string;
+  };
+}[keyof Events & string];
+
+const EVENT_OPTIONS: Record<keyof EventOptions, true> = { after: true, signal: true };
+
+/** Streams share the events of a page, so each event is decoded once. */
+const decoded = new WeakMap<NumberedEvent, { readonly data: Json; readonly cursor: string }>();
+
+/** The events of the service with this name. Throws a {@link DestinyError} for invalid arguments. */
+export function serviceEvents(
+  transport: Transport,
+  service: { readonly name: string },
+  options: EventOptions = {},
+): AsyncIterableIterator<EmittedEvent> {
+  const { after, signal } = checkArguments(service, options);
+  const log = logOf(transport);
+  const present = (event: NumberedEvent): EmittedEvent => {
+    const { data, cursor } = decoded.get(event) ?? decode(event, log);
+    return { type: event.type, data: copyOf(data), cursor };
+  };
+  try {
+    const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
+    return log.stream({ after: number, signal, service: service.name, present, explain });
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+function logOf({ events }: Transport): EventAccess {
+  if (events !== undefined) return events;
+  throw new DestinyError("UNSUPPORTED", "this connection has no access to events");
+}
+
+/** Reading changes nothing, so no error of a stream has `mayHaveExecuted`. */
+const explain: EventStreamOptions<unknown>["explain"] = (error) => {
+  const told = toDestinyError(error);
+  return told instanceof DestinyError
+    ? new DestinyError(told.code, told.message, { cause: told.cause })
+    : told;
+};
+
+function checkArguments(service: unknown, options: EventOptions): EventOptions {
+  const name: unknown = (service as { readonly name?: unknown } | null | undefined)?.name;
+  if (typeof name !== "string")
+    throw new DestinyError(
+      "BAD_ARGUMENT",
+      "the first argument of events is the service that defineService made",
+    );
+  if (typeof options !== "object" || options === null)
+    throw new DestinyError(
+      "BAD_ARGUMENT",
+      "the second argument of events is an object such as { after: cursor }",
+    );
+  try {
+    checkOptionNames(options, EVENT_OPTIONS);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new DestinyError("BAD_ARGUMENT", error.message, { cause: error });
+  }
+  if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
+    throw new DestinyError("BAD_ARGUMENT", "signal must be an AbortSignal, such as controller.signal");
+  return options;
+}
+
+function decode(event: NumberedEvent, log: EventAccess): { readonly data: Json; readonly cursor: string } {
+  const read = unlessMalformed(() => ({ data: decodeJson(event.data), cursor: cursorOf(log, event.number) }));
+  if (read === null)
+    throw new DestinyError(
+      "UNKNOWN_OPERATION",
+      `the data of an event of the type ${JSON.stringify(event.type)} is not JSON`,
+    );
+  decoded.set(event, read);
+  return read;
+}
+
+/** Each stream gets data of its own, which its consumer may change. `decodeJson` has refused the key `__proto__`. */
+function copyOf(value: Json): Json {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  const copy: Record<string, Json> = { ...(value as Record<string, Json>) };
+  for (const key in copy) {
+    const member = copy[key];
+    if (typeof member === "object" && member !== null) copy[key] = copyOf(member);
+  }
+  return copy;
+}
