@@ -2,7 +2,7 @@ import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError } from "../wire/reader.ts";
-import type { Invocation } from "./invocation.ts";
+import type { EventFilter, Invocation } from "./invocation.ts";
 import { type AccessRule, AccessRules, ALL_RIGHTS, type Rights } from "./key-value/access.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/plain-operations.ts";
 import { StoreRefusal } from "./key-value/refusal.ts";
@@ -32,6 +32,8 @@ export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
 export class KeyValue implements Service {
   readonly id: ServiceId = KEY_VALUE;
   readonly state: PagedMap;
+  /** Present only under access rules: readers share the events of a store that all may read. */
+  mayReadEvents?: (client: Digest, filter: EventFilter) => boolean;
   #access: AccessRules | null = null;
   /** The generation of the tree in which the store is known to keep no revisions. This spares a plain write a second lookup. */
   #plainGeneration = -1;
@@ -43,6 +45,8 @@ export class KeyValue implements Service {
   /** Closes the store to all but what the rules grant. Every replica must do so with the same rules before the first command. */
   restrict(rules: readonly AccessRule[]): void {
     this.#access = new AccessRules(rules);
+    // A granted prefix that covers a filter's prefix as a key covers all keys with that prefix.
+    this.mayReadEvents = (client, { key }) => this.rightsOf(client).allows("read", key);
   }
 
   /** What a client may read and write. */

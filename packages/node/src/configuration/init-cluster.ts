@@ -13,8 +13,9 @@ import { createSignerDirectory } from "@destiny/crypto/trusted/signer-directory"
 import { toJsonText, writeNewFile } from "../files/secret-file.ts";
 import { faultsOf, tryParameters } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
-import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
+import { type Genesis, type GenesisAccessRule, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
 import { parseGenesis } from "../genesis/read-genesis.ts";
+import { withAccessRules } from "./access-file.ts";
 import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from "./addresses.ts";
 import { CLUSTER_FILES } from "./cluster-files.ts";
 import { type DealtCluster, type DealtReplica, dealCluster } from "./deal.ts";
@@ -66,6 +67,8 @@ export interface ClusterPlan {
   readonly origins?: readonly string[] | undefined;
   /** Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if absent. */
   readonly admission?: "anyone" | readonly string[] | undefined;
+  /** Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may read and write every key. */
+  readonly access?: readonly GenesisAccessRule[] | undefined;
   readonly parameters?: Partial<Parameters> | undefined;
   /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
   readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
@@ -131,8 +134,8 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
     service: plan.service,
   };
   const usesBls = Object.values(kinds).some((kind) => kind !== "list");
-  const cluster = await withBackend(usesBls ? log : () => undefined, (backend) =>
-    dealCluster(dealPlan, backend),
+  const cluster = await withBackend(usesBls ? log : () => undefined, async (backend) =>
+    withAccessRules(await dealCluster(dealPlan, backend), plan.access),
   );
   // Validate the genesis now, as every replica will at startup.
   parseGenesis(cluster.genesis);

@@ -9,6 +9,7 @@ import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys"
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { nearest } from "../files/nearest.ts";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
+import { checkAccessRules } from "./access-rules.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 
 /**
@@ -30,6 +31,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.commits", genesis.schemes.commits, faults.n, faults.quorum);
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
+  checkAccessRules(genesis);
 }
 
 /** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */

@@ -46,6 +46,14 @@ export type GenesisClientPolicy =
   /** Only these Ed25519 public keys; the gateways' have to be among them. */
   | { readonly type: "list"; readonly clients: readonly string[] };
 
+/** Lets clients read, or read and write, the keys of the store that begin with some prefixes. */
+export interface GenesisAccessRule {
+  /** Ed25519 public keys, or `anyone`. */
+  readonly clients: readonly string[];
+  readonly read: readonly string[];
+  readonly write: readonly string[];
+}
+
 /** The cluster's configuration, on which all replicas and clients agree before the first message. */
 export interface Genesis {
   readonly format: 1 | typeof GENESIS_FORMAT;
@@ -75,6 +83,8 @@ export interface Genesis {
     readonly fast?: SchemeKeys | undefined;
   };
   readonly admission: GenesisClientPolicy;
+  /** If present, the key-value store is closed to all that these rules do not grant. */
+  readonly access?: readonly GenesisAccessRule[] | undefined;
 }
 
 /**

@@ -9,6 +9,7 @@ import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
+import { ANYONE, accessShape } from "./access-rules.ts";
 import { GENESIS_FORMAT, type Genesis, type HostPort } from "./genesis.ts";
 
 const EPOCH_MAX = 2 ** 48 - 1;
@@ -128,4 +129,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
     z.strictObject({ type: z.literal("anyone") }),
     z.strictObject({ type: z.literal("list"), clients: z.array(ed25519Key).max(CLIENTS_MAX) }),
   ]),
+  access: accessShape(
+    z.union([z.literal(ANYONE), ed25519Key], `must be a public key or "${ANYONE}"`),
+  ).optional(),
 });

@@ -25,6 +25,7 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
+import { applyAccessRules } from "../genesis/access-rules.ts";
 import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
 import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes.ts";
@@ -59,9 +60,11 @@ export async function startReplica(
   configuration: ReplicaConfiguration,
   options: HostOptions,
 ): Promise<RunningReplica> {
+  const { service = new KeyValue() } = options;
+  applyAccessRules(service, configuration.genesis);
   const node = new RunningNode(configuration, options.log);
   try {
-    await assemble(node, configuration, options);
+    await assemble(node, configuration, { ...options, service });
   } catch (error) {
     await node.stop();
     throw error;
@@ -76,7 +79,7 @@ export async function startReplica(
 async function assemble(
   node: RunningNode,
   configuration: ReplicaConfiguration,
-  { log, recorder, service = new KeyValue(), observer }: HostOptions,
+  { log, recorder, service, observer }: HostOptions & { readonly service: Service },
 ): Promise<void> {
   const { genesis, preamble, id, self } = configuration;
   const failed = (error: Error): void => node.fail(error);

@@ -90,6 +90,7 @@ export class StateChecksums {
       if (this.#writes !== null) this.#writes = (this.#writes + checksum) >>> 0;
     };
     return {
+      tree: entries.tree,
       get: (key) => entries.get(key),
       entries: () => entries.entries(),
       put: (key, value) => {

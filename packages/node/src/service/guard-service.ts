@@ -69,7 +69,13 @@ function withUnguardedStore(state: PagedState): PagedState {
 }
 
 function unguarded(entries: Entries): Entries {
+  const { tree } = entries;
   return {
+    tree: tree && {
+      generation: tree.generation,
+      hash: (...parts) => inScope("replica", () => tree.hash(...parts)),
+      scan: (position) => inScope("replica", () => tree.scan(position)),
+    },
     get: (key) => inScope("replica", () => entries.get(key)),
     put: (key, value) => inScope("replica", () => entries.put(key, value)),
     delete: (key) => inScope("replica", () => entries.delete(key)),

@@ -13,6 +13,8 @@ export const STORE_LIMITS = {
   stepsMax: 128,
   /** Keys that one transaction writes or deletes. */
   changesMax: 1000,
+  /** The events of one operation together: the changed keys, their new values, and up to 38 bytes for each. 1 MiB. */
+  changeBytesMax: 1_048_576,
   leasesMax: 10_000,
   leasesPerClientMax: 1000,
   leaseKeysMax: 1000,

@@ -142,6 +142,14 @@ export class StoreDraft {
 
   /** Emits the events first, because `emit` may refuse them. */
   commit(invocation: Invocation): void {
+    const bytes = this.#events.reduce(
+      (sum, { type, key, data }) => sum + type.length + key.length + data.length,
+      0,
+    );
+    if (bytes > STORE_LIMITS.changeBytesMax) {
+      const limit = `the keys and values that one operation changes may have ${STORE_LIMITS.changeBytesMax} bytes`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, not ${bytes}: divide the transaction`);
+    }
     for (const event of this.#events) invocation.emit(event);
     if (this.#events.length > 0 || this.#hasScanned) {
       const header = new Writer(40).u48(this.revision).u8(Number(this.isIndexed));

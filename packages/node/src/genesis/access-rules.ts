@@ -1,0 +1,82 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { hasFeature } from "@destiny/core/kernel/features";
+import { KEY_BYTES_MAX, KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
+import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import type { Service } from "@destiny/core/service/service";
+import { toDigest } from "@destiny/core/wire/reader";
+import { isWellFormed } from "@destiny/core/wire/utf8";
+import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
+import { z } from "zod";
+import { type Genesis, type GenesisAccessRule, parametersOf } from "./genesis.ts";
+
+/** The name of all clients in a rule. */
+export const ANYONE = "anyone";
+
+const prefix = z
+  .string("must be a prefix of keys in quotes")
+  .refine(isWellFormed, "has half of a surrogate pair")
+  .refine((text) => Buffer.byteLength(text) <= KEY_BYTES_MAX, `is longer than a key, ${KEY_BYTES_MAX} bytes`);
+
+/** The shape of a list of rules, whose clients have the shape `client`. */
+export function accessShape(client: z.ZodType<string>): z.ZodType<readonly GenesisAccessRule[]> {
+  const { rulesMax } = STORE_LIMITS;
+  const prefixes = z
+    .array(prefix, 'must be a list of prefixes, such as ["app/"]')
+    .max(rulesMax, `can have ${rulesMax} prefixes at most`)
+    .default([]);
+  const clients = z.array(client, "must be a list of clients").min(1, "must name a client");
+  const rule = z
+    .strictObject({ clients, read: prefixes, write: prefixes })
+    .refine(({ read, write }) => read.length + write.length > 0, 'grants nothing without "read" or "write"');
+  return z
+    .array(rule, "must be a list of rules")
+    .min(1, "must have a rule, or nobody could use the store")
+    .max(rulesMax, `can have ${rulesMax} rules at most`);
+}
+
+/** Throws {@link ConfigurationError} if the access rules do not fit the rest of the genesis. */
+export function checkAccessRules(genesis: Genesis): void {
+  const { access, admission, service = KEY_VALUE } = genesis;
+  if (access === undefined) return;
+  if (service.name !== KEY_VALUE.name) throw notTheStore();
+  if (!hasFeature(parametersOf(genesis), "applications"))
+    throw new ConfigurationError("access rules need a cluster of feature level 3: make a new cluster");
+  const admitted = admission.type === "list" ? new Set(admission.clients) : null;
+  for (const client of new Set(access.flatMap(({ clients }) => clients))) {
+    if (client === ANYONE) continue;
+    if (!isSoundPoint(Buffer.from(client, "hex")))
+      throw new ConfigurationError(
+        `the access rules name ${client}, which is no Ed25519 public key: check its digits`,
+      );
+    if (admitted?.has(client) === false)
+      throw new ConfigurationError(
+        `the access rules name ${client}, who may not submit: add that key to the clients`,
+      );
+  }
+}
+
+/** Gives the store the access rules of a genesis, if that has any. Whoever executes the cluster's commands must call this first. */
+export function applyAccessRules(service: Service, { access }: Genesis): void {
+  if (access === undefined) return;
+  if (!(service instanceof KeyValue)) throw notTheStore();
+  const keysOf = (clients: readonly string[]) => clients.map((key) => toDigest(Buffer.from(key, "hex")));
+  service.restrict(
+    access.map(({ clients, ...granted }) => ({
+      clients: clients.includes(ANYONE) ? ANYONE : keysOf(clients),
+      ...granted,
+    })),
+  );
+}
+
+/** Whether a client, by its key in hex, may read every key of the store. */
+export function mayReadAll({ access }: Genesis, client: string): boolean {
+  const grantsAll = ({ clients, read, write }: GenesisAccessRule): boolean =>
+    (clients.includes(client) || clients.includes(ANYONE)) && [...read, ...write].includes("");
+  return access === undefined || access.some(grantsAll);
+}
+
+function notTheStore(): ConfigurationError {
+  return new ConfigurationError(
+    "access rules hold only for the built-in key-value store: leave out --program, or check context.caller in your service",
+  );
+}
