@@ -62,7 +62,7 @@ export interface CheckpointerOptions {
   readonly clients: ClientTable;
   readonly members: PagedState;
   readonly service: PagedState;
-  readonly direct?: readonly DirectPart[];
+  readonly direct?: readonly DirectPart[] | undefined;
   readonly orderer: () => Orderer;
   readonly push: (effect: Effect) => void;
   /** Slots up to this one are covered by a stable checkpoint, and executed here. */

@@ -2,22 +2,20 @@ import { hasFeature } from "../kernel/features.ts";
 import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
-import { OperationKind } from "../service/operation.ts";
-import { InvalidArguments, MalformedOperation, type Service } from "../service/service.ts";
-import { DamagedStateError } from "../state-tree/hot-nodes.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { MerkleTree } from "../wire/merkle.ts";
 import type { AssignRequest } from "../wire/messages.ts";
-import { encodeOutcome, type Outcome, OutcomeCode, requestLeaf, sameBytes } from "../wire/reply.ts";
+import { encodeOutcome, OutcomeCode, requestLeaf, sameBytes } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
 import { isTooFarAhead } from "./client-eviction.ts";
 import type { ClientTable } from "./client-table.ts";
-import { failureText } from "./failure-text.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import type { Membership } from "./membership.ts";
+import { OperationRunner, type OperationRunnerOptions } from "./operations/operation-runner.ts";
+import { NO_TIME } from "./operations/running-invocation.ts";
 
 /** The policy for which clients may submit requests, as set in the genesis. */
 export type ClientPolicy =
@@ -31,31 +29,23 @@ export type ClientPolicy =
  */
 export type ReplyStyle = "proven" | "plain";
 
-export interface ExecutorOptions {
+export interface ExecutorOptions extends OperationRunnerOptions {
   readonly self: ReplicaId;
   readonly n: number;
   /** Commands count only when their client's coordinator proposed them. */
   readonly partitioned: boolean;
   readonly clientPolicy: ClientPolicy;
   readonly replies: ReplyStyle;
-  readonly hash: Hash;
-  readonly service: Service;
-  /** Whether clients are told what the service said when it threw. The same at every replica: their replies are in the state. */
-  readonly explainsFailures?: boolean | undefined;
   /** Called for each entry before anything follows from its results. If it throws, the replica must stop. */
   readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
   readonly observer?: Pick<BatchObserver, "onExecuting"> | undefined;
-  /** The cluster's feature level; level 1 if absent. */
-  readonly parameters?: { readonly featureLevel?: number | undefined };
   /** Called after clients were evicted, with the evicted clients whose coordinator has changed. */
   readonly evicted?: (moved: readonly Digest[]) => void;
 }
 
 const SHORT_BYTES = 64;
-/** Maximum UTF-8 bytes per UTF-16 code unit. */
-const UTF8_BYTES_MAX = 3;
 
 /** A request with the encoded outcome of each of its operations. */
 export interface ExecutedRequest {
@@ -82,6 +72,7 @@ export interface Execution {
 /** Applies ordered entries to the service. Every skip is a function of decided bytes and of the state (dqbft.md 4.4). */
 export class Executor {
   readonly #options: ExecutorOptions;
+  readonly #runner: OperationRunner;
   /** Commands executed since the start, for status reports. */
   #commands = 0;
   /** The size above which the client table evicts; null if it never does. */
@@ -89,6 +80,7 @@ export class Executor {
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
+    this.#runner = new OperationRunner(options);
     const { clientPolicy, parameters = {} } = options;
     const evicts = clientPolicy.type === "anyone" && hasFeature(parameters, "clientEviction");
     this.#evictsAbove = evicts ? clientPolicy.clientsMax : null;
@@ -119,7 +111,7 @@ export class Executor {
       const last = within?.get(request.client) ?? clients.last(request.client);
       if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
       within?.set(request.client, request.timestamp);
-      const results = this.#results(request, delivery.seq);
+      const results = this.#results(request, delivery);
       for (const result of results) bytes += result.length;
       executed.push({ request, results });
       this.#commands += request.operations.length;
@@ -220,9 +212,18 @@ export class Executor {
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 
-  #results(request: Request, seq: SequenceNumber): Uint8Array[] {
+  #results(request: Request, { seq, entry }: Delivery): Uint8Array[] {
     const admission = admissionOf(request);
-    if (admission === null || !this.isAdmission(request)) return this.#applyAll(request.operations);
+    if (admission === null || !this.isAdmission(request)) {
+      const { client: caller, digest: origin, operations } = request;
+      const results: Uint8Array[] = [];
+      this.#runner.run(
+        operations,
+        { caller, origin, isScheduled: false, seq, entry, time: NO_TIME },
+        results,
+      );
+      return results;
+    }
     invariant(
       admission.valid !== null,
       "the edge has looked at every admission before a value is decided here",
@@ -232,57 +233,6 @@ export class Executor {
     const result = new Uint8Array(0);
     return [encodeOutcome(admitted ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed })];
   }
-
-  /**
-   * Applies the operations of one request. The results must fit into one reply, so an outcome that exceeds
-   * the remaining space is reduced to an error code.
-   */
-  #applyAll(operations: readonly Uint8Array[]): Uint8Array[] {
-    let room: number = LIMITS.requestResultsBytesMax;
-    let last: Uint8Array | undefined;
-    return operations.map((operation) => {
-      const outcome = this.#outcome(operation);
-      const bytes = encodeOutcome(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
-      room -= bytes.length;
-      // Consecutive equal results share one array. Results are kept for a long time, a small array has
-      // hundreds of bytes of overhead, and the results of a bundle of writes are mostly equal.
-      if (last === undefined || !sameBytes(last, bytes)) last = bytes;
-      return last;
-    });
-  }
-
-  /**
-   * Applies one operation. An exception of the service becomes an outcome that is the same at every replica.
-   */
-  #outcome(operation: Uint8Array): Outcome {
-    const { service } = this.#options;
-    const body = operation.subarray(1);
-    let result: Uint8Array;
-    try {
-      if (operation[0] === OperationKind.Command) result = service.apply(body);
-      else if (operation[0] === OperationKind.Query) result = service.query(body);
-      else return { ok: false, code: OutcomeCode.Malformed };
-    } catch (error) {
-      // A local fault must not become a replicated outcome.
-      if (error instanceof DamagedStateError) throw error;
-      if (error instanceof MalformedOperation) return { ok: false, code: OutcomeCode.Malformed };
-      const text = this.#options.explainsFailures === true ? failureText(error) : "";
-      const code =
-        error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
-      return { ok: false, code, text };
-    }
-    if (result.length > LIMITS.resultBytesMax) return { ok: false, code: OutcomeCode.ResultTooLarge };
-    return { ok: true, result };
-  }
-}
-
-/** Upper bound on the bytes of content that an outcome adds to a reply. */
-function sizeOf(outcome: Outcome): number {
-  return outcome.ok ? outcome.result.length : (outcome.text ?? "").length * UTF8_BYTES_MAX;
-}
-
-function withoutContent(outcome: Outcome): Outcome {
-  return { ok: false, code: outcome.ok ? OutcomeCode.ResultTooLarge : outcome.code };
 }
 
 /**

@@ -3,7 +3,6 @@ import type { Effect, Job, JobResult, LogRecord } from "../effects/effects.ts";
 import { Jobs } from "../effects/jobs.ts";
 import { type Outbox, Port } from "../effects/port.ts";
 import type { Configuration } from "../kernel/configurations.ts";
-import type { FaultModel } from "../kernel/fault-model.ts";
 import {
   type Digest,
   type InstanceId,
@@ -23,8 +22,7 @@ import type {
   OrdererSuperior,
   OrderingProtocol,
 } from "../ordering/orderer.ts";
-import { type Parameters, repliesOf } from "../parameters.ts";
-import type { Service } from "../service/service.ts";
+import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
 import { encodeBatch, requestsOf } from "../wire/batch.ts";
@@ -33,14 +31,15 @@ import { type AssignRequest, ExecProof, ExecSig, type Message, Status } from "..
 import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
-import type { Hash, Value } from "../wire/value.ts";
+import type { Value } from "../wire/value.ts";
 import { Checkpointer, type RestoredCheckpoint } from "./checkpointer.ts";
-import { ClientTable } from "./client-table.ts";
+import type { ClientTable } from "./client-table.ts";
 import { createProofs } from "./create-proofs.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
-import { type ClientPolicy, Executor, type ExecutorOptions, type ReplyStyle } from "./executor.ts";
+import { createExecutionState, type ExecutionStateOptions } from "./execution-state.ts";
+import type { Executor } from "./executor.ts";
 import { LogRequests } from "./log-requests.ts";
-import { type Identities, Membership } from "./membership.ts";
+import type { Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
 import { CertifiedReads, READ_TIMER } from "./reads/certified-reads.ts";
@@ -58,19 +57,11 @@ const BATCH_TIMER: TimerId = 3;
 const TRANSFER_TIMER: TimerId = 4;
 const TAKING_TIMER: TimerId = 5;
 
-export interface ReplicaOptions extends Pick<ExecutorOptions, "explainsFailures" | "onResults"> {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
+export interface ReplicaOptions extends Omit<ExecutionStateOptions, "isPartitioned" | "push" | "evicted"> {
   readonly ordering: OrderingProtocol;
   /** The protocol's own style, which `parameters.replies` overrides. */
-  readonly replies: ReplyStyle;
-  readonly parameters: Parameters;
-  readonly clientPolicy: ClientPolicy;
-  readonly service: Service;
-  readonly hash: Hash;
+  readonly replies: ExecutionStateOptions["replies"];
   readonly outbox: Outbox;
-  /** The identities of the replicas; absent if the cluster does not support readmission. */
-  readonly identities?: Identities | undefined;
   readonly observer?: BatchObserver | undefined;
   /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */
   readonly memory?: MemoryOrigin | undefined;
@@ -134,28 +125,30 @@ export class Replica {
   #transfers = 0;
 
   constructor(given: ReplicaOptions) {
-    const { self, faults, parameters, hash, service, memory: origin, identities = null } = given;
+    const { self, faults, parameters, hash, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
     const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#checkpointer.isFetching);
     const options = { ...given, outbox, replies: repliesOf(given, parameters) };
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
-    this.#clients = new ClientTable(faults.n, parameters.pipeline);
-    this.#members = new Membership({ self, hash, identities, push: (effect) => this.#push(effect) });
-    const [clients, members, silence] = [this.#clients, this.#members, new Silence(peersOf(self, faults.n))];
+    const state = createExecutionState({
+      ...options,
+      isPartitioned: () => this.#orderer.routing.partitioned,
+      push: (effect) => this.#push(effect),
+      evicted: (moved) => this.#handler.onEvicted(moved),
+    });
+    const { clients, members, executor } = state;
+    [this.#clients, this.#members, this.#executor] = [clients, members, executor];
+    const silence = new Silence(peersOf(self, faults.n));
     this.#orderer = options.ordering.create({ members, superior: this.#superior(), ...silence, ...options });
-    const { partitioned } = this.#orderer.routing;
     const common = { self, faults, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
     this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
-    const evicted = (moved: readonly Digest[]): void => this.#handler.onEvicted(moved);
-    this.#executor = new Executor({ n: faults.n, partitioned, clients, members, evicted, ...options });
     this.#proofs = createProofs({ ...options, ...common, orderer: this.#orderer }, () => this.#handler);
     this.#checkpointer = new Checkpointer({
       ...{ parameters, unheard: silence.unheard },
       ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
-      ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, clients, members },
-      service: service.state,
+      ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...state },
       orderer: () => this.#orderer,
       push: (effect) => this.#push(effect),
       covered: (seq) => this.#proofs.retire(seq - parameters.checkpointPeriod),

@@ -1,0 +1,46 @@
+import type { Effect } from "../effects/effects.ts";
+import type { FaultModel } from "../kernel/fault-model.ts";
+import type { Digest } from "../kernel/ids.ts";
+import type { Parameters } from "../parameters.ts";
+import { ClientTable } from "./client-table.ts";
+import { Executor, type ExecutorOptions } from "./executor.ts";
+import { type Identities, Membership } from "./membership.ts";
+import type { StateParts } from "./tree-form.ts";
+
+type Passed = "self" | "clientPolicy" | "replies" | "hash" | "service";
+type Optional = "explainsFailures" | "onResults" | "observer" | "evicted";
+
+export interface ExecutionStateOptions extends Pick<ExecutorOptions, Passed | Optional> {
+  readonly faults: FaultModel;
+  readonly parameters: Parameters;
+  /** Gives `Routing.partitioned`. It is first called during execution, because a replica makes its orderer after this state. */
+  readonly isPartitioned: () => boolean;
+  /** The identities of the replicas; absent if the cluster does not support readmission. */
+  readonly identities?: Identities | undefined;
+  /** The host key of each replica, under which the replica signs readings of its clock. Without them there is no agreed time. */
+  readonly hostKeys?: readonly Digest[] | undefined;
+  /** Takes the effects of an executed admission. */
+  readonly push: (effect: Effect) => void;
+}
+
+/** The replicated state beside the orderer's part, and the executor that changes it. A `TreeForm` of these parts computes its digest. */
+export interface ExecutionState extends StateParts {
+  readonly members: Membership;
+  readonly executor: Executor;
+}
+
+/** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
+export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
+  const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
+  const clients = new ClientTable(faults.n, parameters.pipeline);
+  const members = new Membership({ self, hash, identities, push });
+  // A part that lives in the tree is made here and listed in `direct`. The executor's option `events` takes the sink for events.
+  const executor = new Executor({
+    ...options,
+    ...{ n: faults.n, clients, members },
+    get partitioned() {
+      return isPartitioned();
+    },
+  });
+  return { clients, members, executor, service: service.state, direct: [] };
+}

@@ -1,0 +1,103 @@
+import { hasFeature } from "../../kernel/features.ts";
+import { OperationKind } from "../../service/operation.ts";
+import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
+import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { encodeOutcome, type Outcome, OutcomeCode, sameBytes } from "../../wire/reply.ts";
+import { failureText } from "../failure-text.ts";
+import { type InvocationOptions, type Occasion, RunningInvocation } from "./running-invocation.ts";
+
+export interface OperationRunnerOptions extends InvocationOptions {
+  readonly service: Service;
+  /** Whether clients are told what the service said when it threw. The same at every replica: their replies are in the state. */
+  readonly explainsFailures?: boolean | undefined;
+  /** The cluster's feature level; level 1 if absent. */
+  readonly parameters?: { readonly featureLevel?: number | undefined };
+}
+
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
+const UTF8_BYTES_MAX = 3;
+const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
+
+/** Passes operations to the service, and turns what the service returns or throws into outcomes that are equal at all replicas. */
+export class OperationRunner {
+  readonly #options: OperationRunnerOptions;
+  /** Undefined below feature level 3. */
+  readonly #invocation: RunningInvocation | undefined;
+
+  constructor(options: OperationRunnerOptions) {
+    this.#options = options;
+    const hasInvocations = hasFeature(options.parameters ?? {}, "applications");
+    this.#invocation = hasInvocations ? new RunningInvocation(options) : undefined;
+  }
+
+  /**
+   * Runs the operations of one request that have no result in `results` yet, and appends their encoded outcomes. Stops before an
+   * operation that must wait for the agreed time, and then returns false. The results must fit into one reply, so an outcome that
+   * exceeds the remaining space is reduced to an error code.
+   */
+  run(operations: readonly Uint8Array[], occasion: Occasion, results: Uint8Array[]): boolean {
+    let room: number = LIMITS.requestResultsBytesMax;
+    for (const result of results) room -= result.length;
+    let last: Uint8Array | undefined;
+    for (let index = results.length; index < operations.length; index += 1) {
+      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index);
+      if (outcome === null) return false;
+      const bytes = encodeOutcome(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
+      room -= bytes.length;
+      // Consecutive equal results share one array. Results are kept for a long time, a small array has
+      // hundreds of bytes of overhead, and the results of a bundle of writes are mostly equal.
+      if (last === undefined || !sameBytes(last, bytes)) last = bytes;
+      results.push(last);
+    }
+    return true;
+  }
+
+  /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
+  runOne(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
+    this.#invocation?.begin(occasion, index);
+    // A kind of operation that wraps another belongs here. If it needs the time, it looks at `occasion.time` before it
+    // calls `#call` with the inner operation: null means "return null", and a text is the reason for failing.
+    return this.#call(operation);
+  }
+
+  /** Passes a command or a query to the service. */
+  #call(operation: Uint8Array): Outcome | null {
+    const { service } = this.#options;
+    const invocation = this.#invocation;
+    const isCommand = operation[0] === OperationKind.Command;
+    if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
+    const body = operation.subarray(1);
+    let result: Uint8Array;
+    if (isCommand) invocation?.beginCommand();
+    try {
+      result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
+    } catch (error) {
+      invocation?.endCommand(false);
+      return this.#failure(error);
+    }
+    // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
+    invocation?.endCommand(true);
+    if (result.length > LIMITS.resultBytesMax) return { ok: false, code: OutcomeCode.ResultTooLarge };
+    return { ok: true, result };
+  }
+
+  #failure(error: unknown): Outcome | null {
+    // A local fault must not become a replicated outcome.
+    if (error instanceof DamagedStateError) throw error;
+    if (this.#invocation?.needsTime === true) return null;
+    if (error instanceof MalformedOperation) return MALFORMED;
+    const text = this.#options.explainsFailures === true ? failureText(error) : "";
+    const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
+    return { ok: false, code, text };
+  }
+}
+
+/** Upper bound on the bytes of content that an outcome adds to a reply. */
+function sizeOf(outcome: Outcome): number {
+  return outcome.ok ? outcome.result.length : (outcome.text ?? "").length * UTF8_BYTES_MAX;
+}
+
+function withoutContent(outcome: Outcome): Outcome {
+  return { ok: false, code: outcome.ok ? OutcomeCode.ResultTooLarge : outcome.code };
+}

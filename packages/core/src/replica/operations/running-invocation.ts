@@ -1,0 +1,170 @@
+import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
+import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
+import type { Hash } from "../../wire/value.ts";
+import { Writer } from "../../wire/writer.ts";
+import { INVOCATION_LIMITS } from "./limits.ts";
+
+/** Takes the events of each command that has returned, in the order of execution. */
+export interface EventSink {
+  /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
+  append(event: ServiceEvent): void;
+}
+
+/** A command that runs when the agreed time has reached `at`. */
+export interface ScheduledCommand {
+  readonly at: number;
+  readonly caller: Digest;
+  readonly command: Uint8Array;
+}
+
+/** Takes the commands that a command has scheduled. */
+export interface ScheduleSink {
+  /** Why so many more commands of so many bytes cannot be scheduled; null if they can. */
+  refusal(count: number, bytes: number): string | null;
+  add(scheduled: ScheduledCommand): void;
+}
+
+/** What `now()` does: returns this time, throws {@link TimeNeeded} for null, or fails with this text. */
+export type TimeAnswer = number | null | string;
+
+/** The time in a cluster whose replicas cannot agree on one. */
+export const NO_TIME = "this cluster has no agreed time";
+
+/** Who runs operations, where in the order, and at which time. */
+export interface Occasion {
+  readonly caller: Digest;
+  /** The digest of the request, or a digest that only this scheduled command has. */
+  readonly origin: Digest;
+  readonly isScheduled: boolean;
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+  readonly time: TimeAnswer;
+}
+
+export interface InvocationOptions {
+  readonly hash: Hash;
+  /** Events are checked and dropped if absent. */
+  readonly events?: EventSink | undefined;
+  readonly schedule?: ScheduleSink | undefined;
+}
+
+const ID_PREFIX = encodeUtf8("destiny operation id");
+const SEED_PREFIX = encodeUtf8("destiny operation seed");
+const NOBODY: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
+/** One object serves all operations, because a stack trace costs more than most commands. */
+const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
+
+/** The invocation of the operation that is running. One object serves all operations, and computes only what an operation asks for. */
+export class RunningInvocation implements Invocation {
+  readonly #options: InvocationOptions;
+  #occasion: Occasion = NOBODY;
+  #index = 0;
+  #isInCommand = false;
+  #needsTime = false;
+  #events: ServiceEvent[] = [];
+  #eventBytes = 0;
+  #scheduled: ScheduledCommand[] = [];
+  #scheduledBytes = 0;
+
+  constructor(options: InvocationOptions) {
+    this.#options = options;
+  }
+
+  get caller(): Digest {
+    return this.#occasion.caller;
+  }
+
+  get isScheduled(): boolean {
+    return this.#occasion.isScheduled;
+  }
+
+  /** Whether `now` has thrown {@link TimeNeeded} in this operation. */
+  get needsTime(): boolean {
+    return this.#needsTime;
+  }
+
+  /** Begins the operation with this index in its request. */
+  begin(occasion: Occasion, index: number): void {
+    this.#occasion = occasion;
+    this.#index = index;
+    this.#needsTime = false;
+  }
+
+  /** Allows events and scheduled commands until {@link endCommand}. */
+  beginCommand(): void {
+    this.#isInCommand = true;
+  }
+
+  /** Passes the command's events and scheduled commands on if the command has returned, and drops them otherwise. */
+  endCommand(hasReturned: boolean): void {
+    this.#isInCommand = false;
+    if (this.#events.length === 0 && this.#scheduled.length === 0) return;
+    const [events, scheduled] = [this.#events, this.#scheduled];
+    this.#events = [];
+    this.#scheduled = [];
+    this.#eventBytes = 0;
+    this.#scheduledBytes = 0;
+    if (!hasReturned) return;
+    for (const event of events) this.#options.events?.append(event);
+    for (const each of scheduled) this.#options.schedule?.add(each);
+  }
+
+  id(): Digest {
+    const out = new Writer(64).raw(ID_PREFIX).digest(this.#occasion.origin).u32(this.#index);
+    return this.#options.hash(out.finish());
+  }
+
+  seed(): Digest {
+    const { seq, entry } = this.#occasion;
+    return this.#options.hash(new Writer(64).raw(SEED_PREFIX).digest(this.id()).u48(seq).u16(entry).finish());
+  }
+
+  now(): number {
+    const { time } = this.#occasion;
+    if (typeof time === "number") return time;
+    if (time !== null) throw new Error(time);
+    this.#needsTime = true;
+    throw TIME_NEEDED;
+  }
+
+  check(): void {
+    if (this.#needsTime) throw TIME_NEEDED;
+  }
+
+  emit({ type, key, data }: ServiceEvent): void {
+    const { eventsMax, eventsBytesMax, eventTypeLengthMax } = INVOCATION_LIMITS;
+    if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
+    if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
+      throw new Error(`the type of an event must be a text of at most ${eventTypeLengthMax} characters`);
+    if (!(key instanceof Uint8Array && data instanceof Uint8Array))
+      throw new Error("the key and the data of an event must be Uint8Arrays");
+    if (this.#events.length >= eventsMax) throw new Error(`a command can emit at most ${eventsMax} events`);
+    const bytes = this.#eventBytes + type.length + key.length + data.length;
+    if (bytes > eventsBytesMax)
+      throw new Error(`the events of a command can have at most ${eventsBytesMax} bytes together`);
+
+    this.#eventBytes = bytes;
+    this.#events.push({ type, key: new Uint8Array(key), data: new Uint8Array(data) });
+  }
+
+  schedule(at: number, command: Uint8Array): void {
+    const { schedulesMax, scheduledBytesMax } = INVOCATION_LIMITS;
+    const { schedule } = this.#options;
+    if (!this.#isInCommand) throw new Error("only a command can schedule commands, and a query cannot");
+    if (!Number.isFinite(at) || at > COUNTER_MAX)
+      throw new Error(
+        `the time of a scheduled command must be milliseconds since 1970, up to ${COUNTER_MAX}`,
+      );
+    if (!(command instanceof Uint8Array) || command.length > scheduledBytesMax)
+      throw new Error(`a scheduled command can have at most ${scheduledBytesMax} bytes`);
+    if (this.#scheduled.length >= schedulesMax)
+      throw new Error(`a command can schedule at most ${schedulesMax} commands`);
+    const bytes = this.#scheduledBytes + command.length;
+    const refusal = schedule === undefined ? NO_TIME : schedule.refusal(this.#scheduled.length + 1, bytes);
+    if (refusal !== null) throw new Error(refusal);
+
+    this.#scheduledBytes = bytes;
+    this.#scheduled.push({ at: Math.ceil(at), caller: this.caller, command: new Uint8Array(command) });
+  }
+}
