@@ -12,10 +12,11 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
 import { DestinyError } from "./errors.ts";
-import { type EmittedEvent, type EventOptions, serviceEvents } from "./events.ts";
+import { type EmittedEvent, type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { bytesOf } from "./store/arguments.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";
+import type { OpenEvents } from "./store/watch.ts";
 import { type CallOptions, execute, type Operation, type Reading, type Transport } from "./transport.ts";
 
 /** Whether a key existed: a byte that says that the command succeeded, and one that answers. */
@@ -34,6 +35,7 @@ const text: Reading<string | undefined> = { encoding: "text", decode: decodeText
  */
 export class Connection extends Store {
   readonly #transport: Transport;
+  protected readonly openEvents: OpenEvents = (options) => eventStream(this.#transport, options);
 
   /** For `connect`. */
   constructor(transport: Transport) {

@@ -50,6 +50,8 @@ export type ErrorCode =
   | "LEASE_NOT_FOUND"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "LIMIT_EXCEEDED"
+  /** The reason of a lock's signal: the lock was released or lost, or its lease was not renewed in time. */
+  | "LOCK_LOST"
   /** The events after the cursor are no longer kept. */
   | "CURSOR_TOO_OLD"
   /** The value is not the cursor of an event, or is a cursor of another cluster. */

@@ -50,6 +50,14 @@ export function serviceEvents(
   }
 }
 
+/** A stream of the cluster's events whose errors are {@link DestinyError}s. */
+export function eventStream<T>(
+  transport: Transport,
+  options: EventStreamOptions<T>,
+): AsyncIterableIterator<T> {
+  return logOf(transport).stream({ ...options, explain });
+}
+
 function logOf({ events }: Transport): EventAccess {
   if (events !== undefined) return events;
   throw new DestinyError("UNSUPPORTED", "this connection has no access to events");

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { describeProgram } from "@destiny/node/cluster/describe-program";
+import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { Command, Option } from "commander";
@@ -9,6 +10,7 @@ import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import {
+  accessOption,
   type Certificates,
   certificatesOption,
   jsonOption,
@@ -48,6 +50,7 @@ interface InitOptions {
   readonly dir: string;
   readonly name: string;
   readonly program?: string;
+  readonly access?: string;
   readonly hostTemplate?: string;
   readonly basePort?: number;
   readonly http: HttpExposure;
@@ -68,6 +71,7 @@ export function initCommand(): Command {
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
     .option("--name <name>", "name of the cluster, for people", "destiny")
     .addOption(programOption())
+    .addOption(accessOption())
     .option("--keep-events <count>", "how many of the newest events are kept", whole(1, 2 ** 40), eventsKept)
     .option(
       "--keep-events-mib <size>",
@@ -108,6 +112,7 @@ async function init(options: InitOptions): Promise<void> {
     name,
     service: program === undefined ? undefined : await describeProgram(program),
     program,
+    access: options.access === undefined ? undefined : readAccessFile(options.access),
     hostTemplate,
     basePort,
     http,

@@ -90,6 +90,14 @@ export function programOption(): Option {
   );
 }
 
+/** Who may read and write which keys of the store. */
+export function accessOption(): Option {
+  return new Option(
+    "--access <file>",
+    "JSON file of rules that say which clients may read or write which prefixes of the key-value store (default: all may)",
+  );
+}
+
 /** Web sites whose pages may use the HTTP gateways. */
 export function originOption(): Option {
   return new Option(

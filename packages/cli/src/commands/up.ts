@@ -11,6 +11,7 @@ import { describeProgram } from "@destiny/node/cluster/describe-program";
 import { urlOf } from "@destiny/node/cluster/fetch-status";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit } from "@destiny/node/cluster/replica-process";
+import { hasAccessRules, readAccessFile } from "@destiny/node/configuration/access-file";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
@@ -31,6 +32,7 @@ import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import {
   acceptChangedResultsOption,
+  accessOption,
   jsonOption,
   originOption,
   portOption,
@@ -64,6 +66,7 @@ interface UpOptions {
   readonly replies?: ReplyStyle;
   readonly dir?: string;
   readonly program?: string;
+  readonly access?: string;
   readonly origin?: readonly string[];
   readonly http?: number;
   readonly keep?: true;
@@ -83,6 +86,7 @@ export function upCommand(): Command {
     .addOption(repliesOption())
     .option("--dir <folder>", "where the cluster lives; made if it is not there")
     .addOption(programOption())
+    .addOption(accessOption())
     .addOption(
       portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each next one is 3 higher"),
     )
@@ -135,7 +139,8 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   const service = program === undefined ? KEY_VALUE : await describeProgram(program);
   const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
-  await initCluster(plan, note, signal);
+  const access = options.access === undefined ? undefined : readAccessFile(options.access);
+  await initCluster({ ...plan, access }, note, signal);
 }
 
 /** What was chosen when the cluster was made cannot be chosen again. */
@@ -147,6 +152,11 @@ function checkExisting(directory: string, options: UpOptions): void {
     );
   }
   const { genesis } = new LocalCluster(directory);
+  if (options.access !== undefined && !hasAccessRules(directory, genesis, readAccessFile(options.access))) {
+    throw new UsageError(
+      `the cluster in ${directory} was not made with the rules of ${options.access}, and rules cannot be changed: leave --access out, or take a new --dir`,
+    );
+  }
   const { replicas: all, protocol: runs, parameters } = genesis;
   const style = provesReplies(genesis) ? "proven" : "plain";
   const has = [all.length, runs, parameters.slowReplicas, all[0]?.http?.port, style] as const;

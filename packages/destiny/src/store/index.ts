@@ -4,6 +4,8 @@ export type {
   Entry,
   KeyRange,
   Lease,
+  Lock,
+  LockOptions,
   Page,
   PutOptions,
   RangeDeletion,

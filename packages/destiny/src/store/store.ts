@@ -25,11 +25,14 @@ import {
   requestOf,
   transactionOf,
 } from "./arguments.ts";
+import { acquireLock } from "./lock.ts";
 import { expected, leaseOf, transactionResultOf } from "./results.ts";
 import type {
   Conditions,
   Entry,
   Lease,
+  Lock,
+  LockOptions,
   Page,
   PutOptions,
   RangeDeletion,
@@ -40,8 +43,11 @@ import type {
   TransactionResult,
   Value,
   ValueOf,
+  WatchEvent,
+  WatchOptions,
 } from "./types.ts";
 import { StillIndexing, untilIndexed } from "./until-indexed.ts";
+import { type OpenEvents, Watch } from "./watch.ts";
 
 /** Upper bound on a result without keys and values, so that many such calls travel in one request. */
 const SHORT_RESULT_BYTES = 1024;
@@ -59,6 +65,8 @@ export abstract class Store {
   readonly #keeps = { revisions: false, index: false };
 
   abstract execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T>;
+
+  protected abstract readonly openEvents: OpenEvents;
 
   /** A key with its value and revisions, and the store's revision. */
   getEntry<const O extends ReadOptions = ReadOptions>(
@@ -186,6 +194,21 @@ export abstract class Store {
       request: () => ({ type: "timeToLive", lease }),
       read: (result) => ({ ...leaseOf(result), keys: expected(result, "lease").keys.map(decodeUtf8) }),
     });
+  }
+
+  /**
+   * The changes of a key or a prefix in order: verified, with no gap and none twice. The watch ends without an error by its signal and
+   * when the connection closes.
+   */
+  watch<const O extends WatchOptions = WatchOptions>(
+    options?: O,
+  ): AsyncIterableIterator<WatchEvent<ValueOf<O>>> {
+    return new Watch(this, this.openEvents, options);
+  }
+
+  /** Waits for a lock. Clients get the lock in the order in which they asked. The lock's keys begin with `name` and a slash. */
+  lock(name: string, options?: LockOptions): Promise<Lock> {
+    return acquireLock(this, name, options);
   }
 
   /** A put that attaches the key to `options.lease`. */

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { CallOptions } from "../transport.ts";
 
 /** A value to store. Text is stored as UTF-8. */
@@ -147,3 +148,29 @@ export type WatchEvent<V = string> = { readonly revision: number; readonly curso
   | ({ readonly type: "put" } & Entry<V>)
   | { readonly type: "delete"; readonly key: string }
 );
+
+/** The options of `lock`. */
+export interface LockOptions {
+  /** How long the lock outlives a holder that has stopped: 10,000 unless given, and at least 1,000. */
+  readonly ttlMillis?: number | undefined;
+  /** How long to wait for the lock. Without it, the call waits until the lock is free. */
+  readonly timeoutMillis?: number | undefined;
+  /** Gives up waiting. The signal has no effect on a lock that is held. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A lock that this client holds. The library renews its lease until the lock is released. */
+export interface Lock {
+  /** The key that holds the lock. A transaction that compares `{ key, createRevision: token }` succeeds only while the lock is held. */
+  readonly key: string;
+  /** The fencing token, which is higher than that of every earlier holder. */
+  readonly token: number;
+  /** The id of the lock's lease. Keys that are attached to it are deleted with the lock. */
+  readonly lease: number;
+  /** Aborts with the code `LOCK_LOST` when the lock is released, is lost, or could not be renewed in time. */
+  readonly signal: AbortSignal;
+  /** Gives the lock to the next client. Further calls do nothing. */
+  release(): Promise<void>;
+  /** For `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}

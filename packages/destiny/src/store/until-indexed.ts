@@ -37,7 +37,7 @@ function millisUntil(deadline: number): number {
 
 function explained(error: unknown): unknown {
   if (!(error instanceof DestinyError) || error.code !== "UNKNOWN_OPERATION") return error;
-  return new DestinyError(error.code, NEEDS_LEVEL, {
+  return new DestinyError("UNSUPPORTED", NEEDS_LEVEL, {
     cause: error.cause,
     mayHaveExecuted: error.mayHaveExecuted,
   });

@@ -1,10 +1,13 @@
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { ANYONE, accessShape } from "../genesis/access-rules.ts";
-import type { GenesisAccessRule } from "../genesis/genesis.ts";
+import type { Genesis, GenesisAccessRule } from "../genesis/genesis.ts";
 import { CLUSTER_FILES } from "./cluster-files.ts";
 import type { DealtCluster } from "./deal.ts";
+import { readClientKey } from "./key-files.ts";
 
 const GATEWAYS = "gateways";
 /** The names of clients whose keys do not exist before the cluster does. */
@@ -24,22 +27,43 @@ export function readAccessFile(path: string): readonly GenesisAccessRule[] {
   return readJsonFile(path, z.strictObject({ rules: accessShape(client) }), REMEDY).rules;
 }
 
-/** The cluster with the rules in its genesis, where the gateways and the default client are named by their keys. */
+/** The cluster with the rules in its genesis. */
 export function withAccessRules(
   cluster: DealtCluster,
   rules: readonly GenesisAccessRule[] | undefined,
 ): DealtCluster {
   if (rules === undefined) return cluster;
   const { genesis, clientSeed } = cluster;
-  const own = Buffer.from(openEd25519().publicKeyFromSeed(Buffer.from(clientSeed, "hex"))).toString("hex");
-  const keysOf = (name: string): string[] => {
-    if (name === GATEWAYS) return genesis.replicas.map(({ gatewayKey }) => gatewayKey);
-    return [name === CLUSTER_FILES.clientKey ? own : name];
+  return {
+    ...cluster,
+    genesis: { ...genesis, access: resolved(rules, genesis, () => Buffer.from(clientSeed, "hex")) },
   };
-  const access = rules.map(({ clients, read, write }) => ({
+}
+
+/** Whether the cluster in a folder was made with these rules. */
+export function hasAccessRules(
+  directory: string,
+  genesis: Genesis,
+  rules: readonly GenesisAccessRule[],
+): boolean {
+  const clientSeed = (): Uint8Array => readClientKey(join(directory, CLUSTER_FILES.clientKey));
+  return isDeepStrictEqual(resolved(rules, genesis, clientSeed), genesis.access);
+}
+
+/** The rules with the keys of the gateways and of the default client in place of their names. */
+function resolved(
+  rules: readonly GenesisAccessRule[],
+  { replicas }: Genesis,
+  clientSeed: () => Uint8Array,
+): GenesisAccessRule[] {
+  const keysOf = (name: string): string[] => {
+    if (name === GATEWAYS) return replicas.map(({ gatewayKey }) => gatewayKey);
+    if (name !== CLUSTER_FILES.clientKey) return [name];
+    return [Buffer.from(openEd25519().publicKeyFromSeed(clientSeed())).toString("hex")];
+  };
+  return rules.map(({ clients, read, write }) => ({
     clients: [...new Set(clients.flatMap(keysOf))],
     read,
     write,
   }));
-  return { ...cluster, genesis: { ...genesis, access } };
 }

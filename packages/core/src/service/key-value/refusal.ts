@@ -1,4 +1,4 @@
-const CODES = ["ACCESS_DENIED", "LEASE_NOT_FOUND", "LIMIT_EXCEEDED", "BAD_CONFIGURATION"] as const;
+const CODES = ["ACCESS_DENIED", "LEASE_NOT_FOUND", "LIMIT_EXCEEDED", "UNSUPPORTED"] as const;
 
 /** Why the store refuses an operation. */
 export type StoreRefusalCode = (typeof CODES)[number];
