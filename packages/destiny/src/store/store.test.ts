@@ -1,0 +1,172 @@
+import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { StoreTransport } from "@destiny/testkit/state/store-transport";
+import { expect, test, vi } from "vitest";
+import { Connection } from "../connection.ts";
+
+function open(): { store: StoreInMemory; db: Connection } {
+  const store = new StoreInMemory();
+  return { store, db: new Connection(new StoreTransport(store, "a".repeat(32))) };
+}
+
+async function fill(db: Connection, count: number, prefix = "k/"): Promise<string[]> {
+  const keys = Array.from({ length: count }, (_, i) => `${prefix}${String(i).padStart(4, "0")}`);
+  for (const key of keys) await db.put(key, "v");
+  return keys;
+}
+
+async function keysOf(entries: AsyncIterable<{ readonly key: string }>): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { key } of entries) keys.push(key);
+  return keys;
+}
+
+test("the first range waits for the index by itself, and pages go on in both directions", async () => {
+  const { db } = open();
+  const keys = await fill(db, 2500);
+  const page = await db.range({ prefix: "k/", limit: 2 });
+  const revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
+  const entries = keys.slice(0, 2).map((key) => ({ key, value: "v", ...revisions }));
+  expect(page).toEqual({ entries, more: true, next: "k/0001", revision: 1 });
+  expect(await keysOf(db.entries({ prefix: "k/", limit: 999 }))).toEqual(keys);
+  const backwards = db.entries({ from: "k/0007", to: "k/0300", reverse: true, keysOnly: true });
+  expect(await keysOf(backwards)).toEqual(keys.slice(7, 300).reverse());
+});
+
+test("the largest values are read by getEntry and by the iterator, whatever the length of their keys", async () => {
+  const { db } = open();
+  const keys = ["a", "b".repeat(1024), "c"];
+  for (const key of keys) await db.put(key, new Uint8Array(VALUE_BYTES_MAX).fill(0xff));
+  const seen: [string, number][] = [];
+  for await (const { key, value } of db.entries({ as: "bytes" })) seen.push([key, value.length]);
+  expect(seen).toEqual(keys.map((key) => [key, VALUE_BYTES_MAX]));
+  await expect(db.getEntry("a")).rejects.toMatchObject({
+    code: "NOT_TEXT",
+    message: expect.stringContaining('"a"'),
+  });
+});
+
+test("compareAndSwap takes a value, absence, or conditions, and only conditions on revisions start the revisions", async () => {
+  const { db, store } = open();
+  expect([await db.compareAndSwap("a", null, "1"), await db.compareAndSwap("a", null, "2")]).toEqual([
+    true,
+    false,
+  ]);
+  expect([await db.compareAndSwap("a", "2", "3"), await db.compareAndSwap("a", "1", "3")]).toEqual([
+    false,
+    true,
+  ]);
+  expect(store.events).toEqual([]);
+  expect(await db.compareAndSwap("a", { version: { ">": 0, "<": 1 } }, null)).toBe(false);
+  expect(await db.compareAndSwap("a", { modRevision: 1, value: "3" }, null)).toBe(true);
+  expect(await db.getEntry("a")).toEqual({ entry: undefined, revision: 2 });
+});
+
+test("a watch after a read's revision misses nothing, resumes within a transaction, and without a revision begins at the call", async () => {
+  const { db } = open();
+  await db.put("a/0", "before");
+  const { revision } = await db.range({ prefix: "a/" });
+  await db.transaction({
+    success: [{ put: "a/1", value: "x" }, { put: "b", value: "y" }, { delete: "a/0" }],
+  });
+  const fromNow = db.watch({ key: "a/1" });
+  await db.put("a/10", "other");
+  await db.put("a/1", "z");
+
+  const first = await db.watch({ prefix: "a/", after: revision }).next();
+  expect(first.value).toMatchObject({
+    type: "put",
+    key: "a/1",
+    value: "x",
+    revision: 4,
+    modRevision: 4,
+    cursor: 2,
+  });
+  const second = await db.watch({ prefix: "a/", after: first.value.cursor }).next();
+  expect(second.value).toEqual({ type: "delete", key: "a/0", revision: 4, cursor: 4 });
+  expect((await fromNow.next()).value).toMatchObject({ key: "a/1", value: "z", version: 2 });
+  expect((await db.watch({ after: 0 }).next()).value).toMatchObject({ cursor: 2 });
+  await expect(db.watch({ after: 99 }).next()).rejects.toMatchObject({ code: "BAD_CURSOR" });
+});
+
+test("a limit that is hit midway changes nothing", async () => {
+  const { db, store } = open();
+  await fill(db, 1001);
+  for (const key of ["big 1", "big 2"]) await db.put(key, "x".repeat(200_000));
+  const { id: lease } = await db.grantLease(5000);
+  for (let i = 0; i < 1000; i += 1) await db.put(`leased ${i}`, "", { lease });
+  await db.range();
+  const before = [store.dump(), store.events.length];
+  const first = { put: "first", value: "1" };
+  const refused = (text: string): object => ({
+    code: "LIMIT_EXCEEDED",
+    mayHaveExecuted: false,
+    message: expect.stringContaining(text),
+  });
+  const run = (...steps: object[]): Promise<unknown> =>
+    db.transaction({ success: [first, ...(steps as [])] });
+
+  await expect(run({ deleteRange: { prefix: "k/" } })).rejects.toMatchObject(refused("may change 1000 keys"));
+  await expect(run({ get: "big 1" }, { get: "big 2" })).rejects.toMatchObject(refused('"big 2"'));
+  await expect(run({ range: { prefix: "k/", limit: 1000 } }, { range: {} })).rejects.toMatchObject(
+    refused("1000 listed"),
+  );
+  await expect(run({ put: "one more", value: "", lease })).rejects.toMatchObject(refused("is full"));
+  await expect(run({ put: "a", value: "", lease: 9 })).rejects.toMatchObject({ code: "LEASE_NOT_FOUND" });
+  expect([store.dump(), store.events.length]).toEqual(before);
+
+  expect(await db.deleteRange({ prefix: "k/", limit: 1000 })).toMatchObject({ deleted: 1000, more: true });
+  expect(await db.revokeLease(lease)).toMatchObject({ deleted: 1000 });
+});
+
+test("a client has a limited number of leases, and gets room by revoking one", async () => {
+  const { db } = open();
+  for (let i = 0; i < 1000; i += 1) await db.grantLease(1000);
+  await expect(db.grantLease(1000)).rejects.toMatchObject({ code: "LIMIT_EXCEEDED" });
+  await db.revokeLease(1);
+  expect((await db.grantLease(1000)).id).toBe(1001);
+});
+
+test.each<[string, (db: Connection) => Promise<unknown>]>([
+  ['no option "prefx"', (db) => db.range({ prefx: "a" } as never)],
+  ["must be an object", (db) => db.range("a/" as never)],
+  ["limit must be a whole number from 1 to 1000, not 1001", (db) => db.range({ limit: 1001 })],
+  ["a key is text, not number", (db) => db.getEntry(1 as never)],
+  ['pass the prefix ""', (db) => db.deleteRange({ prefix: undefined })],
+  ['no option "if"', (db) => db.transaction({ if: [] } as never)],
+  ['no option "verison"', (db) => db.transaction({ compare: [{ key: "a", verison: 1 }] } as never)],
+  [
+    "modRevision must be a whole number",
+    (db) => db.compareAndSwap("a", { modRevision: undefined } as never, ""),
+  ],
+  ['no option ">="', (db) => db.compareAndSwap("a", { version: { ">=": 1 } } as never, "")],
+  ["needs one of", (db) => db.compareAndSwap("a", {}, "")],
+  ["not undefined", (db) => db.compareAndSwap("a", "1", undefined as never)],
+  ["129 steps", (db) => db.transaction({ success: Array.from({ length: 129 }, () => ({ get: "a" })) })],
+  ["ttlMillis must be a whole number from 1000", (db) => db.grantLease(10)],
+  ["a lease's id must be", (db) => db.put("a", "", { lease: { id: 1 } as never })],
+  ["not both", (db) => db.watch({ key: "a", prefix: "a" }).next()],
+  ["not empty", (db) => db.lock("")],
+])("a bad argument is refused with the words %s, and nothing is sent", async (text, call) => {
+  const { db, store } = open();
+  const execute = vi.spyOn(store, "execute");
+  await expect(call(db)).rejects.toMatchObject({
+    code: "BAD_ARGUMENT",
+    message: expect.stringContaining(text),
+  });
+  expect(execute).not.toHaveBeenCalled();
+});
+
+test("a cluster below feature level 3 is named as the reason", async () => {
+  const { db, store } = open();
+  vi.spyOn(store, "execute").mockReturnValue({ ok: false, code: OutcomeCode.Malformed });
+  for (const call of [db.range(), db.grantLease(1000), db.watch().next(), db.lock("a")].map((each) =>
+    each.catch((error) => error),
+  )) {
+    expect(await call).toMatchObject({
+      code: "UNSUPPORTED",
+      message: expect.stringContaining("feature level 3"),
+    });
+  }
+});
