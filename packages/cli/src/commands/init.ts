@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
-import { describeProgram } from "@destiny/node/cluster/describe-program";
 import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
@@ -9,6 +8,7 @@ import { Command, Option } from "commander";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
+import { clientsOption, type FoundingOptions, foundingPlan, withOption } from "./founding-options.ts";
 import {
   accessOption,
   type Certificates,
@@ -29,6 +29,7 @@ const EXAMPLES = `
 Examples:
   destiny init --replicas 5 --dir cluster
   destiny init --replicas 5 --dir cluster --program ledger.js     replicates a service of your own
+  destiny init --dir cluster --program ledger.js --with founders.json --clients clients.txt
   destiny init --replicas 5 --dir cluster --host-template 'replica-{i}.example.org' --base-port 7100
 
 The genesis names the service of --program and its version: no replica starts with another. Each replica's folder remembers
@@ -40,7 +41,7 @@ client.json; client.key is a key that the genesis admits.`;
 const MIB = 1_048_576;
 const { eventsKept, eventBytesKept } = DEFAULT_RETENTION;
 
-interface InitOptions {
+interface InitOptions extends FoundingOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
@@ -49,7 +50,6 @@ interface InitOptions {
   readonly replies?: ReplyStyle;
   readonly dir: string;
   readonly name: string;
-  readonly program?: string;
   readonly access?: string;
   readonly hostTemplate?: string;
   readonly basePort?: number;
@@ -71,6 +71,8 @@ export function initCommand(): Command {
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
     .option("--name <name>", "name of the cluster, for people", "destiny")
     .addOption(programOption())
+    .addOption(withOption())
+    .addOption(clientsOption())
     .addOption(accessOption())
     .option("--keep-events <count>", "how many of the newest events are kept", whole(1, 2 ** 40), eventsKept)
     .option(
@@ -110,7 +112,7 @@ async function init(options: InitOptions): Promise<void> {
     parameters,
     directory: dir,
     name,
-    service: program === undefined ? undefined : await describeProgram(program),
+    ...(await foundingPlan(options)),
     program,
     access: options.access === undefined ? undefined : readAccessFile(options.access),
     hostTemplate,

@@ -7,7 +7,6 @@ import { findProtocol } from "@destiny/core/catalogue";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { describeProgram } from "@destiny/node/cluster/describe-program";
 import { urlOf } from "@destiny/node/cluster/fetch-status";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit } from "@destiny/node/cluster/replica-process";
@@ -30,6 +29,13 @@ import { Progress } from "../output/progress.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
+import {
+  checkFoundedAlike,
+  clientsOption,
+  type FoundingOptions,
+  foundingPlan,
+  withOption,
+} from "./founding-options.ts";
 import {
   acceptChangedResultsOption,
   accessOption,
@@ -59,13 +65,12 @@ const REPLICAS = 5;
 const BYZANTINE_REPLICAS = 4;
 const PROTOCOL = "destiny";
 
-interface UpOptions {
+interface UpOptions extends FoundingOptions {
   readonly replicas?: number;
   readonly protocol?: string;
   readonly slow?: number;
   readonly replies?: ReplyStyle;
   readonly dir?: string;
-  readonly program?: string;
   readonly access?: string;
   readonly origin?: readonly string[];
   readonly http?: number;
@@ -86,6 +91,8 @@ export function upCommand(): Command {
     .addOption(repliesOption())
     .option("--dir <folder>", "where the cluster lives; made if it is not there")
     .addOption(programOption())
+    .addOption(withOption())
+    .addOption(clientsOption())
     .addOption(accessOption())
     .addOption(
       portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each next one is 3 higher"),
@@ -136,11 +143,11 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;
   const { replicas = usual } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
-  const service = program === undefined ? KEY_VALUE : await describeProgram(program);
+  const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
   const access = options.access === undefined ? undefined : readAccessFile(options.access);
-  await initCluster({ ...plan, access }, note, signal);
+  await initCluster({ ...plan, ...founded, access }, note, signal);
 }
 
 /** What was chosen when the cluster was made cannot be chosen again. */
@@ -152,6 +159,7 @@ function checkExisting(directory: string, options: UpOptions): void {
     );
   }
   const { genesis } = new LocalCluster(directory);
+  checkFoundedAlike(genesis, options, directory);
   if (options.access !== undefined && !hasAccessRules(directory, genesis, readAccessFile(options.access))) {
     throw new UsageError(
       `the cluster in ${directory} was not made with the rules of ${options.access}, and rules cannot be changed: leave --access out, or take a new --dir`,

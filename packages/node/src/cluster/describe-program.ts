@@ -3,19 +3,24 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
-import { DESCRIBE_SERVICE } from "../process/run-replica.ts";
+import { DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../process/run-replica.ts";
 import { entryPath } from "./replica-process.ts";
 
 /**
  * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
- * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}.
+ * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service cannot begin
+ * with the founding data.
  */
-export async function describeProgram(file: string): Promise<ServiceId> {
+export async function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
   const path = resolve(file);
-  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`], {
-    stdio: ["ignore", "ignore", "pipe", "ipc"],
+  const flags = [`--${DESCRIBE_SERVICE}`, ...(founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`])];
+  const child = fork(entryPath(), ["--program", path, ...flags], {
+    stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
   });
+  // A program that cannot be loaded ends without reading, and says why on its standard error.
+  child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
   let told: ServiceId | null = null;
   child.on("message", (message: ServiceId | null) => {
     told = message;

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Parameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -27,6 +28,7 @@ export interface DealPlan {
   readonly protocol: string;
   readonly parameters: Parameters;
   readonly service: ServiceId | undefined;
+  readonly founding?: Json | undefined;
   readonly addresses: readonly ReplicaAddresses[];
   readonly schemes: { readonly commits: SchemeKeys["kind"]; readonly replies: SchemeKeys["kind"] };
   /**
@@ -103,6 +105,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
     ...(plan.service !== undefined && {
       service: { name: plan.service.name, version: plan.service.version },
     }),
+    ...(plan.founding !== undefined && { founding: plan.founding }),
     replicas: dealt.map(({ entry }) => entry),
     schemes: { commits: commits.keys, replies: replies.keys, ...(fast !== null && { fast: fast.keys }) },
     admission:

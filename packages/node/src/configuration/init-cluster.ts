@@ -5,6 +5,7 @@ import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { hasFeature } from "@destiny/core/kernel/features";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -52,6 +53,8 @@ export interface ClusterPlan {
    * store.
    */
   readonly program?: string | undefined;
+  /** The value that the service's function `initial` gets. The genesis holds this value. */
+  readonly founding?: Json | undefined;
   /** Host of each replica, `{i}` standing for its id; `127.0.0.1` if absent. */
   readonly hostTemplate?: string | undefined;
   /** First port on each host; if absent, free ones are found on this machine, and 7100 is taken on others. */
@@ -132,6 +135,7 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   const dealPlan = {
     ...{ name, protocol, parameters, addresses, schemes: kinds, admitted: admission },
     service: plan.service,
+    founding: plan.founding,
   };
   const usesBls = Object.values(kinds).some((kind) => kind !== "list");
   const cluster = await withBackend(usesBls ? log : () => undefined, async (backend) =>

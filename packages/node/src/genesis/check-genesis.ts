@@ -10,6 +10,7 @@ import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { nearest } from "../files/nearest.ts";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import { checkAccessRules } from "./access-rules.ts";
+import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 
 /**
@@ -31,6 +32,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.commits", genesis.schemes.commits, faults.n, faults.quorum);
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
+  checkFounding(genesis);
   checkAccessRules(genesis);
 }
 

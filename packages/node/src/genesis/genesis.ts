@@ -1,6 +1,6 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
-import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
@@ -69,6 +69,8 @@ export interface Genesis {
    * when the cluster was created.
    */
   readonly service?: ServiceId | undefined;
+  /** The value that the service's function `initial` gets. Absent if none was given. */
+  readonly founding?: Json | undefined;
   /** Replica i is at index i. */
   readonly replicas: readonly GenesisReplica[];
   readonly schemes: {

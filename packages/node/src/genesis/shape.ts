@@ -1,6 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
+import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
@@ -123,6 +124,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   protocol: z.string(),
   parameters,
   service: serviceId.optional(),
+  founding: z.custom<Json>().optional(),
   replicas: z.array(replica).max(REPLICAS_MAX, `can be ${REPLICAS_MAX} at most`),
   schemes: z.strictObject({ commits: scheme, replies: scheme, fast: scheme.optional() }),
   admission: z.discriminatedUnion("type", [

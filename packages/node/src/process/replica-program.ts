@@ -1,14 +1,15 @@
 import { resolve } from "node:path";
+import { json } from "node:stream/consumers";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { Countdown } from "@destiny/system/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
-import { parametersOf } from "../genesis/genesis.ts";
 import { partLog } from "../observability/logger.ts";
-import { guardService } from "../service/guard-service.ts";
+import { guardForGenesis, guardService } from "../service/guard-service.ts";
 import { endProcess } from "./end-process.ts";
-import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, runReplica } from "./run-replica.ts";
+import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, FOUNDING_ON_STDIN, runReplica } from "./run-replica.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
 
@@ -58,7 +59,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
     (configuration, log) => {
       settleService(configuration, replicated, program);
       const logger = partLog(log.logger, "service");
-      const guarded = guardService(replicated, parametersOf(configuration.genesis), (level, event, fields) =>
+      const guarded = guardForGenesis(replicated, configuration.genesis, (level, event, fields) =>
         logger[level](fields, event),
       );
       return serve(configuration, log, guarded, parent);
@@ -69,11 +70,13 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
 
 /**
  * Sends the service's id to the parent process, or null if the service has no id, and exits. The id is used
- * to create a new cluster, so a service that cannot run at the newest feature level throws a
- * `ConfigurationError`.
+ * to create a new cluster, so a service that cannot run at the newest feature level or with the founding data
+ * throws a `ConfigurationError`.
  */
-function describe(service: Service = new KeyValue()): Promise<never> {
-  guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL }, () => undefined);
+async function describe(service: Service = new KeyValue()): Promise<never> {
+  const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
+  const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;
+  guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL, founding }, () => undefined);
   return new Promise(() => {
     const end = (): never => process.exit(0);
     if (process.send === undefined) end();

@@ -43,6 +43,8 @@ export interface Surroundings {
 export const EXIT_WITH_STDIN = "exit-with-stdin";
 /** Flag that makes the program report its service's id to the parent process and exit. */
 export const DESCRIBE_SERVICE = "describe-service";
+/** Flag that says, beside {@link DESCRIBE_SERVICE}, that the standard input has founding data as JSON. */
+export const FOUNDING_ON_STDIN = "founding-on-stdin";
 /** A replay of the log may differ from the recorded results. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 const OPTIONS = {

@@ -59,7 +59,7 @@ test("local dates are in UTC, whatever the machine's time zone", () => {
 
 test.each<[string, () => unknown]>([
   ["Date.now()", () => Date.now()],
-  ["new Date()", () => new Date().getTime()],
+  ["new Date()", () => new Date().valueOf()],
   ["Date()", () => Date()],
   ["Math.random()", () => Math.random()],
 ])("%s in initial refuses the start", (name, use) => {
@@ -70,7 +70,7 @@ test.each<[string, () => unknown]>([
 });
 
 test("Date and Math.random give the agreed values, and the invocation itself runs with the real clock", () => {
-  const agreed = () => [Date.now(), new Date().getTime(), Date(), Math.random(), Math.random()];
+  const agreed = () => [Date.now(), new Date().valueOf(), Date(), Math.random(), Math.random()];
   const defined = defineService({
     name: "any",
     initial: () => ({}),

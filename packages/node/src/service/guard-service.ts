@@ -3,6 +3,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../host/types.ts";
 import { inScope } from "./command-scope.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
@@ -50,6 +51,11 @@ export function guardService(
     apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
     query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
   };
+}
+
+/** The service as the cluster of this genesis runs it: at its feature level, with its founding data, and guarded. Throws as {@link guardService}. */
+export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog): Service {
+  return guardService(service, { ...parametersOf(genesis), founding: genesis.founding }, log);
 }
 
 /** A command may read its entries from the disk, and the replica's store needs the clock and timers for that. */

@@ -1,0 +1,65 @@
+import { encodeJson } from "@destiny/core/service/canonical-json";
+import { sameBytes } from "@destiny/core/wire/reply";
+import { describeProgram } from "@destiny/node/cluster/describe-program";
+import { readClientsFile } from "@destiny/node/configuration/clients-file";
+import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
+import { readFoundingFile } from "@destiny/node/genesis/founding-data";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { Option } from "commander";
+import { UsageError } from "../output/failure.ts";
+
+/** The options of `init` and `up` that say what a new cluster runs, with which data, and for whom. */
+export interface FoundingOptions {
+  readonly program?: string;
+  readonly with?: string;
+  readonly clients?: string;
+}
+
+/** `--with`: the founding data. */
+export function withOption(): Option {
+  return new Option("--with <file>", "JSON file whose value the service's function initial gets");
+}
+
+/** `--clients`: who may submit. */
+export function clientsOption(): Option {
+  return new Option(
+    "--clients <file>",
+    "ids of the clients that may submit beside client.key and the gateways, one on each line or as JSON (default: anyone)",
+  );
+}
+
+/** Reads the files, and has the program's `initial` run with the founding data, so that no cluster is made that cannot start. */
+export async function foundingPlan(
+  options: FoundingOptions,
+): Promise<Pick<ClusterPlan, "service" | "founding" | "admission">> {
+  const { program, with: file, clients } = options;
+  if (file !== undefined && program === undefined) {
+    throw new UsageError("--with passes data to a service of your own: name the service with --program FILE");
+  }
+  const founding = file === undefined ? undefined : readFoundingFile(file);
+  const admission = clients === undefined ? undefined : readClientsFile(clients);
+  const service = program === undefined ? undefined : await describeProgram(program, founding);
+  return { service, founding, admission };
+}
+
+/** Throws if the options ask for other founding data or other clients than an existing cluster has. */
+export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, directory: string): void {
+  const { founding, admission, replicas } = genesis;
+  const refuse = (flag: string, what: string): never => {
+    throw new UsageError(
+      `the cluster in ${directory} was made ${what}: leave ${flag} out, or take a new --dir`,
+    );
+  };
+  if (options.with !== undefined) {
+    const given = encodeJson(readFoundingFile(options.with));
+    if (founding === undefined) refuse("--with", "without founding data");
+    else if (!sameBytes(given, encodeJson(founding))) refuse("--with", "with other founding data");
+  }
+  if (options.clients === undefined) return;
+  const listed = new Set(
+    admission.type === "list" ? admission.clients : refuse("--clients", "for any client"),
+  );
+  const isIncluded = readClientsFile(options.clients).every((id) => listed.delete(id));
+  // The genesis also lists the gateways and client.key.
+  if (!isIncluded || listed.size > replicas.length + 1) refuse("--clients", "for other clients");
+}

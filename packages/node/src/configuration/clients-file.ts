@@ -1,0 +1,67 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
+import { parseJson } from "@destiny/system/files/read-json";
+import { readText } from "@destiny/system/files/read-text";
+
+const HOW = "destiny key show FILE prints the id of a key";
+/** A word that is meant as an id, although digits may be missing or wrong. */
+const ID_LIKE = /[0-9a-z]{40,}/gi;
+const HEADING = /\b(ids?|keys?|clients?|names?)\b/i;
+/** The members under which an object may hold its ids. Its other members, such as a name, are then ignored. */
+const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
+
+/**
+ * Reads the ids of the clients that may submit, and returns them in lower case. The file is JSON (a list, or an object by name), or has
+ * ids on its lines, with optional names and # comments. Throws a {@link ConfigurationError} that names the place of a mistake, and never
+ * quotes the file, which may be a secret key.
+ */
+export function readClientsFile(path: string): string[] {
+  const text = readText(path, "name a file with one client id on each line");
+  const ids = /^\s*[[{]/.test(text) ? idsInJson(parseJson(text, path), path, "") : idsInLines(text, path);
+  if (ids.length === 0) throw new ConfigurationError(`${path} lists no client: ${HOW}`);
+  return [...new Set(ids)];
+}
+
+function idsInLines(text: string, path: string): string[] {
+  const lines = text
+    .split(/\r\n|\r|\n/)
+    .map((line, index) => ({
+      content: line.replace(/(^|\s)(#|\/\/).*/, "").trim(),
+      place: `${path}, line ${index + 1},`,
+    }))
+    .filter(({ content }) => /[^\s,;]/.test(content));
+  return lines.flatMap(({ content, place }, index) => {
+    const words = content.match(ID_LIKE);
+    if (words !== null) return words.map((word) => checkId(word, place));
+    if (index === 0 && HEADING.test(content)) return [];
+    throw notAnId(place);
+  });
+}
+
+function idsInJson(value: unknown, path: string, member: string): string[] {
+  const place = `${path}, at ${JSON.stringify(member)},`;
+  if (typeof value === "string") return [checkId(value.trim(), place)];
+  if (typeof value !== "object" || value === null) throw notAnId(place);
+  if (Array.isArray(value))
+    return value.flatMap((item, index) => idsInJson(item, path, `${member}[${index}]`));
+  if (Object.keys(value).some((name) => /seed$/i.test(name))) {
+    throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${HOW}`);
+  }
+  const all = Object.entries(value);
+  const named = all.filter(([name, each]) => ID_MEMBER.test(name) && typeof each !== "number");
+  return (named.length > 0 ? named : all).flatMap(([name, each]) =>
+    idsInJson(each, path, `${member}${member === "" ? "" : "."}${name.slice(0, 40)}`),
+  );
+}
+
+function checkId(word: string, place: string): string {
+  const id = word.toLowerCase().replace(/^0x/, "");
+  if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(Buffer.from(id, "hex"))) return id;
+  throw notAnId(place);
+}
+
+function notAnId(place: string): ConfigurationError {
+  return new ConfigurationError(
+    `${place} has no client id, which is a public key in 64 hexadecimal digits: ${HOW}`,
+  );
+}

@@ -1,0 +1,42 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { hasFeature } from "@destiny/core/kernel/features";
+import { encodeJson, type Json, PlainDataError } from "@destiny/core/service/canonical-json";
+import { readJson } from "@destiny/system/files/read-json";
+import { type Genesis, parametersOf } from "./genesis.ts";
+
+/** The size of the founding data as JSON without spaces: 1 MiB. */
+const FOUNDING_BYTES_MAX = 1_048_576;
+
+/** Reads the file of `--with`. Throws a {@link ConfigurationError} unless a genesis can hold the file's value. */
+export function readFoundingFile(path: string): Json {
+  const value = readJson(path, "name a JSON file with the data for the service's function initial");
+  checkValue(value, path);
+  // The genesis is written by JSON.stringify, which turns -0 into 0, and the cluster's identity must be that of the written file.
+  return JSON.parse(JSON.stringify(value)) as Json;
+}
+
+/** Throws a {@link ConfigurationError} if the genesis has founding data that its cluster cannot use. */
+export function checkFounding(genesis: Genesis): void {
+  if (genesis.founding === undefined) return;
+  if (!hasFeature(parametersOf(genesis), "applications")) {
+    throw new ConfigurationError(
+      '"founding" needs feature level 3, and this cluster has a lower level: drop it',
+    );
+  }
+  checkValue(genesis.founding, '"founding"');
+}
+
+function checkValue(value: unknown, name: string): void {
+  let bytes: number;
+  try {
+    // The list stands for the genesis, which adds one level of nesting.
+    bytes = encodeJson([value]).length - "[]".length;
+  } catch (error) {
+    if (!(error instanceof PlainDataError)) throw error;
+    throw new ConfigurationError(`${name} cannot be founding data: ${error.message}`);
+  }
+  if (bytes <= FOUNDING_BYTES_MAX) return;
+  throw new ConfigurationError(
+    `${name} has ${bytes} bytes of JSON, and founding data may have ${FOUNDING_BYTES_MAX}: add the rest by commands`,
+  );
+}
