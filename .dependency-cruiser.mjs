@@ -14,7 +14,7 @@ const packageMayImport = {
   node: ["core", "system", "crypto", "client"],
   page: ["core", "node"],
   experiments: ["core", "system", "crypto", "client", "simulator", "check", "node"],
-  cli: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments"],
+  cli: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments", "destiny"],
   destiny: ["core", "system", "crypto", "client", "node"],
   testkit: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments"],
 };

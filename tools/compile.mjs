@@ -80,7 +80,7 @@ const { output } = await build({
   input: Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
   platform: "node",
   resolve: { conditionNames: ["source", "import"] },
-  external: (id) => !/^(\.|@destiny\/|zod$)/.test(id) && !isAbsolute(id),
+  external: (id) => !/^(\.|@destiny\/|destiny$|zod$)/.test(id) && !isAbsolute(id),
   plugins: [ownUrl],
   transform: { target: "node20.19" },
   preserveEntrySignatures: "allow-extension",

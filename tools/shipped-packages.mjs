@@ -27,7 +27,8 @@ export function dependencyFlaws(root) {
     const needed = Object.assign({}, ...SHIPPED.map((name) => read(`packages/${name}`)[field]));
     const listed = own[field] ?? {};
     for (const name of new Set([...Object.keys(needed), ...Object.keys(listed)])) {
-      if (name.startsWith("@destiny/") || BUILD_ONLY.has(name) || needed[name] === listed[name]) continue;
+      if (/^(@destiny\/|destiny$)/.test(name) || BUILD_ONLY.has(name) || needed[name] === listed[name])
+        continue;
       flaws.push(`${field}: ${name} must be ${needed[name] ?? "left out"}, as in the workspaces`);
     }
   }

@@ -71,10 +71,11 @@ export class Connection extends Store {
 
   /**
    * The events that the service's commands have emitted, and then each new one: in order, verified, with no gap and none twice. The stream
-   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes.
+   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes. Pass null to read the
+   * events of whichever service the cluster runs.
    */
   events<Events = Readonly<Record<string, unknown>>>(
-    service: { readonly name: string; readonly eventTypes?: Events },
+    service: { readonly name: string; readonly eventTypes?: Events } | null,
     options?: EventOptions,
   ): AsyncIterableIterator<EmittedEvent<Events>> {
     return serviceEvents(this.#transport, service, options) as AsyncIterableIterator<EmittedEvent<Events>>;

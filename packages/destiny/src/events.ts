@@ -30,10 +30,10 @@ const EVENT_OPTIONS: Record<keyof EventOptions, true> = { after: true, signal: t
 /** Streams share the events of a page, so each event is decoded once. */
 const decoded = new WeakMap<NumberedEvent, { readonly data: Json; readonly cursor: string }>();
 
-/** The events of the service with this name. Throws a {@link DestinyError} for invalid arguments. */
+/** The events of the service with this name, or with null of whichever service runs. Throws a {@link DestinyError} for invalid arguments. */
 export function serviceEvents(
   transport: Transport,
-  service: { readonly name: string },
+  service: { readonly name: string } | null,
   options: EventOptions = {},
 ): AsyncIterableIterator<EmittedEvent> {
   const { after, signal } = checkArguments(service, options);
@@ -44,7 +44,7 @@ export function serviceEvents(
   };
   try {
     const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
-    return log.stream({ after: number, signal, service: service.name, present, explain });
+    return log.stream({ after: number, signal, service: service?.name, present, explain });
   } catch (error) {
     throw toDestinyError(error);
   }
@@ -73,7 +73,7 @@ const explain: EventStreamOptions<unknown>["explain"] = (error) => {
 
 function checkArguments(service: unknown, options: EventOptions): EventOptions {
   const name: unknown = (service as { readonly name?: unknown } | null | undefined)?.name;
-  if (typeof name !== "string")
+  if (service !== null && typeof name !== "string")
     throw new DestinyError(
       "BAD_ARGUMENT",
       "the first argument of events is the service that defineService made",

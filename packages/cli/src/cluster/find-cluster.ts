@@ -4,13 +4,14 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
+import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
 import { type Command, Option } from "commander";
 import { decimal, whole } from "../commands/options.ts";
-import { UsageError } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 
 /** Options of every command that is a client of a running cluster. */
@@ -68,7 +69,8 @@ export async function useStore<T>(
     return await work(new KeyValueClient(client));
   } catch (error) {
     if (error instanceof MalformedOperation) throw new UsageError(error.message);
-    throw error;
+    const refusal = error instanceof Error ? readRefusal(error.message) : null;
+    throw refusal === null ? error : new Failure(refusal.reason);
   } finally {
     await client.close();
   }
@@ -89,13 +91,15 @@ function connectTo(cluster: ClusterDescription, options: ClientOptions): Promise
   return connect(seed === undefined ? common : { ...common, seed });
 }
 
-function descriptionPath({ dir, connect: file }: Pick<ClientOptions, "dir" | "connect">): string {
+/** The path of the `client.json` that the options name. */
+export function descriptionPath({ dir, connect: file }: Pick<ClientOptions, "dir" | "connect">): string {
   if (file !== undefined) return file;
   if (dir !== undefined) return join(dir, CLUSTER_FILES.client);
   throw new UsageError("which cluster? Give --dir FOLDER, or --connect client.json");
 }
 
-function seedOf(options: ClientOptions): Uint8Array | undefined {
+/** The client's key; undefined if the options name none and no `client.key` lies beside the description. */
+export function seedOf(options: ClientOptions): Uint8Array | undefined {
   if (options.key !== undefined) return readClientKey(options.key);
   const beside = join(dirname(descriptionPath(options)), CLUSTER_FILES.clientKey);
   return isThere(beside) ? readClientKey(beside) : undefined;

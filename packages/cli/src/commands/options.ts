@@ -110,6 +110,13 @@ export function originOption(): Option {
   });
 }
 
+/** `--count` of a command that would otherwise print until Ctrl-C. */
+export function countOption(what: string): Option {
+  return new Option("--count <number>", `end after so many ${what}`).argParser(
+    whole(1, Number.MAX_SAFE_INTEGER),
+  );
+}
+
 /** Results as one JSON value. */
 export function jsonOption(): Option {
   return new Option("--json", "print exactly one JSON value");

@@ -76,7 +76,7 @@ function unreadable(path: string, error: unknown): ConfigurationError {
 }
 
 /** The text in these bytes. Throws as {@link readText}. */
-function decodeText(bytes: Uint8Array, name: string): string {
+export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
   if (encoding !== "utf-8") return decodeWide(bytes, encoding, name);
   if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
