@@ -18,6 +18,8 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   get: async () => (await import("./commands/get.ts")).getCommand(),
   del: async () => (await import("./commands/del.ts")).delCommand(),
   status: async () => (await import("./commands/status.ts")).statusCommand(),
+  follow: async () => (await import("./commands/follow.ts")).followCommand(),
+  audit: async () => (await import("./commands/audit.ts")).auditCommand(),
   bench: async () => (await import("./commands/bench.ts")).benchCommand(),
   load: async () => (await import("./commands/load.ts")).loadCommand(),
   check: async () => (await import("./commands/check.ts")).checkCommand(),

@@ -43,6 +43,10 @@ export interface ReadOptions {
    * replica may choose any question. A `DecodeError` counts as false.
    */
   readonly accepts: (question: Uint8Array) => boolean;
+  /** The replica that is asked first; by default the one that has answered last. */
+  readonly first?: ReplicaId | undefined;
+  /** Is told each `ReadRefusal` of a replica. Nothing proves a refusal, and the read goes on. */
+  readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
 }
 
 /** Reads what f + 1 replicas certify, from any one replica and without a slot. The reader changes the replica by itself. */
@@ -77,7 +81,11 @@ export class CertifiedReader {
    * Resolves with a verified answer as soon as a replica has one, however long that takes. Rejects with `ReadRefusedError` if f + 1
    * replicas refuse the request, with `ClosedError`, or with the signal's reason.
    */
-  read(topic: number, request: Uint8Array, { signal, accepts }: ReadOptions): Promise<CertifiedRead> {
+  read(
+    topic: number,
+    request: Uint8Array,
+    { signal, accepts, first, onRefusal }: ReadOptions,
+  ): Promise<CertifiedRead> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       this.#check(request);
@@ -93,7 +101,8 @@ export class CertifiedReader {
       const abort = (): void => fail(signal?.reason);
       const running = new RunningRead({
         faults: this.cluster.faults,
-        first: this.#choose(),
+        first: first ?? this.#choose(),
+        onRefusal,
         poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
         holds: async (read) =>
           unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),

@@ -16,6 +16,7 @@ export interface RunningReadOptions {
   readonly poll: (replica: ReplicaId, done: (outcome: ReadReply["outcome"]) => void) => () => void;
   /** Whether the answer is certified and is the one that the caller needs. */
   readonly holds: (read: CertifiedRead) => Promise<boolean>;
+  readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
   readonly resolve: (read: CertifiedRead, replica: ReplicaId) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -85,6 +86,7 @@ export class RunningRead {
     const asked = this.#asked.get(replica);
     try {
       this.#countRefusal(replica, outcome);
+      if (typeof outcome === "number") this.#options.onRefusal?.(replica, outcome);
       const isValid = typeof outcome !== "number" && (await holds(outcome));
       if (this.#isStopped) return;
       if (isValid) return resolve(outcome, replica);

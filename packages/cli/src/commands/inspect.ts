@@ -35,6 +35,11 @@ async function inspect(folder: string, { json }: { readonly json?: true }): Prom
         "Never put a backup in its place: an older memory may contradict what the replica has signed",
     );
   }
+  if (found.auditLog.damage.length > 0) {
+    throw new Failure(
+      "the audit log is damaged. The replica can run, and followers get the damaged slots from other replicas: delete the damaged files",
+    );
+  }
 }
 
 function dataFolderOf(folder: string): string {
@@ -44,7 +49,9 @@ function dataFolderOf(folder: string): string {
   return isThere(settings) ? resolve(directory, readSettings(settings).data) : directory;
 }
 
-function describe({ cluster, replica, records, checkpoint, damage }: Inspection): string {
+function describe({ cluster, replica, records, checkpoint, auditLog, ...store }: Inspection): string {
+  const damage = [...store.damage, ...auditLog.damage];
+  const runs = auditLog.runs.map(({ first, last }) => `${first} to ${last}`).join(", ");
   const rows = records.map(({ instance, kind, records: count, bytes, firstSeq, lastSeq }) => {
     return [instance, nameOfKind(kind), count, bytes, firstSeq, lastSeq];
   });
@@ -59,6 +66,7 @@ function describe({ cluster, replica, records, checkpoint, damage }: Inspection)
     formatTable(["instance", "kind", "records", "bytes", "first seq", "last vote"], rows),
     "",
     saved,
+    `audit log: ${auditLog.bytes} bytes${runs === "" ? "" : `, slots ${runs}`}`,
     damage.length === 0 ? "no damage" : `DAMAGE:\n${damage.map((each) => `  ${each}`).join("\n")}`,
   ].join("\n");
 }

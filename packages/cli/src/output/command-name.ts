@@ -5,7 +5,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 export const COMMAND_GROUPS = {
   "Run a cluster:": ["up", "demo", "init", "key", "start", "roll-back", "compact", "build-native"],
   "Use its key-value store:": ["put", "get", "del"],
-  "Look at it:": ["status", "inspect"],
+  "Look at it:": ["status", "inspect", "follow", "audit"],
   "Measure and test:": ["bench", "load", "check", "sim"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],
 } as const;

@@ -21,6 +21,7 @@ import { Anchors } from "./anchors.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import type { ClientTable } from "./client-table.ts";
 import { FlatForm } from "./flat-form.ts";
+import type { HistoryObserver } from "./history-observer.ts";
 import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
 import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./state-form.ts";
 import { StateForms } from "./state-forms.ts";
@@ -63,6 +64,7 @@ export interface CheckpointerOptions {
   readonly members: PagedState;
   readonly service: PagedState;
   readonly direct?: readonly DirectPart[] | undefined;
+  readonly history?: HistoryObserver | undefined;
   readonly orderer: () => Orderer;
   readonly push: (effect: Effect) => void;
   /** Slots up to this one are covered by a stable checkpoint, and executed here. */
@@ -195,6 +197,7 @@ export class Checkpointer {
   /** A slot is executed to its end, and a checkpoint is due after it. */
   take(seq: SequenceNumber, part: Uint8Array): void {
     this.#proceed(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
+    this.#options.history?.onCheckpoint(seq, part);
     const form = this.#forms.at(seq);
     if (form instanceof TreeForm) form.forget(this.#takeLost());
     this.#pending = { seq, part, taking: form.take(part) };
@@ -323,6 +326,7 @@ export class Checkpointer {
     const taken = taking.advance(bytes);
     if (taken === null) return this.#arm();
     this.#pending = null;
+    this.#options.history?.onRoot(seq, taken.root);
     this.#save(seq, taken);
     this.#checkpoints.onTaken(seq, taken.root);
     this.#anchors.onTaken(seq, { part, ...taken.opening }, this.#checkpoints.proof);
@@ -375,6 +379,7 @@ export class Checkpointer {
     this.#pending = null;
     const taken = this.#replace(anchor, collected);
     invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
+    this.#options.history?.onInstalled(seq);
     this.#save(seq, taken, true);
     this.#trigger.onInstalled();
     this.#options.installed(seq);

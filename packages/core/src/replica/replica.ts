@@ -38,6 +38,7 @@ import { createProofs } from "./create-proofs.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { createExecutionState, type ExecutionStateOptions } from "./execution-state.ts";
 import type { Executor } from "./executor.ts";
+import type { HistoryObserver } from "./history-observer.ts";
 import { LogRequests } from "./log-requests.ts";
 import type { Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
@@ -67,6 +68,7 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, "isPartition
   readonly memory?: MemoryOrigin | undefined;
   /** Sources of certified reads beside the event log. */
   readonly readSources?: readonly ReadSource[] | undefined;
+  readonly history?: HistoryObserver | undefined;
 }
 
 /** A replica's state, for operators and metrics. */
@@ -146,7 +148,7 @@ export class Replica {
     this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
     this.#proofs = createProofs({ ...options, ...common, orderer: this.#orderer }, () => this.#handler);
     this.#checkpointer = new Checkpointer({
-      ...{ parameters, unheard: silence.unheard },
+      ...{ parameters, unheard: silence.unheard, history: given.history },
       ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...state },
       orderer: () => this.#orderer,
@@ -174,13 +176,9 @@ export class Replica {
       messages: options.ordering.messages,
       ...common,
     });
-    this.reads = new CertifiedReads({ ...options, ...common }, given.readSources ?? []);
-    this.#handlers = {
-      proofs: this.#proofs,
-      status: this.#status,
-      handler: this.#handler,
-      reads: this.reads,
-    };
+    const reads = new CertifiedReads({ ...options, ...common }, given.readSources ?? []);
+    this.reads = reads;
+    this.#handlers = { proofs: this.#proofs, status: this.#status, handler: this.#handler, reads };
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -255,6 +253,7 @@ export class Replica {
   start(): void {
     this.#memory?.start();
     this.#members.start();
+    this.#options.history?.onStart(this.assigns);
     const saved = this.#checkpointer.start();
     this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
     this.#orderer.start({ ...saved, records: this.#recovered.splice(0) });
@@ -309,6 +308,7 @@ export class Replica {
     return {
       execute: (delivery) => this.#execute(delivery),
       assign: (request) => {
+        this.#options.history?.onAssigned(this.#orderer.executed + 1, request);
         if (this.#executor.assign(request)) this.#handler.onAssigned(request.client);
       },
       wants: (request) => this.#executor.wants(request),
@@ -327,6 +327,7 @@ export class Replica {
   #execute(delivery: Delivery): void {
     const { self, hash } = this.#options;
     const execution = this.#executor.execute(delivery);
+    this.#options.history?.onExecuted(delivery, execution?.root ?? null);
     if (execution !== null) {
       const waiting = this.#handler.onExecuted(execution.answered);
       if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
@@ -369,6 +370,7 @@ export class Replica {
   #pump(): void {
     this.#checkpointer.settle();
     this.#orderer.propose(this.#batches);
+    this.#options.history?.onFinished(this.#orderer.executed);
     this.reads.proceed();
     if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;
     this.#helpTimerSet = true;

@@ -17,6 +17,8 @@ export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" |
 export interface ReplicaLimits {
   /** Disk space for decided slots that a checkpoint covers, kept for replicas that are behind. */
   readonly historyBytesMax: number;
+  /** Disk space for the audit log, from which `destiny follow` gets the history. The oldest slots are deleted first. 0 keeps none. */
+  readonly auditBytesMax: number;
   /** Maximum bytes queued for one peer. Further messages are dropped. */
   readonly meshBacklogBytesMax: number;
   /** Connections of clients, in all. */
@@ -72,6 +74,7 @@ const MEBIBYTE = 1_048_576;
 /** Limits of a replica whose settings do not give any. */
 export const DEFAULT_REPLICA_LIMITS: ReplicaLimits = {
   historyBytesMax: 512 * MEBIBYTE,
+  auditBytesMax: 1_024 * MEBIBYTE,
   meshBacklogBytesMax: 64 * MEBIBYTE,
   clientConnectionsMax: 16_384,
   clientBacklogBytesMax: 16 * MEBIBYTE,
@@ -90,6 +93,7 @@ function limit(name: keyof ReplicaLimits, min: number, max: number): z.ZodType<n
 
 const limits = z.strictObject({
   historyBytesMax: limit("historyBytesMax", 0, 2 ** 50),
+  auditBytesMax: limit("auditBytesMax", 0, 2 ** 50),
   meshBacklogBytesMax: limit("meshBacklogBytesMax", 8 * MEBIBYTE, 2_047 * MEBIBYTE),
   clientConnectionsMax: limit("clientConnectionsMax", 1, 65_536),
   clientBacklogBytesMax: limit("clientBacklogBytesMax", 5 * MEBIBYTE, 1_024 * MEBIBYTE),

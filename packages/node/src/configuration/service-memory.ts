@@ -60,11 +60,11 @@ export function settleService(
   const before = readServiceMemory(directory);
   const running = service.id ?? null;
   const expected = genesis.service ?? before?.service;
-  if (expected !== undefined && !isSame(expected, running))
+  if (expected !== undefined && !isSameService(expected, running))
     throw wrongService(directory, { expected, running });
   // Data from the first release has no service record, so the service that created the data is unknown.
   if (expected === undefined && existsSync(dataPath(dataDirectory))) return;
-  if (before !== undefined && isSame(before.service, running) && before.program === program) return;
+  if (before !== undefined && isSameService(before.service, running) && before.program === program) return;
   try {
     writeServiceMemory(directory, { service: running, program });
   } catch {
@@ -72,7 +72,8 @@ export function settleService(
   }
 }
 
-function isSame(one: ServiceId | null, other: ServiceId | null): boolean {
+/** Whether name and version are equal. Null stands for a service without an id. */
+export function isSameService(one: ServiceId | null, other: ServiceId | null): boolean {
   return one?.name === other?.name && one?.version === other?.version;
 }
 
@@ -81,12 +82,13 @@ function wrongService(
   { expected, running }: { readonly expected: ServiceId | null; readonly running: ServiceId | null },
 ): ConfigurationError {
   return new ConfigurationError(
-    `the cluster of ${directory} runs ${describe(expected)}, and this program has ${describe(running)}: ` +
-      `start the replica with --program FILE, the module that has ${describe(expected)}`,
+    `the cluster of ${directory} runs ${describeService(expected)}, and this program has ${describeService(running)}: ` +
+      `start the replica with --program FILE, the module that has ${describeService(expected)}`,
   );
 }
 
-function describe(service: ServiceId | null): string {
+/** Names a service in a message. */
+export function describeService(service: ServiceId | null): string {
   return service === null
     ? "a service without an id"
     : `the service "${service.name}", version ${service.version}`;

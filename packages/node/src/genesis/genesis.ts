@@ -95,12 +95,17 @@ export interface Genesis {
  */
 export function clusterOf(genesis: Genesis): Digest {
   if (genesis.identity !== undefined) return toDigest(Buffer.from(genesis.identity, "hex"));
+  return digestOf(identityOf(genesis));
+}
+
+/** The canonical encoding of a genesis, whose digest is the cluster's identity. */
+export function identityOf(genesis: Genesis): Uint8Array {
   const replicas = genesis.replicas.map(({ status: _, ...replica }) => {
     if (genesis.format === 1) return replica;
     const { mesh: _m, client: _c, http: _h, ...who } = replica;
     return who;
   });
-  return digestOf(encodeJson({ ...genesis, parameters: bornWith(genesis.parameters), replicas }));
+  return encodeJson({ ...genesis, parameters: bornWith(genesis.parameters), replicas });
 }
 
 /** Omits a non-zero `treeFrom`, so that switching to the state tree later keeps the cluster's identity. */

@@ -1,4 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { z } from "zod";
 import { checkShape, readJsonFile } from "../files/json-file.ts";
 import { checkGenesis } from "./check-genesis.ts";
 import type { Genesis } from "./genesis.ts";
@@ -23,4 +26,20 @@ export function parseGenesis(value: unknown): Genesis {
   const genesis = checkShape("the genesis", value, genesisShape, REMEDY);
   checkGenesis(genesis);
   return genesis;
+}
+
+/** Reads what `identityOf` has encoded. That has no addresses, so the replicas get addresses that lead nowhere. */
+export function parseIdentity(bytes: Uint8Array): Genesis {
+  const shape = z.looseObject({ replicas: z.array(z.looseObject({})) });
+  const identity = checkShape(
+    "the genesis",
+    unlessMalformed(() => decodeJson(bytes)),
+    shape,
+    REMEDY,
+  );
+  const replicas = identity.replicas.map((replica, id) => {
+    const host = `replica-${id}.invalid`;
+    return { ...replica, mesh: { host, port: 1 }, client: { host, port: 2 }, http: null };
+  });
+  return parseGenesis({ ...identity, replicas });
 }

@@ -73,7 +73,8 @@ export class ReplayCheck {
   }
 }
 
-function checksumsOf(executed: readonly ExecutedRequest[]): number[] {
+/** The CRC-32 of each result, in the order of execution. */
+export function checksumsOf(executed: readonly ExecutedRequest[]): number[] {
   const checksums: number[] = [];
   let previous: Uint8Array | undefined;
   let checksum = 0;
@@ -109,19 +110,21 @@ function differ(recorded: number | null, now: number | null): boolean {
   return recorded !== null && now !== null && recorded !== now;
 }
 
-function describeAll(operations: readonly Uint8Array[]): string {
+/** Names the first few operations. */
+export function describeAll(operations: readonly Uint8Array[]): string {
   if (operations.length === 0) return "this slot";
   const named = operations.slice(0, NAMED_MAX).map(describeOperation).join(", ");
   return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
 }
 
 /** Calls of a defined service are JSON, and are shown as text. */
-function describeOperation(operation: Uint8Array): string {
+export function describeOperation(operation: Uint8Array): string {
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
   return `the ${kind} ${shown(Buffer.from(operation.subarray(1, 4 * SHOWN_MAX)).toString("utf8"))}`;
 }
 
-function describeResult(result: Uint8Array): string {
+/** Says in a few words what has become of an operation whose result has changed. */
+export function describeResult(result: Uint8Array): string {
   const outcome = decodeOutcome(result);
   if (outcome.ok) return "now has another result";
   return outcome.text === undefined ? "now fails" : `now fails with "${shown(outcome.text)}"`;

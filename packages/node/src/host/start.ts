@@ -1,19 +1,15 @@
 import { STATE_KINDS } from "@destiny/core/frames";
 import { hasFeature } from "@destiny/core/kernel/features";
-import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
-import type { ClientPolicy } from "@destiny/core/replica/executor";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
-import { fromDigest, toDigest } from "@destiny/core/wire/reader";
-import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { fromDigest } from "@destiny/core/wire/reader";
 import { openBls } from "@destiny/crypto/bls/open";
-import { replaceKeys } from "@destiny/crypto/certificates/keys";
-import type { CertificateScheme, ShareSigner } from "@destiny/crypto/certificates/scheme";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import type { SignerBirth } from "@destiny/crypto/trusted/signer-directory";
@@ -26,21 +22,21 @@ import {
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
 import { applyAccessRules } from "../genesis/access-rules.ts";
-import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
+import { protocolOf } from "../genesis/check-genesis.ts";
 import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
-import { canReadmit, checkSubsystem, openSchemes } from "../genesis/open-schemes.ts";
+import { canReadmit, checkSubsystem } from "../genesis/open-schemes.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import { Store } from "../store/store.ts";
-import { KeyTables } from "./key-tables.ts";
+import { clientPolicyOf, executionOptionsOf, openVerifier, type Verifying } from "./from-genesis.ts";
 import { confirmSigner, originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
+import { hasHistory, withHistory } from "./open-history.ts";
 import { openReplayCheck } from "./open-replay-check.ts";
 import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { RunningNode } from "./running-node.ts";
-import { admissionVerifier, introduce, membersOf } from "./subsystems.ts";
+import { introduce, membersOf } from "./subsystems.ts";
 import type { HostLog, RunningReplica } from "./types.ts";
-import { Verifier } from "./verifier.ts";
 
 /** What a replica runs with, beside its configuration. */
 export interface HostOptions {
@@ -85,27 +81,16 @@ async function assemble(
   const failed = (error: Error): void => node.fail(error);
   const { verifier, ...cryptography } = await openCryptography(node, configuration, log);
   const past = pastOfSigner(configuration);
-  let signer: SpawnedSigner | undefined;
-  const store = await Store.open({
-    dir: configuration.dataDirectory,
-    cluster: preamble.cluster,
-    replica: id,
-    historyBytesMax: configuration.limits.historyBytesMax,
-    keptKinds: STATE_KINDS,
-    keeper: async () => {
-      signer = await startSigner(node, configuration, log);
-      return signer;
-    },
-    failed,
-    synced: (records, seconds) => recorder.groupSynced(records, seconds),
-  });
-  node.onStop(() => store.close());
-  const subsystem = present(signer, "the signer that keeps the store's records");
+  const { store, subsystem } = await openStore(node, configuration, { log, recorder });
   checkSubsystem(genesis, id, subsystem.description);
   const memory = originOf(configuration, store, { past, bootEpoch: subsystem.description.bootEpoch });
   const identities = await readmissionOf(genesis, subsystem);
 
-  const checked = openReplayCheck(node, configuration, { store, service, log });
+  const checked = withHistory(
+    openReplayCheck(node, configuration, { store, service, log }),
+    genesis,
+    store.audit,
+  );
   const links: { mesh: Mesh | null } = { mesh: null };
   const replies: { server: ClientServer | null } = { server: null };
   const driver = new ReplicaDriver({
@@ -140,6 +125,32 @@ async function assemble(
   log("info", "serving", { replica: id, client: `${self.client.host}:${replies.server.port}` });
 }
 
+/** Opens the store, which starts the signer once the data folder is locked. */
+async function openStore(
+  node: RunningNode,
+  configuration: ReplicaConfiguration,
+  { log, recorder }: HostOptions,
+): Promise<{ readonly store: Store; readonly subsystem: SpawnedSigner }> {
+  const { genesis, preamble, id, limits } = configuration;
+  let signer: SpawnedSigner | undefined;
+  const store = await Store.open({
+    dir: configuration.dataDirectory,
+    cluster: preamble.cluster,
+    replica: id,
+    historyBytesMax: limits.historyBytesMax,
+    auditBytesMax: hasHistory(genesis) ? limits.auditBytesMax : undefined,
+    keptKinds: STATE_KINDS,
+    keeper: async () => {
+      signer = await startSigner(node, configuration, log);
+      return signer;
+    },
+    failed: (error) => node.fail(error),
+    synced: (records, seconds) => recorder.groupSynced(records, seconds),
+  });
+  node.onStop(() => store.close());
+  return { store, subsystem: present(signer, "the signer that keeps the store's records") };
+}
+
 /** The identities that readmission needs; undefined if the cluster has no readmission. */
 async function readmissionOf(genesis: Genesis, signer: SpawnedSigner): Promise<ReplicaOptions["identities"]> {
   return canReadmit(genesis) ? { genesis: membersOf(genesis), own: await introduce(signer) } : undefined;
@@ -171,30 +182,21 @@ function createReplica(
 ): Replica {
   const { genesis, id } = configuration;
   const protocol = protocolOf(genesis.protocol);
-  const parameters = parametersOf(genesis);
   return new Replica({
     self: id,
-    faults: faultsOfGenesis(genesis),
     ordering: protocol.ordering,
     replies: protocol.replies,
-    parameters,
-    clientPolicy: clientPolicyOf(genesis),
-    explainsFailures: hasFeature(parameters, "failureTexts"),
-    hash: digestOf,
+    ...executionOptionsOf(genesis),
     ...around,
   });
 }
 
-interface Cryptography {
-  readonly keys: KeyTables;
+interface Cryptography extends Verifying {
   readonly hostKey: Ed25519Key;
-  readonly pi: CertificateScheme;
-  readonly sigma: CertificateScheme | undefined;
   /** Makes this replica's shares of scheme pi. */
   readonly shareSigner: ShareSigner;
   /** Makes this replica's shares of scheme sigma. */
   readonly fastSigner: ShareSigner | undefined;
-  readonly verifier: Verifier;
 }
 
 async function openCryptography(
@@ -202,24 +204,15 @@ async function openCryptography(
   configuration: ReplicaConfiguration,
   log: HostLog,
 ): Promise<Cryptography> {
-  const { genesis, preamble } = configuration;
   const backend = openBls((line) => log("warn", "bls", { line }));
   node.onStop(() => backend.close());
-  const queue = new CheckQueue(backend);
-  const schemes = await openSchemes(genesis, backend, queue);
-  const { commits: tau, replies: pi, fast: sigma } = schemes;
   const signatures = new SignatureVerifier(openEd25519());
   node.onStop(() => signatures.close());
-  const keys = new KeyTables({
-    ...{ tau, identities: identitiesOf(genesis) },
-    replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
-  });
-  const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;
-  const verifier = new Verifier({ preamble, keys, pi, sigma, signatures, admission });
+  const verifying = await openVerifier(configuration.genesis, backend, signatures);
   const hostKey = openEd25519().keyFromSeed(Buffer.from(configuration.secrets.hostSeed, "hex"));
   const shareSigner = openReplyShares(configuration, backend);
   const fastSigner = openFastShares(configuration, backend);
-  return { keys, hostKey, pi, sigma, shareSigner, fastSigner, verifier };
+  return { ...verifying, hostKey, shareSigner, fastSigner };
 }
 
 async function openMesh(
@@ -289,17 +282,4 @@ async function openClientServer(
   });
   node.onStop(() => server.close());
   return server;
-}
-
-function identitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Array }[] {
-  return genesis.replicas.map(({ signer: { bootEpoch, identityKey } }) => {
-    return { bootEpoch, publicKey: Uint8Array.from(Buffer.from(identityKey, "hex")) };
-  });
-}
-
-function clientPolicyOf(genesis: Genesis): ClientPolicy {
-  const { admission, parameters } = genesis;
-  if (admission.type === "anyone") return { type: "anyone", clientsMax: parameters.clientsMax };
-  const clients = new Set<Digest>(admission.clients.map((key) => toDigest(Buffer.from(key, "hex"))));
-  return { type: "list", clients };
 }

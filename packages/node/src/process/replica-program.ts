@@ -31,6 +31,7 @@ export interface ReplicaProgramOptions {
  * replica is told to stop or fails, the process exits with an `ExitCode`. Never returns.
  */
 export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<never> {
+  intercept?.(options.service ?? new KeyValue());
   running ??= run(options);
   return running;
 }
@@ -39,6 +40,15 @@ export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<nev
  * The result of the first call. A process runs only one replica, even if `replicaProgram` is called again.
  */
 let running: Promise<never> | undefined;
+let intercept: ((service: Service) => void) | undefined;
+
+/** Makes `replicaProgram` run no replica in this process. Resolves with the service if a program then calls it. */
+export function interceptReplicaProgram(): Promise<Service> {
+  running = new Promise(() => undefined);
+  return new Promise((resolve) => {
+    intercept = resolve;
+  });
+}
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
   if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return describe(service);

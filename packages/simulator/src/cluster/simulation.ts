@@ -6,6 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { ClientPolicy } from "@destiny/core/replica/executor";
+import type { HistoryObserver } from "@destiny/core/replica/history-observer";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
@@ -28,6 +29,8 @@ export interface SimulationOptions<S extends Service> {
   readonly readmission?: boolean;
   /** What a replica is told of its memory when it starts; absent if disks are never exchanged. */
   readonly memory?: (self: ReplicaId) => MemoryOrigin;
+  /** Makes the observer of what a replica executes, at each of its starts. */
+  readonly history?: (self: ReplicaId) => HistoryObserver;
   /** Makes the service of one replica, empty. */
   readonly service: (self: ReplicaId) => S;
   /** How long clients wait before they do more; they never do if null, the default. */
@@ -68,7 +71,8 @@ export class Simulation<S extends Service> {
         const { ordering, replies } = protocol;
         const known = options.readmission === true ? { identities } : {};
         const memory = options.memory?.(self);
-        const replica = new Replica({ ...common, ordering, replies, memory, ...known });
+        const history = options.history?.(self);
+        const replica = new Replica({ ...common, ordering, replies, memory, history, ...known });
         this.#services[self] = service;
         this.#replicas[self] = replica;
         return replica;

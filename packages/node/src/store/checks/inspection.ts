@@ -14,6 +14,7 @@ import { Checkpoints } from "../state/checkpoint.ts";
 import type { NodeFile } from "../state/node-file.ts";
 import { readOnlyNodes } from "../state/node-table.ts";
 import { DamagedRecordError } from "../store-errors.ts";
+import { type InspectedAuditLog, inspectAuditLog } from "./audit-log-check.ts";
 
 /** All log records of one kind in one instance. */
 export interface InspectedRecords {
@@ -41,6 +42,7 @@ export interface Inspection {
     /** Number of tree nodes in this and the kept earlier checkpoints; 0 if the state is not a tree. */
     readonly nodes: number;
   } | null;
+  readonly auditLog: InspectedAuditLog;
   /** A sentence for each thing that is damaged; empty for a sound store. */
   readonly damage: readonly string[];
 }
@@ -74,7 +76,8 @@ function inspect(database: SealedDatabase, dir: string): Inspection {
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
     attempt(damage, () => opening.checkNodes(dir, file));
-    return { cluster, replica, records, checkpoint, damage };
+    const auditLog = inspectAuditLog(dir, checkpoint?.seq ?? 0);
+    return { cluster, replica, records, checkpoint, auditLog, damage };
   } finally {
     file.close();
   }

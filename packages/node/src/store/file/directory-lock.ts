@@ -19,7 +19,7 @@ export class DirectoryLock {
   }
 
   /** @throws ConfigurationError when another store, of this process or another, holds the directory */
-  static take(dir: string, tryLock: TryLock = nativeLock() ?? commandLock): DirectoryLock {
+  static take(dir: string, tryLock: TryLock = tryLockFile): DirectoryLock {
     const fd = openLockFile(dir);
     try {
       if (tryLock(fd)) return new DirectoryLock(fd);
@@ -38,6 +38,11 @@ export class DirectoryLock {
     if (this.#fd !== null) closeSync(this.#fd);
     this.#fd = null;
   }
+}
+
+/** Locks a file that is open for writing, until it is closed. Returns false if the lock is already held. */
+export function tryLockFile(fd: number): boolean {
+  return (nativeLock() ?? commandLock)(fd);
 }
 
 /**

@@ -1,0 +1,102 @@
+import { join } from "node:path";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { toDigest } from "@destiny/core/wire/reader";
+import { type AuditReport, auditHistory } from "@destiny/node/history/audit";
+import type { Finding } from "@destiny/node/history/finding";
+import { loadAuditedService } from "@destiny/node/process/audited-service";
+import { Command, InvalidArgumentError, Option } from "commander";
+import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
+import { EXIT } from "../output/failure.ts";
+import { interruption } from "../output/interruption.ts";
+import { formatPairs, note, printJson, printLine, round } from "../output/print.ts";
+import { Progress } from "../output/progress.ts";
+import { jsonOption, programOption } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny audit history --connect client.json
+  destiny audit history --connect client.json --program service.ts --json
+
+Needs no network, and changes nothing. Verifies every certificate and signature, executes every command from the
+genesis on, and compares the results and the states with the certified ones. Name the cluster that you trust with
+--connect, --dir or --cluster. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage.`;
+
+interface AuditOptions extends Pick<ClientOptions, "dir" | "connect"> {
+  readonly program?: string;
+  readonly cluster?: Digest;
+  readonly json?: true;
+}
+
+/** `destiny audit`: verifies and executes what `destiny follow` has written. */
+export function auditCommand(): Command {
+  const command = new Command("audit")
+    .description("verify a followed history offline, and execute it again from the genesis")
+    .argument("<folder>", "the folder that destiny follow has written")
+    .addOption(programOption());
+  return withClusterOptions(command)
+    .addOption(
+      new Option("--cluster <identity>", 'the field "cluster" of client.json, instead of the file').argParser(
+        identityOf,
+      ),
+    )
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(audit);
+}
+
+function identityOf(text: string): Digest {
+  if (!/^[0-9a-f]{64}$/i.test(text)) throw new InvalidArgumentError("Give 64 hexadecimal digits.");
+  return toDigest(Buffer.from(text, "hex"));
+}
+
+async function audit(folder: string, options: AuditOptions): Promise<void> {
+  const isNamed = options.dir !== undefined || options.connect !== undefined;
+  const cluster = options.cluster ?? (isNamed ? findCluster(options).cluster : undefined);
+  const [progress, start] = [new Progress(), performance.now()];
+  const report = await auditHistory({
+    ...{ dir: folder, cluster, signal: interruption(), log: note },
+    service: (genesis) => loadAuditedService(genesis, options.program, note),
+    onProgress: ({ holdsThrough, commands }) => progress.update(`slot ${holdsThrough}, ${commands} commands`),
+  }).finally(() => progress.clear());
+  const seconds = round((performance.now() - start) / 1_000);
+  if (options.json) printJson({ holds: report.finding === null, ...report, seconds });
+  else printLine(describe(folder, report, seconds));
+  if (report.finding !== null) process.exitCode = EXIT.failed;
+}
+
+function describe(folder: string, report: AuditReport, seconds: number): string {
+  const { cluster, finding, holdsThrough, stateThrough, commands, checkpoints, certificates } = report;
+  if (cluster === null) return finding === null ? "" : describeFinding(folder, finding);
+  const { name, protocol, service, identity, isTrusted } = cluster;
+  const facts = formatPairs([
+    ["cluster", `${name} (${protocol}), ${identity}`],
+    ["service", service === null ? "not named" : `${service.name}, version ${service.version}`],
+    ["certificates", `${certificates} verified`],
+    ["commands", `${commands} executed in ${seconds} s`],
+    [
+      "checkpoints",
+      checkpoints === 0 ? "none compared" : `${checkpoints} equal, the last at slot ${stateThrough}`,
+    ],
+  ]);
+  const reach = holdsThrough === 0 ? "the genesis" : `slot ${holdsThrough}`;
+  const verdict =
+    finding === null
+      ? `The history holds up to ${reach}.`
+      : `${describeFinding(folder, finding)}\nThe history holds only up to ${reach}.`;
+  const caveat =
+    "No trusted cluster was named: compare the identity above with your client.json, or give --connect.";
+  return [facts, "", verdict, ...(isTrusted ? [] : [caveat])].join("\n");
+}
+
+function describeFinding(
+  folder: string,
+  { file, offset, length = 0, slot, entry, message }: Finding,
+): string {
+  const place = [
+    file !== undefined && join(folder, file),
+    offset !== undefined && (length > 1 ? `bytes ${offset} to ${offset + length - 1}` : `byte ${offset}`),
+    slot !== undefined && `slot ${slot}`,
+    entry !== undefined && `entry ${entry}`,
+  ];
+  return `FAILED at ${place.filter((part) => part !== false).join(", ")}\n${message}`;
+}

@@ -1,0 +1,99 @@
+import type { CertifiedReader } from "@destiny/client/certified-reader";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
+import type { Page } from "./page-files.ts";
+import { comparePositions, decodeSpan, encodeRequest, type Position } from "./questions.ts";
+
+/** The replicas have deleted a part of the history, or have never had it. */
+export class HistoryGoneError extends Error {
+  override readonly name = "HistoryGoneError";
+}
+
+/** How many times all replicas must refuse a page before the page counts as gone. One round can fail because of an overload. */
+const ROUNDS = 2;
+
+type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
+
+/** Gets certified pages of the history from a cluster, and notices when the replicas do not have them. */
+export class PageFetcher {
+  readonly #reader: Reader;
+  readonly #refusers = new Set<ReplicaId>();
+  #slot = 0;
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+  }
+
+  /** Why a running call cannot succeed at present, as a clause; null if no reason is known. */
+  get obstacle(): string | null {
+    const { cluster, troubles } = this.#reader;
+    const { n, oneCorrect } = cluster.faults;
+    const unreachable = [...troubles].map(([id, reason]) => `replica ${id} cannot be reached (${reason})`);
+    if (new Set([...troubles.keys(), ...this.#refusers]).size <= n - oneCorrect) return null;
+    const refusing = [...this.#refusers].map(
+      (id) => `replica ${id} cannot have slot ${this.#slot} certified`,
+    );
+    return `${oneCorrect} replicas must sign each page, but ${[...refusing, ...unreachable].join(", ")}`;
+  }
+
+  /** The end of the history. All replicas are asked, because a replica may be behind. */
+  async end(signal: AbortSignal): Promise<Position> {
+    const reads = this.#reader.cluster.replicas.map(({ id }) =>
+      // Each read has a signal of its own, as a signal warns of more than ten listeners.
+      this.#reader.read(ReadTopic.History, encodeRequest("end"), {
+        ...{ signal: AbortSignal.any([signal]), first: id },
+        accepts: (question) => decodeSpan(question).to.offset === 0,
+      }),
+    );
+    const ends = (await Promise.all(reads)).map(({ question }) => decodeSpan(question).to.slot);
+    return { slot: Math.max(...ends), offset: 0 };
+  }
+
+  /** The page that begins at a position, as soon as the cluster has executed so far. Rejects with {@link HistoryGoneError}. */
+  async page(from: Position, signal: AbortSignal): Promise<Page> {
+    this.#slot = from.slot;
+    for (let round = 1; round <= ROUNDS; round += 1) {
+      const page = await this.#unlessAllRefuse(from, signal);
+      this.#refusers.clear();
+      if (page !== null) return page;
+      // Replicas also refuse when they cannot reach each other. This waits until they can.
+      await this.end(signal);
+    }
+    const what =
+      from.slot <= 1
+        ? "the start of the history, which an audit needs. A follower must begin before the replicas delete the first slot"
+        : `slot ${from.slot}, so this history cannot be continued`;
+    throw new HistoryGoneError(
+      `the replicas no longer have ${what}. Each replica keeps limits.auditBytesMax bytes, and lacks the slots that a state ` +
+        "transfer has skipped. Continue with a copy of another follower's folder",
+    );
+  }
+
+  async #unlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
+    signal.throwIfAborted();
+    const stop = new AbortController();
+    const abort = (): void => stop.abort(signal.reason);
+    signal.addEventListener("abort", abort);
+    try {
+      const { question, ...rest } = await this.#reader.read(ReadTopic.History, encodeRequest(from), {
+        signal: stop.signal,
+        accepts: (asked) => {
+          const span = decodeSpan(asked);
+          return comparePositions(span.from, from) === 0 && comparePositions(span.to, from) > 0;
+        },
+        onRefusal: (replica, refusal) => {
+          if (refusal === ReadRefusal.Unavailable) this.#refusers.add(replica);
+          else this.#refusers.delete(replica);
+          if (this.#refusers.size === this.#reader.cluster.faults.n) stop.abort();
+        },
+      });
+      return { ...decodeSpan(question), ...rest };
+    } catch (error) {
+      if (stop.signal.aborted && !signal.aborted) return null;
+      throw error;
+    } finally {
+      signal.removeEventListener("abort", abort);
+    }
+  }
+}

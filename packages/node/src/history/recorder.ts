@@ -1,0 +1,95 @@
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { Delivery } from "@destiny/core/ordering/orderer";
+import type { ExecutedRequest } from "@destiny/core/replica/executor";
+import type { HistoryObserver } from "@destiny/core/replica/history-observer";
+import type { AssignRequest } from "@destiny/core/wire/messages";
+import { checksumsOf } from "../host/replay-check.ts";
+import type { AuditLog } from "../store/audit/audit-log.ts";
+import { encodeRecord, type HistoryRecord, shortChecksum } from "./records.ts";
+
+/** A slot that is not in the log yet. */
+interface OpenSlot {
+  readonly seq: SequenceNumber;
+  readonly parts: Uint8Array[];
+  /** The orderer's part of a checkpoint after this slot, while the checkpoint's root is unknown. */
+  part: Uint8Array | null;
+  hasCheckpoint: boolean;
+}
+
+/** Turns what a replica executes into records, and appends them to the audit log in whole slots. */
+export class Recorder implements HistoryObserver {
+  readonly #log: Pick<AuditLog, "append" | "skip" | "sync">;
+  /** Oldest first. Slots wait here behind a checkpoint whose root is unknown, which is at most until the next checkpoint. */
+  readonly #open: OpenSlot[] = [];
+  #finished: SequenceNumber = 0;
+  #isPartitioned = false;
+  #checksums: readonly number[] = [];
+
+  constructor(log: Pick<AuditLog, "append" | "skip" | "sync">) {
+    this.#log = log;
+  }
+
+  get isPartitioned(): boolean {
+    return this.#isPartitioned;
+  }
+
+  onStart(isPartitioned: boolean): void {
+    this.#isPartitioned = isPartitioned;
+  }
+
+  /** Takes the results of the entry that `onExecuted` reports next. */
+  onResults(executed: readonly ExecutedRequest[]): void {
+    this.#checksums = checksumsOf(executed).map(shortChecksum);
+  }
+
+  onExecuted({ seq, entry, coordinator, value }: Delivery, root: Digest | null): void {
+    const proposer = this.#isPartitioned ? coordinator : 0;
+    this.#add({ type: "entry", seq, entry, coordinator: proposer, value, root, checksums: this.#checksums });
+  }
+
+  onAssigned(seq: SequenceNumber, request: AssignRequest): void {
+    this.#add({ type: "assignment", seq, request });
+  }
+
+  onCheckpoint(seq: SequenceNumber, part: Uint8Array): void {
+    this.#slot(seq).part = part;
+    this.onFinished(seq);
+  }
+
+  onRoot(seq: SequenceNumber, root: Digest): void {
+    const slot = this.#open.find((each) => each.seq === seq);
+    if (slot === undefined || slot.part === null) return;
+    slot.parts.push(...encodeRecord({ type: "checkpoint", seq, part: slot.part, root }));
+    slot.part = null;
+    slot.hasCheckpoint = true;
+    this.onFinished(this.#finished);
+  }
+
+  onFinished(seq: SequenceNumber): void {
+    this.#finished = seq;
+    for (let slot = this.#open[0]; slot !== undefined; slot = this.#open[0]) {
+      if (slot.seq > seq || slot.part !== null) return;
+      this.#open.shift();
+      this.#log.append(slot.seq, slot.parts);
+      if (slot.hasCheckpoint) this.#log.sync();
+    }
+  }
+
+  onInstalled(seq: SequenceNumber): void {
+    this.#open.length = 0;
+    this.#log.skip(seq);
+    this.#log.sync();
+  }
+
+  #add(record: HistoryRecord): void {
+    this.#slot(record.seq).parts.push(...encodeRecord(record));
+  }
+
+  #slot(seq: SequenceNumber): OpenSlot {
+    const last = this.#open.at(-1);
+    if (last?.seq === seq) return last;
+    const slot = { seq, parts: [], part: null, hasCheckpoint: false };
+    this.#open.push(slot);
+    return slot;
+  }
+}

@@ -1,0 +1,72 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { NodeStore } from "@destiny/core/state-tree/node-store";
+import { open, type RootDatabase } from "lmdb";
+
+/** Most nodes are dropped a few checkpoints after they were written, so the newest 64 MiB stay in memory. */
+const MEMORY_BYTES_MAX = 67_108_864;
+/** Estimated memory of a node beside its bytes. */
+const NODE_OVERHEAD = 200;
+
+/** The nodes of a state that is thrown away afterwards. What exceeds the memory goes to a database in the temporary folder. */
+export class ScratchNodes implements NodeStore {
+  readonly end: number = 1;
+  readonly left: readonly number[] = [];
+  readonly isBehind: boolean = false;
+  readonly #memoryBytesMax: number;
+  readonly #young = new Map<number, Uint8Array>();
+  #youngBytes = 0;
+  /** Dropped nodes that are still in the database. */
+  #dropped: number[] = [];
+  #disk: { readonly folder: string; readonly database: RootDatabase<Uint8Array, number> } | null = null;
+
+  constructor(memoryBytesMax: number = MEMORY_BYTES_MAX) {
+    this.#memoryBytesMax = memoryBytesMax;
+  }
+
+  read(id: number): Uint8Array | undefined {
+    const bytes = this.#young.get(id) ?? this.#disk?.database.getBinary(id);
+    return bytes === undefined ? undefined : new Uint8Array(bytes);
+  }
+
+  write(id: number, bytes: Uint8Array): void {
+    this.#young.set(id, bytes);
+    this.#youngBytes += bytes.length + NODE_OVERHEAD;
+    if (this.#youngBytes > this.#memoryBytesMax) this.#spill();
+  }
+
+  /** Frees nodes that the state no longer has. */
+  drop(ids: readonly number[]): void {
+    for (const id of ids) {
+      const bytes = this.#young.get(id);
+      if (bytes === undefined) this.#dropped.push(id);
+      else this.#youngBytes -= bytes.length + NODE_OVERHEAD;
+      this.#young.delete(id);
+    }
+  }
+
+  /** Deletes the database. */
+  async close(): Promise<void> {
+    if (this.#disk === null) return;
+    await this.#disk.database.close();
+    rmSync(this.#disk.folder, { recursive: true, force: true });
+  }
+
+  #spill(): void {
+    if (this.#disk === null) {
+      const folder = mkdtempSync(join(tmpdir(), "destiny-audit-"));
+      const path = join(folder, "nodes.mdb");
+      const database = open<Uint8Array, number>({ path, encoding: "binary", noSync: true });
+      this.#disk = { folder, database };
+    }
+    const { database } = this.#disk;
+    database.transactionSync(() => {
+      for (const id of this.#dropped) database.removeSync(id);
+      for (const [id, bytes] of this.#young) database.putSync(id, bytes);
+    });
+    this.#dropped = [];
+    this.#young.clear();
+    this.#youngBytes = 0;
+  }
+}

@@ -1,0 +1,237 @@
+import { closeSync, fdatasyncSync, ftruncateSync, openSync, readSync, rmSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { syncDirectory } from "@destiny/system/files/writing";
+import { withAdvice } from "../opening-errors.ts";
+import { SegmentWriter } from "./segment-writer.ts";
+import { newSegment, type Segment, type SegmentIndex, scanSegment, segmentsIn } from "./segments.ts";
+
+/** A segment of this size is closed after its last slot. A reader of an old slot makes the replica scan one segment. */
+const SEGMENT_BYTES_MAX = 8_388_608;
+/** A small log has at least so many segments, so that deleting one deletes a small part. */
+const SEGMENTS_MIN = 8;
+/** So many waiting bytes start a write between two checkpoints. */
+const WRITE_BYTES = 1_048_576;
+/** With more waiting bytes, execution waits for the disk. */
+const WAITING_BYTES_MAX = 67_108_864;
+const CACHED_INDEXES = 16;
+
+export interface AuditLogOptions {
+  readonly dir: string;
+  /** The size above which the oldest segments are deleted. With 0 nothing is kept. */
+  readonly bytesMax: number;
+  /** The slot of the checkpoint from which the replica starts. Records of later slots are deleted, because these slots execute again. */
+  readonly restored: SequenceNumber;
+  /** Called when `isDurable` holds for a further checkpoint. */
+  readonly stored: () => void;
+  /** Called when the disk has refused a write. The replica must stop. */
+  readonly failed: (reason: unknown) => void;
+}
+
+/** The place of all records of one slot. */
+export interface SlotExtent {
+  readonly slot: SequenceNumber;
+  readonly path: string;
+  readonly start: number;
+  readonly length: number;
+}
+
+/**
+ * The records of what a replica has executed, in append-only segments. The log is synced at checkpoints only, and the store saves a
+ * checkpoint only after that sync. So a crash loses no record that the replay from the saved checkpoint does not make again.
+ */
+export class AuditLog {
+  readonly #options: AuditLogOptions;
+  readonly #segments: Segment[];
+  readonly #indexes = new BoundedMap<Segment, SegmentIndex>(CACHED_INDEXES);
+  /** The segments that are not both complete and durable, oldest first. */
+  readonly #writers: SegmentWriter[] = [];
+  /** The last of them, unless the next slot begins a new segment. */
+  #current: SegmentWriter | null = null;
+  #hasNewNames = false;
+  #end: SequenceNumber;
+  #wanted: SequenceNumber;
+  #durable: SequenceNumber;
+  #working: Promise<void> | null = null;
+  #hasFailed = false;
+
+  /** @throws ConfigurationError when the files cannot be read or cut */
+  constructor(options: AuditLogOptions) {
+    const { dir, restored, bytesMax } = options;
+    this.#options = options;
+    this.#segments = withAdvice(dir, () => cutAfter(dir, bytesMax === 0 ? 0 : restored));
+    this.#end = restored + 1;
+    this.#wanted = restored;
+    this.#durable = restored;
+  }
+
+  /** The slot after the last one that was appended or skipped. */
+  get end(): SequenceNumber {
+    return this.#end;
+  }
+
+  /** Appends all records of a slot. The slots between `end` and this slot have no records. */
+  append(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
+    if (this.#options.bytesMax > 0) this.#guard(() => this.#add(slot, parts));
+    this.#end = slot + 1;
+  }
+
+  /** Leaves a hole from `end` up to and including this slot. */
+  skip(slot: SequenceNumber): void {
+    this.#current = null;
+    this.#end = slot + 1;
+  }
+
+  /** Begins to make all appended slots durable. */
+  sync(): void {
+    this.#wanted = this.#end - 1;
+    this.#start();
+  }
+
+  /** Whether the records up to a slot for which `sync` was called are durable. With `isUrgent`, waits for the disk. */
+  isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
+    if (this.#durable < slot && isUrgent) {
+      this.#guard(() => {
+        for (const writer of this.#writers) writer.syncNow();
+        syncDirectory(this.#options.dir);
+        this.#durable = Math.max(slot, this.#end - 1);
+      });
+    }
+    return this.#durable >= slot;
+  }
+
+  /** The slots that have records, from a slot on, until the log ends or has a hole. Yields nothing if the log lacks that slot. */
+  *extents(from: SequenceNumber): Generator<SlotExtent> {
+    let at = this.#segments.findLastIndex(({ first }) => first <= from);
+    for (let segment = this.#segments[at]; segment !== undefined; segment = this.#segments[at]) {
+      const { slots, ends } = this.#indexOf(segment);
+      for (let i = slots.findLastIndex((slot) => slot < from) + 1; i < slots.length; i += 1) {
+        const start = ends[i - 1] ?? 0;
+        yield { slot: slots[i] ?? 0, path: segment.path, start, length: (ends[i] ?? 0) - start };
+      }
+      at += 1;
+      if (this.#segments[at]?.first !== (slots.at(-1) ?? -1) + 1) return;
+    }
+  }
+
+  /** Fills `target` with bytes of a segment that `extents` has named. Returns false if the disk does not have them. */
+  read(path: string, start: number, target: Uint8Array): boolean {
+    this.#guard(() => this.#writers.find(({ segment }) => segment.path === path)?.writeNow());
+    let fd: number | undefined;
+    try {
+      fd = openSync(path, "r");
+      return readSync(fd, target, 0, target.length, start) === target.length;
+    } catch {
+      return false; // The reader asks another replica.
+    } finally {
+      if (fd !== undefined) closeSync(fd);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#working;
+    for (const writer of this.#writers.splice(0)) writer.close();
+  }
+
+  #add(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
+    const { dir, bytesMax } = this.#options;
+    if (this.#current === null) {
+      this.#current = new SegmentWriter(newSegment(dir, this.#end));
+      this.#writers.push(this.#current);
+      this.#segments.push(this.#current.segment);
+      this.#hasNewNames = true;
+    }
+    const writer = this.#current;
+    writer.add(slot, parts);
+    if (writer.segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN)) this.#current = null;
+    if (writer.waitingBytes >= WRITE_BYTES) this.#start();
+    if (this.#writers.reduce((sum, each) => sum + each.waitingBytes, 0) > WAITING_BYTES_MAX)
+      for (const each of this.#writers) each.writeNow();
+  }
+
+  #start(): void {
+    if (!this.#hasFailed) this.#working ??= this.#work().catch((error) => this.#fail(error));
+  }
+
+  async #work(): Promise<void> {
+    do {
+      const [wanted, writers, current] = [this.#wanted, [...this.#writers], this.#current];
+      await Promise.all(writers.map((writer) => writer.write()));
+      if (wanted <= this.#durable) continue;
+      await Promise.all([...writers.map((writer) => writer.sync()), this.#syncNames()]);
+      for (const writer of writers) if (writer !== current) this.#retire(writer);
+      this.#durable = Math.max(this.#durable, wanted);
+      this.#options.stored();
+      await this.#deleteExcess();
+    } while (this.#wanted > this.#durable && !this.#hasFailed);
+    this.#working = null;
+  }
+
+  async #syncNames(): Promise<void> {
+    if (!this.#hasNewNames) return;
+    this.#hasNewNames = false;
+    const folder = await open(this.#options.dir, "r");
+    await folder.sync().finally(() => folder.close());
+  }
+
+  #retire(writer: SegmentWriter): void {
+    this.#writers.splice(this.#writers.indexOf(writer), 1);
+    this.#indexes.set(writer.segment, writer.index);
+    writer.close();
+  }
+
+  async #deleteExcess(): Promise<void> {
+    let excess = this.#segments.reduce((sum, { bytes }) => sum + bytes, -this.#options.bytesMax);
+    while (excess > 0 && this.#segments.length > this.#writers.length) {
+      const { path, bytes } = this.#segments.shift() as Segment;
+      excess -= bytes;
+      await rm(path, { force: true });
+    }
+  }
+
+  #indexOf(segment: Segment): SegmentIndex {
+    const known = this.#writers.find((each) => each.segment === segment)?.index ?? this.#indexes.get(segment);
+    if (known !== undefined) return known;
+    try {
+      const index = scanSegment(segment);
+      this.#indexes.set(segment, index);
+      return index;
+    } catch {
+      return { slots: [], ends: [] }; // A file that cannot be read is a hole.
+    }
+  }
+
+  #guard(work: () => void): void {
+    try {
+      if (!this.#hasFailed) work();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(reason: unknown): void {
+    this.#hasFailed = true;
+    this.#options.failed(reason);
+  }
+}
+
+/** Deletes the records after a slot, with any torn tail, and returns the segments that remain. */
+function cutAfter(dir: string, last: SequenceNumber): Segment[] {
+  const found = segmentsIn(dir);
+  const kept = found.filter(({ first }) => first <= last);
+  for (const { path } of found.slice(kept.length)) rmSync(path);
+  const newest = kept.at(-1);
+  if (newest !== undefined) {
+    newest.bytes = scanSegment(newest, last).ends.at(-1) ?? 0;
+    const fd = openSync(newest.path, "r+");
+    try {
+      ftruncateSync(fd, newest.bytes);
+      fdatasyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
+  if (found.length > kept.length) syncDirectory(dir);
+  return kept;
+}

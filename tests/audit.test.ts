@@ -1,0 +1,68 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { Command, destiny } from "./support/command.ts";
+import { EditableService } from "./support/editable-service.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
+
+const STAMP = "return (state.value = Math.random());";
+
+test("a follower keeps the history across a killed replica and its own kill, and the audit tells right from wrong", async () => {
+  using service = new EditableService(STAMP);
+  const cluster = await TestCluster.start({ ...service.plan, replicas: 3, checkpointPeriod: 4 });
+  const { local } = cluster;
+  const out = join(local.directory, "..", "history");
+  const connect = ["--connect", join(local.directory, "client.json")];
+  const follower = new Command(["follow", ...connect, "--out", out]);
+  try {
+    const client = await cluster.client({ seed: cluster.seedAt(0) });
+    const work = async (): Promise<void> => {
+      for (let i = 0; i < 5; i += 1) await service.call(client, i === 3 ? "edited" : "count");
+    };
+    await work();
+    await until("the follower has commands", () => follower.stderr.includes("has the history up to slot"));
+    await local.kill(2);
+    await work();
+    await local.startReplica(2);
+    const { executed } = await cluster.converged();
+    follower.child.kill("SIGKILL");
+    await follower.end();
+
+    // The rest of the history needs the signature of the replica that was killed.
+    await local.kill(1);
+    const resumed = await destiny("follow", ...connect, "--out", out, "--once", "--json");
+    expect(resumed.stderr).toMatch(/following from slot \d+/);
+    expect(JSON.parse(resumed.stdout).slot).toBeGreaterThanOrEqual(executed);
+
+    const audit = (...more: string[]) => destiny("audit", out, ...connect, ...more);
+    const holds = await audit("--program", service.plan.module, "--json");
+    expect(JSON.parse(holds.stdout)).toMatchObject({
+      holds: true,
+      cluster: { service: { name: "editable" } },
+    });
+    expect(JSON.parse(holds.stdout).commands).toBeGreaterThanOrEqual(10);
+    expect(JSON.parse(holds.stdout).checkpoints).toBeGreaterThan(1);
+    expect(holds.code).toBe(0);
+    expect(await audit()).toMatchObject({ code: 2, stderr: expect.stringContaining("--program") });
+
+    service.edit(`${STAMP.slice(0, -1)} + 1;`);
+    const differs = await audit("--program", service.plan.module);
+    expect(differs.stdout).toMatch(
+      /FAILED at .*000001\.pages, bytes \d+ to \d+, slot \d+, entry \d+\n.*edited/,
+    );
+    expect(differs.code).toBe(1);
+
+    await local.stop();
+    const path = join(local.replicaDirectory(2), "data", "audit-1.log");
+    writeFileSync(path, readFileSync(path).fill(255, 20, 30));
+    const inspected = await destiny("inspect", local.replicaDirectory(2));
+    expect(inspected).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("audit-1.log is damaged at byte 0"),
+    });
+  } finally {
+    follower.child.kill("SIGKILL");
+    await cluster.close();
+  }
+});
