@@ -23,6 +23,7 @@ const MANUAL = [
     Security: "/repository/SECURITY",
     Monitoring: "/monitoring",
     "Recovery and upgrades": "/recovery",
+    "History and audit": "/audit",
     Troubleshooting: "/troubleshooting",
   }),
   group("Reference", {
