@@ -17,6 +17,8 @@ const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
  */
 export function readClientsFile(path: string): string[] {
   const text = readText(path, "name a file with one client id on each line");
+  if (/seed"\s*:/i.test(text))
+    throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${HOW}`);
   const ids = /^\s*[[{]/.test(text) ? idsInJson(parseJson(text, path), path, "") : idsInLines(text, path);
   if (ids.length === 0) throw new ConfigurationError(`${path} lists no client: ${HOW}`);
   return [...new Set(ids)];
@@ -44,9 +46,6 @@ function idsInJson(value: unknown, path: string, member: string): string[] {
   if (typeof value !== "object" || value === null) throw notAnId(place);
   if (Array.isArray(value))
     return value.flatMap((item, index) => idsInJson(item, path, `${member}[${index}]`));
-  if (Object.keys(value).some((name) => /seed$/i.test(name))) {
-    throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${HOW}`);
-  }
   const all = Object.entries(value);
   const named = all.filter(([name, each]) => ID_MEMBER.test(name) && typeof each !== "number");
   return (named.length > 0 ? named : all).flatMap(([name, each]) =>

@@ -10,7 +10,7 @@ const FOUNDING_BYTES_MAX = 1_048_576;
 /** Reads the file of `--with`. Throws a {@link ConfigurationError} unless a genesis can hold the file's value. */
 export function readFoundingFile(path: string): Json {
   const value = readJson(path, "name a JSON file with the data for the service's function initial");
-  checkValue(value, path);
+  checkFoundingValue(value, path);
   // The genesis is written by JSON.stringify, which turns -0 into 0, and the cluster's identity must be that of the written file.
   return JSON.parse(JSON.stringify(value)) as Json;
 }
@@ -23,10 +23,11 @@ export function checkFounding(genesis: Genesis): void {
       '"founding" needs feature level 3, and this cluster has a lower level: drop it',
     );
   }
-  checkValue(genesis.founding, '"founding"');
+  checkFoundingValue(genesis.founding, '"founding"');
 }
 
-function checkValue(value: unknown, name: string): void {
+/** Throws a {@link ConfigurationError} unless the value is plain data within the limit. */
+export function checkFoundingValue(value: unknown, name: string): void {
   let bytes: number;
   try {
     // The list stands for the genesis, which adds one level of nesting.

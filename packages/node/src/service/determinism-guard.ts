@@ -74,7 +74,7 @@ export function useUtc(): void {
 
 function guardClock(): void {
   replace(Date, "now", () => agreed("Date.now").now());
-  refuse(Object.getPrototypeOf(performance), "performance.", ["now"], CLOCK);
+  refuse(performance, "performance.", ["now"], CLOCK);
   refuse(process.hrtime, "process.hrtime.", ["bigint"], CLOCK);
   refuse(process, "process.", ["hrtime", "uptime"], CLOCK);
   const { Temporal } = globalThis as { Temporal?: { Now: object } };
@@ -90,6 +90,8 @@ function guardClock(): void {
     return Reflect.construct(NativeDate, given, new.target === GuardedDate ? NativeDate : new.target);
   }
   Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
+  // The fake Date of a test runner inherits members such as `UTC`.
+  Object.setPrototypeOf(GuardedDate, Object.getPrototypeOf(NativeDate));
   assign(NativeDate.prototype, "constructor", GuardedDate);
   assign(globalThis, "Date", GuardedDate);
 }

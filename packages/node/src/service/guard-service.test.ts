@@ -59,7 +59,7 @@ test("local dates are in UTC, whatever the machine's time zone", () => {
 
 test.each<[string, () => unknown]>([
   ["Date.now()", () => Date.now()],
-  ["new Date()", () => new Date().valueOf()],
+  ["new Date()", () => new Date().toJSON()],
   ["Date()", () => Date()],
   ["Math.random()", () => Math.random()],
 ])("%s in initial refuses the start", (name, use) => {
@@ -70,7 +70,7 @@ test.each<[string, () => unknown]>([
 });
 
 test("Date and Math.random give the agreed values, and the invocation itself runs with the real clock", () => {
-  const agreed = () => [Date.now(), new Date().valueOf(), Date(), Math.random(), Math.random()];
+  const agreed = () => [Date.now(), new Date().getSeconds(), Date(), Math.random(), Math.random()];
   const defined = defineService({
     name: "any",
     initial: () => ({}),
@@ -93,7 +93,7 @@ test("Date and Math.random give the agreed values, and the invocation itself run
   const first = decodeJson(service.apply(defined.command("agreed"), invocation("a"))) as unknown[];
   expect(first.slice(0, 3)).toEqual([
     1000,
-    1000,
+    1,
     "Thu Jan 01 1970 00:00:01 GMT+0000 (Coordinated Universal Time)",
   ]);
   expect(first[3]).not.toBe(first[4]);

@@ -16,13 +16,14 @@ export function agreedValues(): AgreedValues | undefined {
   return running;
 }
 
-/** Runs a command or query under the guard, which takes the agreed time and random numbers from the invocation. */
+/** Runs a command or query under the guard, which takes the agreed time and random numbers from the invocation. Only unit tests give a `callerName`. */
 export function runGuarded<Result>(
   invocation: Invocation | undefined,
   run: (invocation: Invocation | undefined) => Result,
+  callerName?: string,
 ): Result {
   const outer = running;
-  const own = invocation && new GuardedInvocation(invocation);
+  const own = invocation && new GuardedInvocation(invocation, callerName);
   running = own;
   try {
     return inScope("guarded service", () => run(own));
@@ -33,19 +34,17 @@ export function runGuarded<Result>(
 
 /** An invocation whose methods leave the guard: they may read the replica's store, which needs the real clock and timers. */
 class GuardedInvocation implements Invocation, AgreedValues {
+  readonly callerName: string | undefined;
   readonly #inner: Invocation;
   #random: (() => number) | undefined;
 
-  constructor(inner: Invocation) {
+  constructor(inner: Invocation, callerName: string | undefined) {
+    this.callerName = callerName;
     this.#inner = inner;
   }
 
   get caller(): Digest {
     return this.#inner.caller;
-  }
-
-  get callerName(): string | undefined {
-    return this.#inner.callerName;
   }
 
   get isScheduled(): boolean {

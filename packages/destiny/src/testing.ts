@@ -1,0 +1,134 @@
+// `destiny/testing`: unit tests of a service, without a cluster.
+import { checkOptionNames } from "@destiny/client/check-options";
+import { OperationFailedError } from "@destiny/client/service-client";
+import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import type { AnyEvents } from "@destiny/core/service/event-kinds";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
+import { Connection } from "./connection.ts";
+import type { Calls, Service } from "./define-service.ts";
+import { DestinyError, toDestinyError } from "./errors.ts";
+import { type Ran, TestReplica } from "./testing/test-replica.ts";
+import type { Transport } from "./transport.ts";
+
+/** Options of {@link testService}. */
+export interface TestOptions {
+  /** The founding data, as the file of `destiny init --with` would hold it. */
+  readonly with?: unknown;
+  /** The agreed time at the start: milliseconds since 1970, or a date. The present time if absent. */
+  readonly now?: number | Date | undefined;
+}
+
+/** An event that a command has emitted. */
+export type TestEvent<Events = AnyEvents> = {
+  readonly [Type in keyof Events & string]: { readonly type: Type; readonly data: Events[Type] };
+}[keyof Events & string];
+
+/** A scheduled command that `advance` has run. */
+export interface ScheduledRun {
+  /** The command's name. */
+  readonly command: string;
+  /** The time for which the command was scheduled. */
+  readonly at: number;
+  /** Why the command failed; absent if it returned. A failed command has changed nothing, and does not run again. */
+  readonly error?: DestinyError;
+}
+
+/** One service with its own state, clock and events. */
+export interface TestedService<Commands, Queries, Events = AnyEvents> {
+  /** The calls of a client, as `service(db)` gives them. `context.caller` is `key`, which may be any name. */
+  as(key: string): Calls<Commands> & Calls<Queries>;
+  /** Moves the clock forward, runs each scheduled command that is due at its own time, and returns those commands in order. */
+  advance(millis: number): ScheduledRun[];
+  /** The agreed time, which only `advance` changes. */
+  readonly now: number;
+  /** All events so far, the oldest first. */
+  readonly events: TestEvent<Events>[];
+}
+
+const TEST_OPTIONS: Record<keyof TestOptions, true> = { with: true, now: true };
+
+/**
+ * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get.
+ * Built-in functions such as `Date.now` are replaced only while a function of the service runs. Throws a `DestinyError` if a replica
+ * would not start with the service or the founding data.
+ */
+export function testService<Commands, Queries, Events>(
+  service: Service<Commands, Queries, Events>,
+  options: TestOptions = {},
+): TestedService<Commands, Queries, Events> {
+  const replica = start(service, options);
+  return {
+    as(key) {
+      if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
+      throw new DestinyError("BAD_ARGUMENT", 'as takes the name or the id of a caller, such as as("alice")');
+    },
+    advance: (millis) =>
+      replica.advanceTo(replica.now + checkMillis("the argument of advance", millis)).map(toRun),
+    get now() {
+      return replica.now;
+    },
+    get events() {
+      return replica.events.map(({ type, data }) => ({
+        type,
+        data: decodeJson(data),
+      })) as TestEvent<Events>[];
+    },
+  };
+}
+
+function start(service: Pick<Service<unknown, unknown>, "create">, options: TestOptions): TestReplica {
+  if (typeof service?.create !== "function") {
+    throw new DestinyError("BAD_ARGUMENT", "testService takes what defineService returns");
+  }
+  try {
+    checkOptionNames(options, TEST_OPTIONS);
+  } catch (error) {
+    throw error instanceof RangeError
+      ? new DestinyError("BAD_ARGUMENT", error.message, { cause: error })
+      : error;
+  }
+  const { with: founding, now = Date.now() } = options;
+  const time = checkMillis("the option now", now instanceof Date ? now.getTime() : now);
+  try {
+    if (founding !== undefined) checkFoundingValue(founding, "the option with");
+    return new TestReplica(service.create(), founding as Json | undefined, time);
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+function checkMillis(name: string, millis: number): number {
+  if (Number.isSafeInteger(millis) && millis >= 0) return millis;
+  throw new DestinyError(
+    "BAD_ARGUMENT",
+    `${name} must be a whole number of milliseconds from 0 on, not ${millis}`,
+  );
+}
+
+function transportTo(replica: TestReplica, key: string): Transport {
+  return {
+    id: key,
+    async execute({ bytes }) {
+      if (bytes.length > LIMITS.operationBytesMax) {
+        throw new DestinyError(
+          "BAD_ARGUMENT",
+          `the call has ${bytes.length} bytes, and may have ${LIMITS.operationBytesMax}`,
+        );
+      }
+      const outcomes = [replica.execute(bytes, key)];
+      return { reply: { client: "", timestamp: 0, seq: 0, entry: 0, outcomes, proof: null }, position: 0 };
+    },
+    close: async () => undefined,
+  };
+}
+
+function toRun({ scheduled: { command, at }, outcome }: Ran): ScheduledRun {
+  const [name] = decodeJson(command) as [string];
+  if (outcome.ok) return { command: name, at };
+  return {
+    command: name,
+    at,
+    error: toDestinyError(new OperationFailedError(outcome.code, outcome.text)) as DestinyError,
+  };
+}

@@ -1,0 +1,97 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import type { ScheduledCommand } from "@destiny/core/replica/operations/running-invocation";
+import type { Json } from "@destiny/core/service/canonical-json";
+import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { Service } from "@destiny/core/service/service";
+import type { Outcome } from "@destiny/core/wire/reply";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { inScope } from "@destiny/node/service/command-scope";
+import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
+import { runGuarded } from "@destiny/node/service/guarded-invocation";
+
+/** Scheduled commands that one call of `advance` runs. */
+const RUNS_MAX = 100_000;
+
+/** A scheduled command that has run. */
+export interface Ran {
+  readonly scheduled: ScheduledCommand;
+  readonly outcome: Outcome;
+}
+
+/** Executes a service with a replica's own operation runner and guard, and with a clock that only `advance` moves. */
+export class TestReplica {
+  readonly events: ServiceEvent[] = [];
+  readonly #runner: OperationRunner;
+  /** In the order in which they will run. */
+  readonly #waiting: ScheduledCommand[] = [];
+  readonly #names = new Map<Digest, string>();
+  #now: number;
+  #operations = 0;
+
+  /** Throws a `ConfigurationError` for a service with which a replica would not start. */
+  constructor(service: Service, founding: Json | undefined, now: number) {
+    this.#now = now;
+    withDeterminismGuard(() =>
+      inScope("guarded service", () => service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding)),
+    );
+    const guarded = (method: "apply" | "query") => (body: Uint8Array, invocation?: Invocation) =>
+      runGuarded(invocation, (own) => service[method](body, own), this.#names.get(invocation?.caller ?? ""));
+    this.#runner = new OperationRunner({
+      service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
+      parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
+      explainsFailures: true,
+      hash: digestOf,
+      events: { append: (event) => this.events.push(event) },
+      schedule: { refusal: () => null, add: (scheduled) => this.#add(scheduled) },
+    });
+  }
+
+  get now(): number {
+    return this.#now;
+  }
+
+  /** Runs an operation of the caller with this name. */
+  execute(operation: Uint8Array, name: string): Outcome {
+    const caller = digestOf(encodeUtf8(name));
+    this.#names.set(caller, name);
+    return withDeterminismGuard(() => this.#run(operation, caller, false));
+  }
+
+  /** Moves the clock to `end`, and runs each scheduled command that becomes due at that command's time. */
+  advanceTo(end: number): Ran[] {
+    const ran: Ran[] = [];
+    withDeterminismGuard(() => {
+      for (let next = this.#waiting[0]; next !== undefined && next.at <= end; next = this.#waiting[0]) {
+        if (ran.length === RUNS_MAX) {
+          throw new Error(
+            `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay?`,
+          );
+        }
+        this.#waiting.shift();
+        this.#now = Math.max(this.#now, next.at);
+        const operation = encodeOperation(OperationKind.Command, next.command);
+        ran.push({ scheduled: next, outcome: this.#run(operation, next.caller, true) });
+      }
+    });
+    this.#now = end;
+    return ran;
+  }
+
+  #run(operation: Uint8Array, caller: Digest, isScheduled: boolean): Outcome {
+    this.#operations += 1;
+    const seq = this.#operations;
+    const origin = digestOf(encodeUtf8(`operation ${seq}`));
+    const occasion = { caller, origin, isScheduled, seq, entry: 0, time: this.#now };
+    return present(this.#runner.runOne(operation, occasion, 0) ?? undefined, "a test always has a time");
+  }
+
+  #add(scheduled: ScheduledCommand): void {
+    const place = this.#waiting.findLastIndex(({ at }) => at <= scheduled.at) + 1;
+    this.#waiting.splice(place, 0, scheduled);
+  }
+}
