@@ -2,11 +2,11 @@ import { DIGEST_BYTES } from "../kernel/ids.ts";
 import { toDigest } from "../wire/reader.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import { BRANCH_BITS, Branch, cellOf, type Node } from "./node.ts";
-import { entriesOf } from "./page-bytes.ts";
+import { type Entry, entriesOf } from "./page-bytes.ts";
 
-/** The keys of one page, as views, and the position after that page; null after the last page. */
+/** The entries of one page, as views, and the position after that page; null after the last page. */
 export interface ScannedPage {
-  readonly keys: readonly Uint8Array[];
+  readonly entries: readonly Entry[];
   readonly next: Uint8Array | null;
 }
 
@@ -20,10 +20,10 @@ export function scanPage(nodes: HotNodes, root: Branch, part: number, position: 
   const path = toDigest(bytes);
   let node: Node = root;
   while (node instanceof Branch) node = nodes.cellsOf(node)[cellOf(path, node.depth)] as Node;
-  const keys = [...entriesOf(nodes.peek(node))]
+  const entries = [...entriesOf(nodes.peek(node))]
     .filter(({ key }) => key[0] === part)
-    .map(({ key }) => key.subarray(1));
-  return { keys, next: pathAfter(bytes, node.depth) };
+    .map(({ key, value }) => ({ key: key.subarray(1), value }));
+  return { entries, next: pathAfter(bytes, node.depth) };
 }
 
 /** The lowest path above all that share `depth` bits with `path`; null if that path is in another part. Changes `path`. */

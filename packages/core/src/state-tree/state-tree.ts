@@ -46,7 +46,7 @@ export interface TreeView {
   /** Changes when a restart or a state transfer replaces the entries. The number is not equal at all replicas. */
   generation(): number;
   /**
-   * Reads the keys page by page, from the empty position on, in an order that is equal at all replicas. A scan finds every key that exists
+   * Reads the entries page by page, from the empty position on, in an order that is equal at all replicas. A scan finds every key that exists
    * all the while. If entries change between two pages, the scan may find a key twice.
    */
   scan(position: Uint8Array): ScannedPage;

@@ -163,7 +163,7 @@ class Model {
 
 // UTF-16 orders the last two keys the other way round.
 const key = fc.constantFrom("", "a", "a\0", "a/1", "a/2", "a0", "b", "\uffff", "😀");
-const value = fc.constantFrom(Uint8Array.of(), Uint8Array.of(1), Uint8Array.of(1, 255));
+const value = fc.constantFrom(Uint8Array.of(), Uint8Array.of(1), new Uint8Array(129).fill(1));
 const lease = fc.integer({ min: 1, max: 3 });
 const orNull = fc.option(key, { freq: 2 });
 const selection = {

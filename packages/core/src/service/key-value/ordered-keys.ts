@@ -15,8 +15,8 @@ import { Writer } from "../../wire/writer.ts";
 import { compareBytes, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
 import { type PendingWrites, type RecordKind, recordKey } from "./pending-writes.ts";
 
-/** A larger node is split. Two nodes of this size fit into a page of the state tree. */
-const NODE_BYTES_MAX = 2000;
+/** A larger node is split. A node of this size fits into a page of the state tree. */
+const NODE_BYTES_MAX = 3900;
 /** A node with fewer entries is not split, so that each half has two, however long the keys are. */
 const SPLIT_ENTRIES_MIN = 4;
 const ID_BYTES = 6;

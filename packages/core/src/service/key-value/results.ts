@@ -122,7 +122,11 @@ function writeStepResult(out: Writer, result: StepResult): void {
   if (result.type === "get") writeOptional(out, result.stored);
   else if (result.type === "deleteRange") out.u32(result.deleted).u8(Number(result.more));
   else if (result.type === "range") {
-    out.u32(result.entries.length);
+    const bytes = result.entries.reduce(
+      (sum, { key, value }) => sum + LISTED_BYTES + key.length + value.length,
+      5,
+    );
+    out.reserve(bytes).u32(result.entries.length);
     for (const { key, revisions, value } of result.entries)
       writeRevisions(out.bytes(key), revisions).bytes(value);
     out.u8(Number(result.more));

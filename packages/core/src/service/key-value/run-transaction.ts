@@ -122,10 +122,10 @@ class StepRunner {
     const limit = Math.min(step.limit, this.#keysLeft);
     const found = this.#draft.list(interval, limit + 1, reverse);
     const entries: Listed[] = [];
-    for (const { key, revisions } of found.slice(0, limit)) {
+    for (const { key, revisions, copy } of found.slice(0, limit)) {
       const value = keysOnly
         ? NO_BYTES
-        : present(this.#draft.value(key), "a value for each key of the index");
+        : present(copy ?? this.#draft.value(key), "a value for each key of the index");
       const bytes = LISTED_BYTES + key.length + value.length;
       if (bytes > this.#bytesLeft) break;
       this.#bytesLeft -= bytes;

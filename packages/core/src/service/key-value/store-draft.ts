@@ -1,28 +1,21 @@
 import { present } from "../../kernel/invariant.ts";
+import type { Entry } from "../../state-tree/page-bytes.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
-import { compareBytes, type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
+import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
+import { decodeIndexEntry, encodeIndexEntry, OLDER } from "./index-entry.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { StoreRefusal } from "./refusal.ts";
-import {
-  EventType,
-  encodeChange,
-  type Revisions,
-  readRevisions,
-  type Stored,
-  writeRevisions,
-} from "./results.ts";
+import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
 
 /** The key of the entry that exists from the first use of revisions on. */
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
 
-/** What a key shows that was last written before the store kept revisions. */
-const OLDER: Revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
 /** What every key shows while the store keeps no revisions. */
 const UNKEPT: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
@@ -85,19 +78,19 @@ export class StoreDraft {
    * key is missed behind the scan.
    */
   extendIndex(): void {
-    const keys: Uint8Array[] = [];
+    const { indexStepPages, indexStepKeys } = STORE_LIMITS;
+    const found: Entry[] = [];
     for (
       let pages = 0;
-      pages < STORE_LIMITS.indexStepPages && keys.length < STORE_LIMITS.indexStepKeys;
+      this.#position !== null && pages < indexStepPages && found.length < indexStepKeys;
       pages += 1
     ) {
-      if (this.#position === null) break;
       const page = this.tree.scan(this.#position);
-      keys.push(...page.keys.filter((key) => key[0] !== RESERVED));
+      found.push(...page.entries.filter(({ key }) => key[0] !== RESERVED));
       this.#position = page.next;
       this.#hasScanned = true;
     }
-    for (const key of keys.sort(compareBytes)) this.#index.set(key, NO_BYTES, true);
+    for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(value, null), true);
   }
 
   value(key: Uint8Array): Uint8Array | undefined {
@@ -107,14 +100,20 @@ export class StoreDraft {
   get(key: Uint8Array): Stored | null {
     const value = this.value(key);
     if (value === undefined) return null;
-    return { value, revisions: this.#base === 0 ? UNKEPT : revisionsOf(this.#index.get(key)) };
+    if (this.#base === 0) return { value, revisions: UNKEPT };
+    const indexed = this.#index.get(key);
+    return { value, revisions: indexed === undefined ? OLDER : decodeIndexEntry(indexed).revisions };
   }
 
   /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
-  list(interval: Interval, count: number, reverse = false): { key: Uint8Array; revisions: Revisions }[] {
+  list(
+    interval: Interval,
+    count: number,
+    reverse = false,
+  ): { key: Uint8Array; revisions: Revisions; copy: Uint8Array | undefined }[] {
     return this.#index
       .list(interval, count, reverse)
-      .map(({ key, value }) => ({ key, revisions: revisionsOf(value) }));
+      .map(({ key, value }) => ({ key, ...decodeIndexEntry(value) }));
   }
 
   /** Returns whether the key existed. The key leaves the lease that it had. */
@@ -166,13 +165,8 @@ export class StoreDraft {
     }
     if (this.#base === 0) return;
     if (stored === null) this.#index.delete(key);
-    else this.#index.set(key, writeRevisions(new Writer(24), stored.revisions).finish());
+    else this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions));
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });
   }
-}
-
-/** An older key is absent from the index, or has an empty value there. */
-function revisionsOf(indexed: Uint8Array | undefined): Revisions {
-  return indexed === undefined || indexed.length === 0 ? OLDER : readRevisions(new Reader(indexed));
 }
