@@ -15,6 +15,7 @@ const MANUAL = [
     Concepts: "/concepts",
     "Writing a service": "/services",
     Clients: "/clients",
+    "The key-value store": "/key-value",
     Examples: "/repository/examples/",
   }),
   group("Operate", {
