@@ -71,6 +71,8 @@ export interface Parameters {
   readonly eventsKept?: number | undefined;
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
+  /** How far apart the f + 1 clock readings may be that give an agreed time; 1 s if absent. The time is at most so far behind. */
+  readonly clockTolerance?: Micros | undefined;
   /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
   readonly featureLevel?: number | undefined;
   /**
@@ -90,6 +92,9 @@ export function repliesOf(
 
 /** The retention of events where the parameters name none: about six days at ten events of 200 bytes a second. State digests depend on it. */
 export const DEFAULT_RETENTION = { eventsKept: 5_000_000, eventBytesKept: 1_073_741_824 } as const;
+
+/** The tolerance for clock readings where the parameters name none. Results depend on it. */
+export const CLOCK_TOLERANCE: Micros = 1_000_000;
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
 const WINDOW_BYTES_MAX = 536_870_912;

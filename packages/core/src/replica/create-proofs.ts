@@ -21,6 +21,7 @@ export function createProofs(parts: ProofParts, handler: () => RequestHandler): 
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       handler().onProven(proof, answered);
+      handler().passOn(proof, answered);
     },
     relay: (proof, waiting) => handler().onProven(proof, waiting),
   });

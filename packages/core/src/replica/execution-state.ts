@@ -1,14 +1,16 @@
 import type { Effect } from "../effects/effects.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
+import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
 import { ClientTable } from "./client-table.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { type Identities, Membership } from "./membership.ts";
+import { AgreedTime } from "./time/agreed-time.ts";
 import type { StateParts } from "./tree-form.ts";
 
 type Passed = "self" | "clientPolicy" | "replies" | "hash" | "service";
-type Optional = "explainsFailures" | "onResults" | "observer" | "evicted";
+type Optional = "explainsFailures" | "onResults" | "observer" | "evicted" | "taken" | "onScheduledFailure";
 
 export interface ExecutionStateOptions extends Pick<ExecutorOptions, Passed | Optional> {
   readonly faults: FaultModel;
@@ -23,9 +25,13 @@ export interface ExecutionStateOptions extends Pick<ExecutorOptions, Passed | Op
   readonly push: (effect: Effect) => void;
 }
 
+/** The options by which the state calls the replica around it. */
+export type StateHooks = Pick<ExecutionStateOptions, "isPartitioned" | "push" | "evicted" | "taken">;
+
 /** The replicated state beside the orderer's part, and the executor that changes it. A `TreeForm` of these parts computes its digest. */
 export interface ExecutionState extends StateParts {
   readonly members: Membership;
+  readonly time: AgreedTime;
   readonly executor: Executor;
 }
 
@@ -34,13 +40,15 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
   const clients = new ClientTable(faults.n, parameters.pipeline);
   const members = new Membership({ self, hash, identities, push });
+  const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
+  const time = new AgreedTime({ faults, parameters, hash, hostKeys });
   // A part that lives in the tree is made here and listed in `direct`. The executor's option `events` takes the sink for events.
   const executor = new Executor({
     ...options,
-    ...{ n: faults.n, clients, members },
+    ...{ n: faults.n, clients, members, time, schedule: time },
     get partitioned() {
       return isPartitioned();
     },
   });
-  return { clients, members, executor, service: service.state, direct: [] };
+  return { clients, members, time, executor, service: service.state, direct: [time] };
 }

@@ -14,8 +14,16 @@ import { isTooFarAhead } from "./client-eviction.ts";
 import type { ClientTable } from "./client-table.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import type { Membership } from "./membership.ts";
-import { OperationRunner, type OperationRunnerOptions } from "./operations/operation-runner.ts";
-import { NO_TIME } from "./operations/running-invocation.ts";
+import type { AgreedTime } from "./time/agreed-time.ts";
+import {
+  type ExecutedRequest,
+  end,
+  RequestRunner,
+  type RequestRunnerOptions,
+  type RunningEntry,
+} from "./time/request-runner.ts";
+
+export type { ExecutedRequest };
 
 /** The policy for which clients may submit requests, as set in the genesis. */
 export type ClientPolicy =
@@ -29,7 +37,7 @@ export type ClientPolicy =
  */
 export type ReplyStyle = "proven" | "plain";
 
-export interface ExecutorOptions extends OperationRunnerOptions {
+export interface ExecutorOptions extends RequestRunnerOptions {
   readonly self: ReplicaId;
   readonly n: number;
   /** Commands count only when their client's coordinator proposed them. */
@@ -47,12 +55,6 @@ export interface ExecutorOptions extends OperationRunnerOptions {
 
 const SHORT_BYTES = 64;
 
-/** A request with the encoded outcome of each of its operations. */
-export interface ExecutedRequest {
-  readonly request: Request;
-  readonly results: readonly Uint8Array[];
-}
-
 /** An executed request, for the reply. */
 export interface Answered {
   readonly client: Digest;
@@ -61,6 +63,8 @@ export interface Answered {
    * The reply to send, held here because the client table may evict it first. Null if other replicas answer.
    */
   readonly reply: KeptReply | null;
+  /** Whether the request has waited for the agreed time, so that its coordinator need not be the entry's. */
+  readonly wasDeferred?: boolean | undefined;
 }
 
 /** The outcome of executing one entry. */
@@ -72,7 +76,7 @@ export interface Execution {
 /** Applies ordered entries to the service. Every skip is a function of decided bytes and of the state (dqbft.md 4.4). */
 export class Executor {
   readonly #options: ExecutorOptions;
-  readonly #runner: OperationRunner;
+  readonly #runner: RequestRunner;
   /** Commands executed since the start, for status reports. */
   #commands = 0;
   /** The size above which the client table evicts; null if it never does. */
@@ -80,7 +84,7 @@ export class Executor {
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
-    this.#runner = new OperationRunner(options);
+    this.#runner = new RequestRunner(options);
     const { clientPolicy, parameters = {} } = options;
     const evicts = clientPolicy.type === "anyone" && hasFeature(parameters, "clientEviction");
     this.#evictsAbove = evicts ? clientPolicy.clientsMax : null;
@@ -100,29 +104,14 @@ export class Executor {
     const { self, hash, clients, replies } = this.#options;
     this.#options.observer?.onExecuting?.(delivery);
     const answers = replies === "plain" || delivery.coordinator === self;
-    const executed: ExecutedRequest[] = [];
-    const requests = requestsOf(delivery.value, hash);
-    // Latest timestamp of each client within this batch. A batch of one request needs no such map.
-    const within = requests.length > 1 ? new Map<Digest, number>() : null;
-    let bytes = 0;
-    for (const request of requests) {
-      // Small requests can have large results. The skipped requests can be ordered again.
-      if (bytes >= LIMITS.entryResultsBytesMax) break;
-      const last = within?.get(request.client) ?? clients.last(request.client);
-      if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
-      within?.set(request.client, request.timestamp);
-      const results = this.#results(request, delivery);
-      for (const result of results) bytes += result.length;
-      executed.push({ request, results });
-      this.#commands += request.operations.length;
-    }
+    const executed = this.#runAll(delivery);
     this.#options.onResults?.(delivery, executed);
     if (executed.length === 0) return null;
     const tree = new MerkleTree(
       executed.map(({ request, results }) => leafOf(request, results, hash)),
       hash,
     );
-    const answered = executed.map(({ request, results }, index): Answered => {
+    const answered = executed.map(({ request, results, wasDeferred }, index): Answered => {
       const { client, timestamp, digest } = request;
       const { seq, entry } = delivery;
       const reply: KeptReply = {
@@ -137,6 +126,8 @@ export class Executor {
         results: request.outcome?.results ?? results,
       };
       clients.record(client, reply);
+      this.#commands += results.length;
+      if (wasDeferred === true) return { client, timestamp, reply, wasDeferred };
       return { client, timestamp, reply: answers ? reply : null };
     });
     this.#evict();
@@ -192,6 +183,26 @@ export class Executor {
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
   }
 
+  /** Runs the requests of an entry, and what has waited for the time that the entry brings. Returns the requests that have ended. */
+  #runAll(delivery: Delivery): readonly ExecutedRequest[] {
+    const { hash, clients, time } = this.#options;
+    const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
+    const requests = requestsOf(delivery.value, hash);
+    // Latest timestamp of each client within this batch. A batch of one request needs no such map.
+    const within = requests.length > 1 ? new Map<Digest, number>() : null;
+    for (const request of requests) {
+      // Small requests can have large results. The skipped requests can be ordered again.
+      if (entry.bytes >= LIMITS.entryResultsBytesMax) break;
+      if (this.#runner.takeReading(request)) continue;
+      const last = within?.get(request.client) ?? lastOrdered(request.client, clients, time);
+      if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
+      within?.set(request.client, request.timestamp);
+      this.#run(request, entry);
+    }
+    this.#runner.endEntry(entry);
+    return entry.executed;
+  }
+
   #evict(): void {
     const { clients, evicted } = this.#options;
     if (this.#evictsAbove === null || clients.size <= this.#evictsAbove) return;
@@ -212,27 +223,27 @@ export class Executor {
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 
-  #results(request: Request, { seq, entry }: Delivery): Uint8Array[] {
+  #run(request: Request, entry: RunningEntry): void {
+    if (!this.isAdmission(request)) return this.#runner.run(request, entry);
     const admission = admissionOf(request);
-    if (admission === null || !this.isAdmission(request)) {
-      const { client: caller, digest: origin, operations } = request;
-      const results: Uint8Array[] = [];
-      this.#runner.run(
-        operations,
-        { caller, origin, isScheduled: false, seq, entry, time: NO_TIME },
-        results,
-      );
-      return results;
-    }
     invariant(
-      admission.valid !== null,
+      admission !== null && admission.valid !== null,
       "the edge has looked at every admission before a value is decided here",
     );
-    const { members } = this.#options;
-    const admitted = members.admit(admission, request.client, seq);
+    // A faulty host can also use its key as a client, whose replies are recorded in the order of their timestamps.
+    this.#runner.release(request.client, entry);
+    const admitted = this.#options.members.admit(admission, request.client, entry.delivery.seq);
     const result = new Uint8Array(0);
-    return [encodeOutcome(admitted ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed })];
+    const outcome = encodeOutcome(
+      admitted ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed },
+    );
+    end(entry, { request, results: [outcome] });
   }
+}
+
+/** The timestamp up to which a client's requests have executed, are deferred, or never execute. */
+export function lastOrdered(client: Digest, clients: ClientTable, time: AgreedTime | undefined): number {
+  return Math.max(clients.last(client), time?.deferred.lastOf(client) ?? 0);
 }
 
 /**

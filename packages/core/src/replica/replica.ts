@@ -2,7 +2,6 @@ import { BatchPacer } from "../effects/batch-pacer.ts";
 import type { Effect, Job, JobResult, LogRecord } from "../effects/effects.ts";
 import { Jobs } from "../effects/jobs.ts";
 import { type Outbox, Port } from "../effects/port.ts";
-import type { Configuration } from "../kernel/configurations.ts";
 import {
   type Digest,
   type InstanceId,
@@ -17,7 +16,6 @@ import type {
   Batches,
   BatchObserver,
   Delivery,
-  InstanceStatus,
   Orderer,
   OrdererSuperior,
   OrderingProtocol,
@@ -33,23 +31,27 @@ import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
 import type { Value } from "../wire/value.ts";
 import { Checkpointer, type RestoredCheckpoint } from "./checkpointer.ts";
-import type { ClientTable } from "./client-table.ts";
 import { createProofs } from "./create-proofs.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
-import { createExecutionState, type ExecutionStateOptions } from "./execution-state.ts";
-import type { Executor } from "./executor.ts";
+import {
+  createExecutionState,
+  type ExecutionState,
+  type ExecutionStateOptions,
+  type StateHooks,
+} from "./execution-state.ts";
+import { lastOrdered } from "./executor.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import { LogRequests } from "./log-requests.ts";
-import type { Membership } from "./membership.ts";
 import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
 import { CertifiedReads, READ_TIMER } from "./reads/certified-reads.ts";
 import type { ReadSource } from "./reads/read-source.ts";
+import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
 import { Silence } from "./silence.ts";
-import type { TransferProgress } from "./state-transfer/state-transfer.ts";
-import { type PeerProgress, StatusExchange } from "./status-exchange.ts";
+import { StatusExchange } from "./status-exchange.ts";
+import { type ClockOptions, ClockReader, TIME_TIMER } from "./time/clock-reader.ts";
 
 /** The status timer is always armed: an idle replica also reports its progress to its peers. */
 export const STATUS_TIMER: TimerId = 1;
@@ -58,7 +60,7 @@ const BATCH_TIMER: TimerId = 3;
 const TRANSFER_TIMER: TimerId = 4;
 const TAKING_TIMER: TimerId = 5;
 
-export interface ReplicaOptions extends Omit<ExecutionStateOptions, "isPartitioned" | "push" | "evicted"> {
+export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateHooks>, ClockOptions {
   readonly ordering: OrderingProtocol;
   /** The protocol's own style, which `parameters.replies` overrides. */
   readonly replies: ExecutionStateOptions["replies"];
@@ -71,30 +73,7 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, "isPartition
   readonly history?: HistoryObserver | undefined;
 }
 
-/** A replica's state, for operators and metrics. */
-export interface ReplicaStatus {
-  readonly executed: SequenceNumber;
-  /** Commands executed since the start. */
-  readonly commands: number;
-  readonly stable: SequenceNumber;
-  /** Newest checkpoint taken here: its slot and the digest of the replicated state after it. */
-  readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
-  readonly clients: number;
-  readonly queuedBytes: number;
-  /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */
-  readonly lag: number | null;
-  /** The progress that each peer last reported. Peers that have not reported are omitted. */
-  readonly peers: readonly PeerProgress[];
-  /** The state that is being fetched from peers; null if none is. */
-  readonly transfer: TransferProgress | null;
-  /** Number of state transfers completed since the start. */
-  readonly transfers: number;
-  /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
-  readonly configuration: Configuration;
-  /** The configuration that first has our trusted subsystem; null while it waits to be admitted. */
-  readonly admittedWith: Configuration | null;
-  readonly instances: readonly InstanceStatus[];
-}
+export type { ReplicaStatus };
 
 /**
  * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
@@ -109,10 +88,9 @@ export class Replica {
   readonly #orderer: Orderer;
   readonly #jobs: Jobs;
   readonly #memory: MemoryCheck | null;
-  readonly #members: Membership;
+  readonly #state: ExecutionState;
   readonly #readmission: Readmission;
-  readonly #clients: ClientTable;
-  readonly #executor: Executor;
+  readonly #clock: ClockReader;
   readonly #proofs: ExecutionProofs;
   readonly #checkpointer: Checkpointer;
   readonly #handler: RequestHandler;
@@ -134,14 +112,9 @@ export class Replica {
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
-    const state = createExecutionState({
-      ...options,
-      isPartitioned: () => this.#orderer.routing.partitioned,
-      push: (effect) => this.#push(effect),
-      evicted: (moved) => this.#handler.onEvicted(moved),
-    });
-    const { clients, members, executor } = state;
-    [this.#clients, this.#members, this.#executor] = [clients, members, executor];
+    const state = createExecutionState({ ...options, ...this.#hooks() });
+    this.#state = state;
+    const { clients, members, executor, time } = state;
     const silence = new Silence(peersOf(self, faults.n));
     this.#orderer = options.ordering.create({ members, superior: this.#superior(), ...silence, ...options });
     const common = { self, faults, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
@@ -157,16 +130,14 @@ export class Replica {
       installed: (seq) => this.#onInstalled(seq),
       ...common,
     });
-    this.#handler = new RequestHandler({
-      self,
-      orderer: this.#orderer,
-      port: this.#port,
-      parameters,
-      clients: this.#clients,
-      executor: this.#executor,
-      proofs: this.#proofs,
+    const orderer = this.#orderer;
+    const handler = new RequestHandler({
+      ...{ self, orderer, parameters, clients, executor, time, port: this.#port, proofs: this.#proofs },
       reply: (reply) => this.#push({ type: "reply", reply }),
     });
+    this.#handler = handler;
+    const isBehind = (): boolean => this.#checkpointer.behind;
+    this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
     this.#pacer = new BatchPacer(this.#port, BATCH_TIMER, parameters.batchDelay);
     this.#batches = this.#createBatches(this.#handler);
     this.#status = new StatusExchange({
@@ -178,7 +149,7 @@ export class Replica {
     });
     const reads = new CertifiedReads({ ...options, ...common }, given.readSources ?? []);
     this.reads = reads;
-    this.#handlers = { proofs: this.#proofs, status: this.#status, handler: this.#handler, reads };
+    this.#handlers = { proofs: this.#proofs, status: this.#status, handler, reads: this.reads };
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -216,7 +187,8 @@ export class Replica {
 
   /** Handles a client's request for another coordinator, whose signature the driver has checked. */
   reassign(request: AssignRequest): void {
-    if (request.valid === true && this.#executor.wants(request)) this.#orderer.routing.reassign(request);
+    if (request.valid === true && this.#state.executor.wants(request))
+      this.#orderer.routing.reassign(request);
     this.#pump();
   }
 
@@ -244,7 +216,7 @@ export class Replica {
   /** Start-up step 2: replays one log record, which was checked like a peer's message. */
   recover(record: LogRecord): void {
     if (record.message instanceof Anchor) this.#checkpointer.recover(record.message);
-    else if (record.message instanceof Roster) this.#members.recover(record.message);
+    else if (record.message instanceof Roster) this.#state.members.recover(record.message);
     else if (record.message instanceof Milestones) this.#memory?.recover(record.message);
     else this.#recovered.push(record);
   }
@@ -252,7 +224,7 @@ export class Replica {
   /** Start-up step 3: begins to take part in the protocol. */
   start(): void {
     this.#memory?.start();
-    this.#members.start();
+    this.#state.members.start();
     this.#options.history?.onStart(this.assigns);
     const saved = this.#checkpointer.start();
     this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
@@ -277,7 +249,8 @@ export class Replica {
 
   /** The timestamp above which the client should sign: at least its latest executed timestamp or nonce. */
   latestOf(client: Digest): number {
-    return this.#clients.latest(client);
+    const { clients, time } = this.#state;
+    return Math.max(clients.latest(client), lastOrdered(client, clients, time));
   }
 
   /** Whether an assignment gives a client another coordinator: not where one replica proposes everything. */
@@ -288,18 +261,28 @@ export class Replica {
   status(): ReplicaStatus {
     return {
       executed: this.#orderer.executed,
-      commands: this.#executor.commands,
+      commands: this.#state.executor.commands,
       stable: this.#checkpointer.settled,
       checkpoint: this.#checkpointer.checkpoint,
-      clients: this.#clients.size,
+      clients: this.#state.clients.size,
       queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
       transfers: this.#transfers,
-      configuration: this.#members.executed,
-      admittedWith: Number.isFinite(this.#members.ownSince) ? this.#members.ownSince : null,
+      configuration: this.#state.members.executed,
+      admittedWith: Number.isFinite(this.#state.members.ownSince) ? this.#state.members.ownSince : null,
+      time: this.#clock.status,
       instances: this.#orderer.status(),
+    };
+  }
+
+  #hooks(): StateHooks {
+    return {
+      isPartitioned: () => this.#orderer.routing.partitioned,
+      push: (effect) => this.#push(effect),
+      evicted: (moved) => this.#handler.onEvicted(moved),
+      taken: (client, timestamp) => this.#handler.onTaken(client, timestamp),
     };
   }
 
@@ -309,9 +292,9 @@ export class Replica {
       execute: (delivery) => this.#execute(delivery),
       assign: (request) => {
         this.#options.history?.onAssigned(this.#orderer.executed + 1, request);
-        if (this.#executor.assign(request)) this.#handler.onAssigned(request.client);
+        if (this.#state.executor.assign(request)) this.#handler.onAssigned(request.client);
       },
-      wants: (request) => this.#executor.wants(request),
+      wants: (request) => this.#state.executor.wants(request),
       outrun: (anchor) => this.#checkpointer.onOutrun(anchor),
       checkpoint: (seq, part) => this.#checkpointer.take(seq, part),
       get behind() {
@@ -326,7 +309,7 @@ export class Replica {
   // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
   #execute(delivery: Delivery): void {
     const { self, hash } = this.#options;
-    const execution = this.#executor.execute(delivery);
+    const execution = this.#state.executor.execute(delivery);
     this.#options.history?.onExecuted(delivery, execution?.root ?? null);
     if (execution !== null) {
       const waiting = this.#handler.onExecuted(execution.answered);
@@ -351,6 +334,7 @@ export class Replica {
       this.#handler.renew();
       this.#checkpointer.renew();
       this.#readmission.tick();
+      this.#clock.tick();
       this.#memory?.renew();
       this.announce();
       this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
@@ -361,6 +345,7 @@ export class Replica {
     } else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
     else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === READ_TIMER) this.reads.tick();
+    else if (timer === TIME_TIMER) this.#clock.tick();
     else this.#pacer.expire();
   }
 
@@ -370,6 +355,7 @@ export class Replica {
   #pump(): void {
     this.#checkpointer.settle();
     this.#orderer.propose(this.#batches);
+    this.#clock.poll();
     this.#options.history?.onFinished(this.#orderer.executed);
     this.reads.proceed();
     if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;

@@ -9,9 +9,10 @@ import { type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
-import type { Answered, Executor } from "./executor.ts";
+import { type Answered, type Executor, lastOrdered } from "./executor.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import { RequestQueue } from "./request-queue.ts";
+import type { AgreedTime } from "./time/agreed-time.ts";
 
 /** In one status period, a peer may forward at most `intakeBytesMax` divided by this number. */
 const FORWARDED_SHARE = 4;
@@ -28,6 +29,7 @@ export interface RequestHandlerOptions {
   readonly parameters: Parameters;
   readonly clients: ClientTable;
   readonly executor: Executor;
+  readonly time?: AgreedTime;
   readonly proofs: ExecutionProofs;
   readonly reply: (reply: Reply) => void;
 }
@@ -43,6 +45,8 @@ export class RequestHandler {
   readonly #queue: RequestQueue;
   /** Bytes of requests that each peer has forwarded in this period. */
   readonly #forwardedBytes = new Map<ReplicaId, number>();
+  /** Readings of clocks that were queued since the last batch. */
+  #readings = 0;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -50,8 +54,14 @@ export class RequestHandler {
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
   }
 
+  /** Whether waiting for more requests is useless: the batch is full, or has all readings that this replica adds to a round. */
   get hasFullBatch(): boolean {
-    return this.#queue.full;
+    if (this.#queue.full || this.#readings === 0) return this.#queue.full;
+    const { orderer, time } = this.#options;
+    return (
+      orderer.routing.partitioned ||
+      this.#readings + (time?.readings.size ?? 0) >= (time?.readingsNeeded ?? 0)
+    );
   }
 
   /** Requests that could be proposed now. */
@@ -66,7 +76,8 @@ export class RequestHandler {
   submit(request: Request): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
-    if (timestamp <= this.#options.clients.last(client)) return this.#answerAgain(request);
+    if (this.#isReading(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
+    if (!this.#isNew(request)) return this.#answerAgain(request);
     const unadmitted = this.#unadmitted(client);
     if (unadmitted !== null) return this.#refuse(request, unadmitted);
     if (this.#options.executor.isAdmission(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
@@ -92,9 +103,10 @@ export class RequestHandler {
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
     this.#forwardedBytes.set(from, spent);
+    if (this.#isReading(request)) return this.onReading(request);
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
     if (this.#options.executor.isAdmission(request)) return this.#onAdmission(request);
-    if (timestamp <= this.#options.clients.last(client) || !this.#coordinates(client)) return;
+    if (!this.#isNew(request) || !this.#coordinates(client)) return;
     if (this.#unadmitted(client) === null) this.#queue.add(request, true);
   }
 
@@ -103,12 +115,22 @@ export class RequestHandler {
    * requester cannot certify proposals in its own instance.
    */
   #onAdmission(request: Request): void {
-    const { orderer, clients, executor } = this.#options;
-    const { client, timestamp } = request;
-    if (timestamp <= clients.last(client) || !executor.wouldAdmit(request, orderer.executed + 1)) return;
+    const { orderer, executor } = this.#options;
+    if (this.#isNew(request) && executor.wouldAdmit(request, orderer.executed + 1)) this.#holdOfHost(request);
+  }
+
+  /** Handles a reading of a replica's clock. A reading of any round is ordered, so that whoever waits for it suspects no correct primary. */
+  onReading(request: Request): void {
+    if (this.#isNew(request) && this.#holdOfHost(request)) this.#readings += 1;
+  }
+
+  /** Queues a request under a host key, or waits for its coordinator. Returns whether the request was added to the queue. */
+  #holdOfHost(request: Request): boolean {
     const ours = this.#mayPropose(request);
-    if (this.#queue.add(request, ours) !== "busy" && !ours)
-      orderer.routing.expect(request, this.coordinatorOf(client));
+    const outcome = this.#queue.add(request, ours);
+    if (outcome !== "busy" && !ours)
+      this.#options.orderer.routing.expect(request, this.coordinatorOf(request.client));
+    return ours && outcome === "taken";
   }
 
   /** Resets the peers' forwarding quotas at the start of a status period. */
@@ -118,10 +140,8 @@ export class RequestHandler {
 
   /** Requests for the next batch. */
   takeBatch(): readonly Request[] {
-    const { clients } = this.#options;
-    return this.#queue.take(
-      (request) => request.timestamp > clients.last(request.client) && this.#mayPropose(request),
-    );
+    this.#readings = 0;
+    return this.#queue.take((request) => this.#isNew(request) && this.#mayPropose(request));
   }
 
   /**
@@ -131,12 +151,17 @@ export class RequestHandler {
    */
   onExecuted(answered: readonly Answered[]): readonly Answered[] {
     const relays = this.#options.parameters.replies === "proven";
-    const held = relays ? answered.filter(({ client, timestamp }) => this.#queue.has(client, timestamp)) : [];
-    for (const { client, timestamp } of answered) {
-      this.#queue.settle(client, timestamp);
-      this.#options.orderer.routing.served(client, timestamp);
-    }
+    const held = answered.filter(({ client, timestamp, wasDeferred }) =>
+      wasDeferred === true ? this.#coordinates(client) : relays && this.#queue.has(client, timestamp),
+    );
+    for (const { client, timestamp } of answered) this.onTaken(client, timestamp);
     return held;
+  }
+
+  /** Stops proposing and awaiting the requests of a client or host up to the timestamp, which have their place in the order. */
+  onTaken(client: Digest, timestamp: number): void {
+    this.#queue.settle(client, timestamp);
+    this.#options.orderer.routing.served(client, timestamp);
   }
 
   /**
@@ -145,7 +170,10 @@ export class RequestHandler {
    */
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
-    const may = ({ client }: Request): boolean => this.#coordinates(client) && executor.admits(client);
+    const may = (request: Request): boolean =>
+      this.#isReading(request)
+        ? this.#mayPropose(request)
+        : this.#coordinates(request.client) && executor.admits(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
       const coordinator = this.coordinatorOf(request.client);
       if (coordinator === self) continue; // The client is no longer admitted.
@@ -159,18 +187,17 @@ export class RequestHandler {
    * coordinator's timeout has passed. Returns false if there is nothing to forward.
    */
   forward(client: Digest): boolean {
-    const { clients } = this.#options;
-    const waiting = this.#queue.of(client).filter(({ timestamp }) => timestamp > clients.last(client));
-    const admission = waiting.some((request) => this.#options.executor.isAdmission(request));
-    if (this.#unadmitted(client) !== null && !admission) return false;
+    const { executor } = this.#options;
+    const waiting = this.#queue.of(client).filter((request) => this.#isNew(request));
+    const ofHost = waiting.some((request) => executor.isAdmission(request) || this.#isReading(request));
+    if (this.#unadmitted(client) !== null && !ofHost) return false;
     for (const request of waiting) this.#forward(request);
     return waiting.length > 0;
   }
 
   /** Queues again the requests of a local proposal that a view change dropped or replaced (dqbft.md 4.1). */
   onDropped(requests: readonly Request[]): void {
-    const { clients } = this.#options;
-    for (const { client } of requests) this.#queue.settle(client, clients.last(client));
+    for (const { client } of requests) this.#queue.settle(client, this.#settledOf(client));
     this.onDelivered(requests);
   }
 
@@ -195,9 +222,9 @@ export class RequestHandler {
    * Drops the waiting requests that have already executed according to a client table from state transfer.
    */
   onInstalled(): void {
-    const { clients, orderer } = this.#options;
+    const { orderer } = this.#options;
     this.#queue.settleAll((client) => {
-      const last = clients.last(client);
+      const last = this.#settledOf(client);
       orderer.routing.served(client, last);
       return last;
     });
@@ -228,6 +255,13 @@ export class RequestHandler {
     }
   }
 
+  /** Sends a proof that this replica has collected to the coordinators of deferred requests. Drivers may delay the proof's broadcast. */
+  passOn(proof: ExecProof, answered: readonly Answered[]): void {
+    const deferred = answered.filter(({ wasDeferred }) => wasDeferred === true);
+    for (const coordinator of new Set(deferred.map(({ client }) => this.coordinatorOf(client))))
+      if (coordinator !== this.#options.self) this.#options.port.send(coordinator, proof);
+  }
+
   coordinatorOf(client: Digest): ReplicaId {
     const { orderer, clients } = this.#options;
     return orderer.routing.coordinatorOf(client, clients.coordinator(client));
@@ -240,8 +274,25 @@ export class RequestHandler {
 
   #mayPropose(request: Request): boolean {
     const { executor, orderer } = this.#options;
-    const anyone = orderer.routing.partitioned && executor.isAdmission(request);
+    const anyone = orderer.routing.partitioned && (executor.isAdmission(request) || this.#isReading(request));
     return anyone || this.#coordinates(request.client);
+  }
+
+  #isReading(request: Request): boolean {
+    return this.#options.time?.isReading(request) === true;
+  }
+
+  /** Whether the request can still get a place in the order. Readings have timestamps of their own. */
+  #isNew(request: Request): boolean {
+    const { clients, time } = this.#options;
+    if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
+    return request.timestamp > lastOrdered(request.client, clients, time);
+  }
+
+  /** The timestamp up to which held requests under this key are dropped. A host repeats a request that is dropped too early. */
+  #settledOf(client: Digest): number {
+    const { clients, time } = this.#options;
+    return Math.max(lastOrdered(client, clients, time), time?.lastReading(client) ?? 0);
   }
 
   #coordinates(client: Digest): boolean {
@@ -259,7 +310,13 @@ export class RequestHandler {
    * one.
    */
   #answerAgain(request: Request): void {
-    const { clients, proofs, reply } = this.#options;
+    const { clients, proofs, reply, time } = this.#options;
+    const deferred = time?.deferred
+      .of(request.client)
+      .find((each) => each.request.timestamp === request.timestamp);
+    // The reply to a deferred request follows when its round has ended.
+    if (deferred?.request.digest === request.digest) return;
+    if (deferred !== undefined) return this.#refuse(request, RefusalCode.TimestampUsed);
     const kept = clients.reply(request.client, request.timestamp);
     if (kept === undefined) return this.#refuse(request, this.#fateOf(request));
     if (kept.request !== request.digest) return this.#refuse(request, RefusalCode.TimestampUsed);

@@ -103,6 +103,7 @@ export class TreeForm implements StateForm {
   take(part: Uint8Array): Taking {
     this.#relief = null;
     for (const each of this.#parts) each.tell(this.#saved === null);
+    for (const each of this.#direct) each.flush?.();
     const root = this.#capture();
     const replaced = this.#replaced;
     this.#replaced = [];

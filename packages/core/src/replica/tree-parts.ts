@@ -88,6 +88,8 @@ export interface DirectPart {
   readonly part: Part;
   /** Called when the tree becomes the state, and again whenever a restart or a state transfer has replaced the entries. */
   open(entries: Entries): void;
+  /** Called before each checkpoint, for a part that keeps some of its changes in memory until then. */
+  flush?(): void;
 }
 
 /** A state in pages. */

@@ -66,6 +66,7 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   pipeline: whole(1, 4_096),
   intakeBytesMax: whole(LIMITS.requestBytesMax, 2 ** 40),
   clientsMax: whole(1, CLIENTS_MAX),
+  clockTolerance: whole(10_000, HOUR_MICROS).optional(),
   treeFrom: whole(0, EPOCH_MAX).optional(),
   eventsKept: whole(1, 2 ** 40).optional(),
   eventBytesKept: whole(1, 2 ** 40).optional(),

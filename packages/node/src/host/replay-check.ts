@@ -131,7 +131,7 @@ export function describeResult(result: Uint8Array): string {
 }
 
 /** Clients choose this text, so control characters are replaced. */
-function shown(text: string): string {
+export function shown(text: string): string {
   const printable = text.slice(0, SHOWN_MAX).replaceAll(/\p{C}/gu, "?");
   return text.length > SHOWN_MAX ? `${printable}…` : printable;
 }

@@ -36,6 +36,7 @@ import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { RunningNode } from "./running-node.ts";
 import { introduce, membersOf } from "./subsystems.ts";
+import { timeOptionsOf } from "./time-options.ts";
 import type { HostLog, RunningReplica } from "./types.ts";
 
 /** What a replica runs with, beside its configuration. */
@@ -95,7 +96,8 @@ async function assemble(
   const replies: { server: ClientServer | null } = { server: null };
   const driver = new ReplicaDriver({
     self: id,
-    create: (outbox) => createReplica(configuration, { ...checked, outbox, identities, observer, memory }),
+    create: (outbox) =>
+      createReplica(configuration, log, { ...checked, outbox, identities, observer, memory }),
     store,
     separateCertificates: hasFeature(parametersOf(genesis), "separateCertificates"),
     verifier,
@@ -178,6 +180,7 @@ function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined 
 
 function createReplica(
   configuration: ReplicaConfiguration,
+  log: HostLog,
   around: Pick<ReplicaOptions, "service" | "onResults" | "outbox" | "identities" | "observer" | "memory">,
 ): Replica {
   const { genesis, id } = configuration;
@@ -187,6 +190,7 @@ function createReplica(
     ordering: protocol.ordering,
     replies: protocol.replies,
     ...executionOptionsOf(genesis),
+    ...timeOptionsOf(log),
     ...around,
   });
 }

@@ -40,6 +40,13 @@ const REPLICA: readonly Reading<ReplicaStatus>[] = [
   ["state_transfers_total", "Completed state transfers", ({ transfers }) => transfers],
   ["clients", "Clients that have executed anything", (replica) => replica.clients],
   ["queued_bytes", "Bytes of requests that wait to be proposed", (replica) => replica.queuedBytes],
+  ["deferred_requests", "Requests that wait for the agreed time", ({ time }) => time.deferred],
+  ["scheduled_commands", "Scheduled commands that have not run", ({ time }) => time.scheduled],
+  [
+    "clocks_disagree",
+    "1 while commands wait because too few clocks of replicas lie within the tolerance",
+    ({ time }) => Number(time.clocksDisagree),
+  ],
 ];
 
 const INSTANCE: readonly Reading<InstanceStatus>[] = [

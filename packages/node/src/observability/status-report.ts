@@ -1,6 +1,7 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
+import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
@@ -94,6 +95,8 @@ export interface StatusReport {
   readonly checkpointPeriod?: number;
   /** Absent before version 0.3.0. */
   readonly progress?: ProgressReport;
+  /** The agreed time, and what waits for it. Absent before version 0.3.0. */
+  readonly time?: TimeStatus;
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
 }
@@ -152,6 +155,7 @@ export function statusReport(
     transfer,
     clients,
     queuedBytes,
+    time: core.time,
     instances,
     refused: Object.fromEntries(misbehaviour),
     ...more,

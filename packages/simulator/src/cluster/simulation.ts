@@ -72,7 +72,9 @@ export class Simulation<S extends Service> {
         const known = options.readmission === true ? { identities } : {};
         const memory = options.memory?.(self);
         const history = options.history?.(self);
-        const replica = new Replica({ ...common, ordering, replies, memory, history, ...known });
+        const hostKeys = identities?.genesis.map(({ hostKey }) => hostKey);
+        const time = { hostKeys, clock: () => this.world.clockOf(self) };
+        const replica = new Replica({ ...common, ordering, replies, memory, history, ...known, ...time });
         this.#services[self] = service;
         this.#replicas[self] = replica;
         return replica;

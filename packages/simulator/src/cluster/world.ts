@@ -76,6 +76,8 @@ export interface Party {
 
 const DELAYS: Delays = { diskMicros: 100, verifyMicros: 0, certifyMicros: 50, combineMicros: 100 };
 const LATENCY: Micros = 10_000;
+/** What a right clock shows when a simulation begins: 1 January 2030, in milliseconds since 1970. */
+const FIRST_MILLIS = 1_893_456_000_000;
 
 /** Machines on a network in virtual time. Everything that happens follows from the options, the seed and what is asked. */
 export class World {
@@ -92,6 +94,7 @@ export class World {
   readonly #sizes: Sizes;
   readonly #parties: Party[] = [];
   readonly #addresses = new Map<Digest, Address>();
+  readonly #clockOffsets = new Map<ReplicaId, number>();
 
   constructor(options: WorldOptions) {
     const { faults, seed, instances } = options;
@@ -154,6 +157,21 @@ export class World {
     return present(this.hosts[replica], "a replica of this cluster");
   }
 
+  /** What a right clock shows now, in milliseconds since 1970. */
+  get wallTime(): number {
+    return millisAt(this.engine.now);
+  }
+
+  /** What the clock of a replica's machine shows now, in milliseconds since 1970. */
+  clockOf(replica: ReplicaId): number {
+    return millisAt(this.network.engineOf(replica).now) + (this.#clockOffsets.get(replica) ?? 0);
+  }
+
+  /** Sets a replica's clock so many milliseconds ahead of the right time, or behind it. The offset survives restarts. */
+  setClockOffset(replica: ReplicaId, millis: number): void {
+    this.#clockOffsets.set(replica, millis);
+  }
+
   /** Gives a party its address. */
   join(party: Party): Address {
     const address = this.#n + this.#parties.length;
@@ -191,4 +209,8 @@ export class World {
     const parcel = { from, to, instance: CLIENT_INSTANCE, content: reply };
     this.network.send(parcel, this.#sizes.reply(reply), at);
   }
+}
+
+function millisAt(instant: Micros): number {
+  return FIRST_MILLIS + Math.floor(instant / 1_000);
 }

@@ -1,0 +1,32 @@
+import type { Configuration } from "../kernel/configurations.ts";
+import type { Digest, SequenceNumber } from "../kernel/ids.ts";
+import type { InstanceStatus } from "../ordering/orderer.ts";
+import type { TransferProgress } from "./state-transfer/state-transfer.ts";
+import type { PeerProgress } from "./status-exchange.ts";
+import type { TimeStatus } from "./time/clock-reader.ts";
+
+/** A replica's state, for operators and metrics. */
+export interface ReplicaStatus {
+  readonly executed: SequenceNumber;
+  /** Commands executed since the start. */
+  readonly commands: number;
+  readonly stable: SequenceNumber;
+  /** Newest checkpoint taken here: its slot and the digest of the replicated state after it. */
+  readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
+  readonly clients: number;
+  readonly queuedBytes: number;
+  /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */
+  readonly lag: number | null;
+  /** The progress that each peer last reported. Peers that have not reported are omitted. */
+  readonly peers: readonly PeerProgress[];
+  /** The state that is being fetched from peers; null if none is. */
+  readonly transfer: TransferProgress | null;
+  /** Number of state transfers completed since the start. */
+  readonly transfers: number;
+  /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
+  readonly configuration: Configuration;
+  /** The configuration that first has our trusted subsystem; null while it waits to be admitted. */
+  readonly admittedWith: Configuration | null;
+  readonly time: TimeStatus;
+  readonly instances: readonly InstanceStatus[];
+}

@@ -1,0 +1,250 @@
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
+import type { Entries } from "../../state-tree/state-tree.ts";
+import { type ClockReading, readingOf } from "../../wire/clock-reading.ts";
+import { Reader } from "../../wire/reader.ts";
+import type { Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import { Writer } from "../../wire/writer.ts";
+import { NO_TIME, type ScheduledCommand, type ScheduleSink } from "../operations/running-invocation.ts";
+import { type DirectPart, Part } from "../tree-parts.ts";
+import { DeferredRequests } from "./deferred-requests.ts";
+import { Schedule } from "./schedule.ts";
+import { readRecord, writeRecord } from "./time-record.ts";
+
+export interface AgreedTimeOptions {
+  readonly faults: FaultModel;
+  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance">;
+  readonly hash: Hash;
+  /** By replica. Empty in a cluster without agreed time. */
+  readonly hostKeys: readonly Digest[];
+}
+
+/**
+ * The replicated state of the agreed time (docs/adr/agreed-time.md): the present round with its readings, the deferred requests and the
+ * scheduled commands. A round ends when `oneCorrect` of its readings lie within the tolerance.
+ */
+export class AgreedTime implements DirectPart, ScheduleSink {
+  readonly part: Part = Part.Time;
+  readonly #options: AgreedTimeOptions;
+  /** Null until the state is a tree. */
+  #entries: Entries | null = null;
+  #schedule: Schedule | null = null;
+  #deferred: DeferredRequests;
+  #now = 0;
+  #round = 1;
+  /** The round whose readings gave `#now`. */
+  #agreedRound = 0;
+  /** How many commands were ever scheduled. */
+  #scheduledCount = 0;
+  /** The newest reading of each replica in this round. */
+  readonly #readings = new Map<ReplicaId, number>();
+  /** The timestamp of each replica's last executed reading, of any round. */
+  readonly #timestamps = new Map<ReplicaId, number>();
+  #changes = 0;
+  #flushedChanges = 0;
+  /** Whether a request of the entry that is executing has begun the round, so that no correct replica has read its clock for it. */
+  #isRoundNew = false;
+  #hasNewReading = false;
+
+  constructor(options: AgreedTimeOptions) {
+    this.#options = options;
+    this.#deferred = new DeferredRequests(options.hash, options.parameters.pipeline);
+  }
+
+  /** False in a cluster without host keys, or whose state is no tree. */
+  get isAvailable(): boolean {
+    return this.#entries !== null;
+  }
+
+  /** Milliseconds since 1970; 0 until the first round has ended. */
+  get now(): number {
+    return this.#now;
+  }
+
+  get round(): number {
+    return this.#round;
+  }
+
+  /** Requests of this round and of earlier ones may use {@link now}. */
+  get agreedRound(): number {
+    return this.#agreedRound;
+  }
+
+  get readings(): ReadonlyMap<ReplicaId, number> {
+    return this.#readings;
+  }
+
+  /** The number of readings that can end a round. */
+  get readingsNeeded(): number {
+    return this.#options.faults.oneCorrect;
+  }
+
+  get deferred(): DeferredRequests {
+    return this.#deferred;
+  }
+
+  get scheduled(): number {
+    return this.#schedule?.size ?? 0;
+  }
+
+  /** From which time on a reading counts: always if requests wait, else from the first scheduled command; infinite if nothing waits. */
+  get wantedFrom(): number {
+    return this.#deferred.size > 0 ? 0 : this.#due;
+  }
+
+  get hasDueCommand(): boolean {
+    return this.#due <= this.#now;
+  }
+
+  /** A number that grows with every change of this state. It is not replicated. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  get #due(): number {
+    return this.#schedule?.due ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply to such a request. */
+  isReading(request: Request): boolean {
+    return readingOf(request) !== null && this.isAvailable && this.#options.hostKeys.includes(request.client);
+  }
+
+  /** No reading under this key up to this timestamp executes any more. */
+  lastReading(key: Digest): number {
+    return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
+  }
+
+  /** Executes an authentic request for which {@link isReading} holds. */
+  executeReading(request: Request): void {
+    if (request.timestamp <= this.lastReading(request.client)) return;
+    const replica = this.#options.hostKeys.indexOf(request.client);
+    const { round, clock } = readingOf(request) as ClockReading;
+    this.#timestamps.set(replica, request.timestamp);
+    this.#changes += 1;
+    if (round !== this.#round || clock < this.wantedFrom) return;
+
+    this.#readings.set(replica, clock);
+    this.#hasNewReading = true;
+  }
+
+  /** Defers a request until a round has ended whose readings were all taken after this entry. */
+  defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
+    if (this.#deferred.size === 0) {
+      // Readings for a scheduled command may be older than this request.
+      this.#beginRound();
+      this.#isRoundNew = true;
+    }
+    const round = this.#isRoundNew ? this.#round : this.#round + 1;
+    this.#deferred.add({ request, round, results, needsTime });
+    this.#changes += 1;
+  }
+
+  /** Notes that deferred requests have run. */
+  onResumed(): void {
+    this.#changes += 1;
+  }
+
+  refusal(count: number, bytes: number): string | null {
+    return this.#schedule === null ? NO_TIME : this.#schedule.refusal(count, bytes);
+  }
+
+  /** A command for a time that has passed runs at the next later time, so a command that schedules itself cannot hold up the others. */
+  add(scheduled: ScheduledCommand): void {
+    const at = Math.min(Math.max(scheduled.at, this.#now + 1), COUNTER_MAX);
+    this.#scheduledCount += 1;
+    present(this.#schedule, "a schedule").add({ ...scheduled, at }, this.#scheduledCount);
+    this.#changes += 1;
+  }
+
+  /** Removes and returns the first scheduled command. */
+  takeDueCommand(): ReturnType<Schedule["take"]> {
+    return present(this.#schedule, "a schedule").take();
+  }
+
+  /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
+  endEntry(): boolean {
+    this.#isRoundNew = false;
+    if (!this.#hasNewReading) return false;
+    this.#hasNewReading = false;
+    const agreed = this.#agreement();
+    if (agreed === null) return false;
+
+    // The time stands still until all that is due at the present time has run. That is a finite amount of work.
+    if (!this.#hasBacklog()) {
+      this.#now = Math.max(this.#now, agreed);
+      this.#agreedRound = this.#round;
+    }
+    this.#beginRound();
+    return true;
+  }
+
+  open(entries: Entries): void {
+    const { hash, parameters, hostKeys } = this.#options;
+    if (hostKeys.length === 0) return;
+    this.#entries = entries;
+    this.#schedule = new Schedule(entries);
+    this.#deferred = new DeferredRequests(hash, parameters.pipeline);
+    const record = readRecord(entries);
+    // A tree without the record is older than any use of the time, and so is this object.
+    if (record === null) return;
+    const input = new Reader(record);
+    [this.#now, this.#round, this.#agreedRound] = [input.u48(), input.u48(), input.u48()];
+    this.#scheduledCount = input.u48();
+    readByReplica(input, this.#readings);
+    readByReplica(input, this.#timestamps);
+    this.#deferred.read(input);
+    input.end();
+    this.#changes += 1;
+    this.#flushedChanges = this.#changes;
+  }
+
+  /** Most requests are deferred for milliseconds, so only those that wait during a checkpoint are written to the tree. */
+  flush(): void {
+    if (this.#entries === null || this.#flushedChanges === this.#changes) return;
+    this.#flushedChanges = this.#changes;
+    const out = new Writer(256)
+      .u48(this.#now)
+      .u48(this.#round)
+      .u48(this.#agreedRound)
+      .u48(this.#scheduledCount);
+    writeByReplica(out, this.#readings);
+    writeByReplica(out, this.#timestamps);
+    this.#deferred.write(out);
+    writeRecord(this.#entries, out.finish());
+  }
+
+  #beginRound(): void {
+    this.#round += 1;
+    this.#readings.clear();
+  }
+
+  #hasBacklog(): boolean {
+    const [oldest] = this.#deferred.all();
+    return this.hasDueCommand || (oldest !== undefined && oldest.round <= this.#agreedRound);
+  }
+
+  /** The lowest of `oneCorrect` readings that lie within the tolerance, from the highest such group; null if there is no such group. */
+  #agreement(): number | null {
+    const tolerance = (this.#options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
+    const descending = [...this.#readings.values()].sort((a, b) => b - a);
+    for (const [index, highest] of descending.entries()) {
+      const lowest = descending[index + this.readingsNeeded - 1];
+      if (lowest !== undefined && highest - lowest <= tolerance) return lowest;
+    }
+    return null;
+  }
+}
+
+function writeByReplica(out: Writer, values: ReadonlyMap<ReplicaId, number>): void {
+  out.u16(values.size);
+  for (const [replica, value] of [...values].sort(([a], [b]) => a - b)) out.u16(replica).u48(value);
+}
+
+function readByReplica(input: Reader, values: Map<ReplicaId, number>): void {
+  values.clear();
+  for (let left = input.u16(); left > 0; left -= 1) values.set(input.u16(), input.u48());
+}

@@ -1,0 +1,146 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import { COUNTER_MAX, type Digest, type ReplicaId, type TimerId } from "../../kernel/ids.ts";
+import type { Parameters } from "../../parameters.ts";
+import { encodeReading } from "../../wire/clock-reading.ts";
+import { Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import type { AgreedTime } from "./agreed-time.ts";
+import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
+
+/** The root's timer for the next reading. */
+export const TIME_TIMER: TimerId = 6;
+const FIRST_PERIOD_MILLIS = 1_000;
+/** The period grows to this many suspicion delays, so that a primary cannot hold a reading back until the next one replaces it. */
+const SUSPICION_DELAYS = 4;
+const UNSIGNED: Uint8Array = new Uint8Array(64);
+
+/** What a driver gives a replica for the agreed time. */
+export interface ClockOptions {
+  /** Milliseconds since 1970 on this machine. Called only while requests or scheduled commands wait for the time. */
+  readonly clock?: (() => number) | undefined;
+  /** Called once in a round in which enough replicas have given readings, and the readings still differ after a repetition. */
+  readonly onClocksDisagree?: ((readings: ReadonlyMap<ReplicaId, number>) => void) | undefined;
+}
+
+export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
+  readonly hostKeys?: readonly Digest[] | undefined;
+  readonly parameters: Pick<Parameters, "statusPeriod" | "suspicionDelay">;
+  readonly hash: Hash;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly time: AgreedTime;
+  /** Whether this replica executes slots that the others have long executed. */
+  readonly isBehind: () => boolean;
+}
+
+/** The agreed time as one replica sees it, for operators. */
+export interface TimeStatus {
+  /** The last agreed time, in milliseconds since 1970; 0 if no command has needed one. */
+  readonly agreed: number;
+  /** Requests that wait for the agreed time. */
+  readonly deferred: number;
+  /** Scheduled commands that have not run. */
+  readonly scheduled: number;
+  /** Whether commands wait because too few clocks lie within the tolerance. */
+  readonly clocksDisagree: boolean;
+}
+
+/** Submits readings of this replica's clock while something waits for the agreed time (docs/adr/agreed-time.md). */
+export class ClockReader {
+  readonly #options: ClockReaderOptions;
+  #seenChanges = 0;
+  #round = 0;
+  /** Readings that this replica has taken in `#round`. */
+  #count = 0;
+  #repeatAt = 0;
+  #timestamp = 0;
+  #isArmed = false;
+  #disagreedRound = 0;
+
+  constructor(options: ClockReaderOptions) {
+    this.#options = options;
+  }
+
+  get status(): TimeStatus {
+    const { now: agreed, deferred, scheduled, round, wantedFrom } = this.#options.time;
+    const clocksDisagree = this.#disagreedRound === round && Number.isFinite(wantedFrom);
+    return { agreed, deferred: deferred.size, scheduled, clocksDisagree };
+  }
+
+  /** To be called after events. Does nothing unless the replicated time has changed. */
+  poll(): void {
+    if (this.#seenChanges !== this.#options.time.changes) this.tick();
+  }
+
+  /** To be called when the timer expires, and in every status period, because the clock can be set at any moment. */
+  tick(): void {
+    const { time, clock, isBehind } = this.#options;
+    this.#seenChanges = time.changes;
+    if (clock === undefined || !Number.isFinite(time.wantedFrom) || isBehind()) return this.#disarm();
+    const now = Math.min(Math.max(Math.floor(clock()) || 0, 0), COUNTER_MAX);
+    if (now < time.wantedFrom) return this.#arm(time.wantedFrom - now);
+    if (this.#round !== time.round) [this.#round, this.#count] = [time.round, 0];
+
+    const wasSetBack = this.#repeatAt - now > 2 * this.#period;
+    if (this.#count === 0 || now >= this.#repeatAt || wasSetBack) {
+      if (this.#count === 0 || this.#isRepeatUseful()) this.#read(now);
+      // Repeats fall on multiples of the period, so replicas that began at different moments read their clocks together.
+      this.#repeatAt = Math.ceil(now / this.#period + 0.5) * this.#period;
+    }
+    this.#arm(this.#repeatAt - now);
+  }
+
+  /** Milliseconds between two readings. Doubles with each reading of a round. */
+  get #period(): number {
+    const periodMax = (SUSPICION_DELAYS * this.#options.parameters.suspicionDelay) / 1_000;
+    let period = FIRST_PERIOD_MILLIS;
+    for (let count = 1; count < this.#count && period < periodMax; count += 1) period *= 2;
+    return period;
+  }
+
+  /** A reading that is ordered need not be repeated while the round only lacks the readings of others. */
+  #isRepeatUseful(): boolean {
+    const { self, time } = this.#options;
+    return !time.readings.has(self) || time.readings.size >= time.readingsNeeded;
+  }
+
+  #read(clock: number): void {
+    const { self, hostKeys, time, hash, jobs } = this.#options;
+    const client = hostKeys?.[self];
+    if (client === undefined) return;
+    const repeats = this.#count;
+    this.#count += 1;
+    if (repeats > 1) this.#noteDisagreement();
+    this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client)) + 1, COUNTER_MAX);
+    const operations = [encodeReading({ round: time.round, clock })];
+    const fields = { client, timestamp: this.#timestamp, operations };
+    const { digest } = Request.create(fields, hash, () => UNSIGNED);
+    jobs.certify({ type: "request", digest }, (result) => {
+      if (result.type !== "certified") return;
+      const request = Request.create(fields, hash, () => result.certificate);
+      request.valid = true;
+      routeReading(this.#options, request, repeats);
+    });
+  }
+
+  #noteDisagreement(): void {
+    const { time, onClocksDisagree } = this.#options;
+    if (time.readings.size < time.readingsNeeded || this.#disagreedRound === time.round) return;
+    this.#disagreedRound = time.round;
+    onClocksDisagree?.(time.readings);
+  }
+
+  /** A longer wait needs no timer, as {@link tick} is called in every status period. */
+  #arm(millis: number): void {
+    const { port, parameters } = this.#options;
+    if (millis * 1_000 > parameters.statusPeriod) return this.#disarm();
+    this.#isArmed = true;
+    port.setTimer(TIME_TIMER, millis * 1_000);
+  }
+
+  #disarm(): void {
+    if (this.#isArmed) this.#options.port.cancelTimer(TIME_TIMER);
+    this.#isArmed = false;
+  }
+}

@@ -1,0 +1,120 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import { Writer } from "../../wire/writer.ts";
+import { TIME_LIMITS } from "./limits.ts";
+
+/** An ordered request that waits for the agreed time, or behind an earlier request of its client that does. */
+export interface Deferred {
+  readonly request: Request;
+  /** The first round that began after the request was ordered. The request may use the time of this round or a later one. */
+  readonly round: number;
+  /** The results of the operations that have run. */
+  results: readonly Uint8Array[];
+  /** Whether the next operation has asked for the time. Otherwise the request only waits for its turn. */
+  needsTime: boolean;
+}
+
+const NONE: readonly Deferred[] = [];
+
+/** The deferred requests, in the order in which they were ordered. */
+export class DeferredRequests {
+  readonly #hash: Hash;
+  readonly #perClientMax: number;
+  readonly #all = new Set<Deferred>();
+  readonly #byClient = new Map<Digest, Deferred[]>();
+  #bytes = 0;
+
+  constructor(hash: Hash, perClientMax: number) {
+    this.#hash = hash;
+    this.#perClientMax = perClientMax;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** Oldest first. Requests may be removed during the iteration. */
+  all(): IterableIterator<Deferred> {
+    return this.#all.values();
+  }
+
+  /** A client's requests, oldest first. */
+  of(client: Digest): readonly Deferred[] {
+    return this.#all.size === 0 ? NONE : (this.#byClient.get(client) ?? NONE);
+  }
+
+  /** The timestamp of a client's newest request; 0 if it has none. */
+  lastOf(client: Digest): number {
+    return this.#all.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
+  }
+
+  /** Whether one more request with these results is within the limits. */
+  hasRoom(request: Request, results: readonly Uint8Array[]): boolean {
+    if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
+      return false;
+    return this.#bytes + request.bytes.length + bytesOf(results) <= TIME_LIMITS.deferredBytesMax;
+  }
+
+  add(deferred: Deferred): void {
+    // The request is copied, because its bytes are a view that would keep the whole batch in memory.
+    const { bytes } = deferred.request;
+    const copy = new Reader(new Writer(4 + bytes.length).bytes(bytes).finish());
+    this.#insert({ ...deferred, request: Request.read(copy, this.#hash) });
+  }
+
+  /** Notes that a request has run up to an operation that needs the time. Returns false if the results exceed the limit. */
+  advance(deferred: Deferred, results: readonly Uint8Array[]): boolean {
+    const bytes = this.#bytes + bytesOf(results) - bytesOf(deferred.results);
+    if (bytes > TIME_LIMITS.deferredBytesMax) return false;
+    this.#bytes = bytes;
+    deferred.results = results;
+    deferred.needsTime = true;
+    return true;
+  }
+
+  remove(deferred: Deferred): void {
+    const { client, bytes } = deferred.request;
+    const [first, ...later] = this.of(client);
+    invariant(first === deferred, "a client's deferred requests end in the order of their timestamps");
+    if (later.length === 0) this.#byClient.delete(client);
+    else this.#byClient.set(client, later);
+    this.#all.delete(deferred);
+    this.#bytes -= bytes.length + bytesOf(deferred.results);
+  }
+
+  write(out: Writer): void {
+    out.u32(this.size);
+    for (const { request, round, needsTime, results } of this.#all) {
+      out.bytes(request.bytes).u48(round).u8(Number(needsTime)).u32(results.length);
+      for (const result of results) out.bytes(result);
+    }
+  }
+
+  /** Adds the requests that {@link write} has written. Throws DecodeError. */
+  read(input: Reader): void {
+    for (let left = input.u32(); left > 0; left -= 1) {
+      const [request, round, needsTime] = [Request.read(input, this.#hash), input.u48(), input.u8() === 1];
+      const length = input.count(LIMITS.requestCommandsMax, 4);
+      const results = Array.from({ length }, () => input.bytes(input.remaining).slice());
+      this.#insert({ request, round, results, needsTime });
+    }
+  }
+
+  #insert(deferred: Deferred): void {
+    const { client, bytes } = deferred.request;
+    this.#byClient.set(client, [...this.of(client), deferred]);
+    this.#all.add(deferred);
+    this.#bytes += bytes.length + bytesOf(deferred.results);
+  }
+}
+
+/** The size of results together. */
+export function bytesOf(results: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const result of results) bytes += result.length;
+  return bytes;
+}

@@ -1,0 +1,147 @@
+import type { Digest } from "../../kernel/ids.ts";
+import type { Delivery } from "../../ordering/orderer.ts";
+import { encodeOperation, OperationKind } from "../../service/operation.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import type { Outcome } from "../../wire/reply.ts";
+import type { Request } from "../../wire/request.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
+import { Writer } from "../../wire/writer.ts";
+import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
+import { NO_TIME, type ScheduledCommand, type TimeAnswer } from "../operations/running-invocation.ts";
+import type { AgreedTime } from "./agreed-time.ts";
+import { bytesOf, type Deferred } from "./deferred-requests.ts";
+import { TIME_LIMITS } from "./limits.ts";
+
+export interface RequestRunnerOptions extends OperationRunnerOptions {
+  /** Absent if the cluster has no agreed time. */
+  readonly time?: AgreedTime | undefined;
+  /** Called when a request was deferred or a reading was executed. Neither is proposed again, and neither has a reply now. */
+  readonly taken?: ((client: Digest, timestamp: number) => void) | undefined;
+  /** Called when a scheduled command has failed. No client learns of the failure. */
+  readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
+}
+
+/** A request with the encoded outcome of each of its operations. */
+export interface ExecutedRequest {
+  readonly request: Request;
+  readonly results: readonly Uint8Array[];
+  /** Whether the request has waited for the agreed time, so that its coordinator need not be the entry's. */
+  readonly wasDeferred?: boolean;
+}
+
+/** The entry that is executing. */
+export interface RunningEntry {
+  readonly delivery: Delivery;
+  /** The requests that have ended in this entry. */
+  readonly executed: ExecutedRequest[];
+  /** The size of their results. */
+  bytes: number;
+}
+
+const TOO_MANY = "too many requests wait for the agreed time; try again later";
+const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
+
+/** Runs requests at once or defers them, and runs scheduled commands and deferred requests when a round ends. */
+export class RequestRunner {
+  readonly #options: RequestRunnerOptions;
+  readonly #operations: OperationRunner;
+
+  constructor(options: RequestRunnerOptions) {
+    this.#options = options;
+    this.#operations = new OperationRunner(options);
+  }
+
+  /** Executes the request if it is a reading of a replica's clock. Returns whether it is one. */
+  takeReading(request: Request): boolean {
+    const { time, taken } = this.#options;
+    if (time?.isReading(request) !== true) return false;
+    if (request.valid !== true) return true;
+    time.executeReading(request);
+    taken?.(request.client, request.timestamp);
+    return true;
+  }
+
+  /** Runs a client's new request, as far as that is possible without a time. */
+  run(request: Request, entry: RunningEntry): void {
+    const { time, taken } = this.#options;
+    const results: Uint8Array[] = [];
+    const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
+    if (isFirst && this.#proceed(request, results, entry, time?.isAvailable === true ? null : NO_TIME))
+      return end(entry, { request, results });
+    if (time?.deferred.hasRoom(request, results) === true) {
+      time.defer(request, results, isFirst);
+      return taken?.(request.client, request.timestamp);
+    }
+    this.release(request.client, entry);
+    this.#proceed(request, results, entry, TOO_MANY);
+    end(entry, { request, results });
+  }
+
+  /** Ends a client's deferred requests now, because a later one cannot wait behind them. Operations that need the time fail. */
+  release(client: Digest, entry: RunningEntry): void {
+    const { time } = this.#options;
+    if (time === undefined) return;
+    for (const deferred of time.deferred.of(client)) this.#resume(time, deferred, entry, TOO_MANY);
+  }
+
+  /** To be called after the requests of each entry. A request that sees a time runs after all commands that are due at that time. */
+  endEntry(entry: RunningEntry): void {
+    const { time } = this.#options;
+    if (time?.endEntry() !== true) return;
+    for (let count = 0; time.hasDueCommand; count += 1) {
+      if (count === TIME_LIMITS.scheduledPerEntryMax) return;
+      this.#runScheduled(time, entry.delivery);
+    }
+    this.#resumeAll(time, entry);
+  }
+
+  /** Runs the requests of the round that has ended, and lets the requests behind them run until they need the time themselves. */
+  #resumeAll(time: AgreedTime, entry: RunningEntry): void {
+    for (const deferred of time.deferred.all()) {
+      if (time.deferred.of(deferred.request.client)[0] !== deferred) continue;
+      if (deferred.round <= time.agreedRound) this.#resume(time, deferred, entry, time.now);
+      else if (!deferred.needsTime) this.#resume(time, deferred, entry, null);
+      if (entry.bytes >= LIMITS.entryResultsBytesMax) return;
+    }
+  }
+
+  #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry, answer: TimeAnswer): void {
+    const { request } = deferred;
+    const results = [...deferred.results];
+    time.onResumed();
+    if (!this.#proceed(request, results, entry, answer)) {
+      if (time.deferred.advance(deferred, results)) return;
+      this.#proceed(request, results, entry, TOO_MANY);
+    }
+    time.deferred.remove(deferred);
+    end(entry, { request, results, wasDeferred: true });
+  }
+
+  /** Runs the operations that have no result yet. Returns false if one of them must wait. */
+  #proceed(request: Request, results: Uint8Array[], { delivery }: RunningEntry, time: TimeAnswer): boolean {
+    const { client: caller, digest: origin, operations } = request;
+    const { seq, entry } = delivery;
+    return this.#operations.run(
+      operations,
+      { caller, origin, isScheduled: false, seq, entry, time },
+      results,
+    );
+  }
+
+  #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {
+    const { hash, onScheduledFailure } = this.#options;
+    const scheduled = time.takeDueCommand();
+    // These bytes are shorter than any request, so no request has this digest.
+    const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
+    const occasion = { caller: scheduled.caller, origin, isScheduled: true, seq, entry, time: time.now };
+    const operation = encodeOperation(OperationKind.Command, scheduled.command);
+    const outcome = this.#operations.runOne(operation, occasion, 0);
+    if (outcome?.ok === false) onScheduledFailure?.(scheduled, outcome);
+  }
+}
+
+/** Adds a request whose operations all have results to the entry. */
+export function end(entry: RunningEntry, executed: ExecutedRequest): void {
+  entry.executed.push(executed);
+  entry.bytes += bytesOf(executed.results);
+}

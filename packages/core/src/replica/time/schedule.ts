@@ -1,0 +1,107 @@
+import { DIGEST_BYTES } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import type { Entries } from "../../state-tree/state-tree.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import type { ScheduledCommand } from "../operations/running-invocation.ts";
+import { TIME_LIMITS } from "./limits.ts";
+
+/** First byte of the key of a scheduled command. */
+const SCHEDULED = 1;
+
+/** Scheduled commands run in the order of their times, and of their numbers if the times are equal. */
+interface Place {
+  readonly at: number;
+  /** No other command of the cluster has this number. */
+  readonly number: number;
+}
+
+/** The scheduled commands: one entry of the tree for each, and their order in memory. */
+export class Schedule {
+  readonly #entries: Entries;
+  /** A binary heap with the first command at index 0. */
+  readonly #heap: Place[] = [];
+  #bytes = 0;
+
+  constructor(entries: Entries) {
+    this.#entries = entries;
+    for (const { key, value } of entries.entries()) {
+      if (key[0] !== SCHEDULED) continue;
+      const input = new Reader(key.subarray(1));
+      this.#push({ at: input.u48(), number: input.u48() });
+      this.#bytes += value.length - DIGEST_BYTES;
+    }
+  }
+
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** The time of the first command; infinite if there is none. */
+  get due(): number {
+    return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Why so many more commands of so many bytes do not fit; null if they do. */
+  refusal(count: number, bytes: number): string | null {
+    const { scheduledMax, scheduledBytesMax } = TIME_LIMITS;
+    if (this.size + count > scheduledMax)
+      return `at most ${scheduledMax} commands can be scheduled at a time`;
+    if (this.#bytes + bytes <= scheduledBytesMax) return null;
+    return `all scheduled commands together can have at most ${scheduledBytesMax} bytes`;
+  }
+
+  add({ at, caller, command }: ScheduledCommand, number: number): void {
+    const value = new Writer(DIGEST_BYTES + command.length).digest(caller).raw(command).finish();
+    this.#entries.put(keyOf({ at, number }), value);
+    this.#push({ at, number });
+    this.#bytes += command.length;
+  }
+
+  /** Removes and returns the first command. */
+  take(): ScheduledCommand & Place {
+    const place = this.#pop();
+    const key = keyOf(place);
+    const value = new Uint8Array(present(this.#entries.get(key), "the entry of a scheduled command"));
+    this.#entries.delete(key);
+    this.#bytes -= value.length - DIGEST_BYTES;
+    return { caller: new Reader(value).digest(), command: value.subarray(DIGEST_BYTES), ...place };
+  }
+
+  #push(place: Place): void {
+    const heap = this.#heap;
+    let index = heap.length;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (!isBefore(place, heap[parent])) break;
+      heap[index] = heap[parent] as Place;
+      index = parent;
+    }
+    heap[index] = place;
+  }
+
+  #pop(): Place {
+    const heap = this.#heap;
+    const first = present(heap[0], "a scheduled command");
+    const last = heap.pop() as Place;
+    if (heap.length === 0) return first;
+    let index = 0;
+    for (;;) {
+      const left = 2 * index + 1;
+      const child = isBefore(heap[left + 1], heap[left]) ? left + 1 : left;
+      if (!isBefore(heap[child], last)) break;
+      heap[index] = heap[child] as Place;
+      index = child;
+    }
+    heap[index] = last;
+    return first;
+  }
+}
+
+function isBefore(a: Place | undefined, b: Place | undefined): boolean {
+  return a !== undefined && b !== undefined && (a.at < b.at || (a.at === b.at && a.number < b.number));
+}
+
+function keyOf({ at, number }: Place): Uint8Array {
+  return new Writer(13).u8(SCHEDULED).u48(at).u48(number).finish();
+}

@@ -1,0 +1,47 @@
+import type { ReplicaOptions } from "@destiny/core/replica/replica";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import { shown } from "./replay-check.ts";
+import type { HostLog } from "./types.ts";
+
+/** Failures of scheduled commands that are logged in one second. The next line counts the others. */
+const FAILURES_PER_SECOND = 10;
+/** More bytes than a line shows of a command. */
+const COMMAND_BYTES = 512;
+
+type TimeOptions = Pick<ReplicaOptions, "clock" | "onClocksDisagree" | "onScheduledFailure">;
+
+/** What a replica needs for the agreed time: this machine's clock, and the log for what no client is told. */
+export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): TimeOptions {
+  let [second, logged, omitted] = [0, 0, 0];
+  return {
+    clock,
+    onClocksDisagree: (readings) => {
+      const shownReadings = [...readings].map(([replica, millis]) => `replica ${replica}: ${dateOf(millis)}`);
+      const advice = "commands that need the time wait until the clocks are set right, for example by NTP";
+      log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
+    },
+    onScheduledFailure: ({ at, command }, outcome) => {
+      // The command has run, and nobody reads its result.
+      if (outcome.ok || outcome.code === OutcomeCode.ResultTooLarge) return;
+      const now = Math.floor(clock() / 1_000);
+      if (now !== second) [second, logged] = [now, 0];
+      logged += 1;
+      omitted += Number(logged > FAILURES_PER_SECOND);
+      if (logged > FAILURES_PER_SECOND) return;
+      log("warn", "scheduled command failed", {
+        command: shown(Buffer.from(command.subarray(0, COMMAND_BYTES)).toString("utf8")),
+        due: dateOf(at),
+        error: shown(
+          outcome.text ||
+            (outcome.code === OutcomeCode.Malformed ? "the service has no such command" : "unknown"),
+        ),
+        ...(omitted > 0 && { omittedBefore: omitted }),
+      });
+      omitted = 0;
+    },
+  };
+}
+
+function dateOf(millis: number): string {
+  return new Date(millis).toISOString();
+}
