@@ -11,6 +11,7 @@ export { type ConnectOptions, connect, verifyProof } from "./connect.ts";
 export type { Connection } from "./connection.ts";
 export { type Calls, defineService, type Service } from "./define-service.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";
+export type { EmittedEvent, EventOptions } from "./events.ts";
 export type { AnyProof, Proof } from "./proof.ts";
 export { type Servable, serve } from "./serve.ts";
 export type * from "./store/index.ts";

@@ -4,8 +4,11 @@ import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
 import { ClientTable } from "./client-table.ts";
+import { EventLog } from "./events/event-log.ts";
+import { EventSource } from "./events/event-source.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { type Identities, Membership } from "./membership.ts";
+import type { ReadSource } from "./reads/read-source.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
 import type { StateParts } from "./tree-form.ts";
 
@@ -33,6 +36,8 @@ export interface ExecutionState extends StateParts {
   readonly members: Membership;
   readonly time: AgreedTime;
   readonly executor: Executor;
+  /** The sources of certified reads that answer from this state. */
+  readonly sources: readonly ReadSource[];
 }
 
 /** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
@@ -42,7 +47,10 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const members = new Membership({ self, hash, identities, push });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
   const time = new AgreedTime({ faults, parameters, hash, hostKeys });
-  // A part that lives in the tree is made here and listed in `direct`. The executor's option `events` takes the sink for events.
+  // A part that lives in the tree is made here and listed in `direct`.
+  const events = new EventLog(parameters);
+  // A log that begins later than the cluster would have a gap.
+  const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
   const executor = new Executor({
     ...options,
     ...{ n: faults.n, clients, members, time, schedule: time },
@@ -50,5 +58,5 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
       return isPartitioned();
     },
   });
-  return { clients, members, time, executor, service: service.state, direct: [time] };
+  return { clients, members, time, executor, sources, service: service.state, direct: [events, time] };
 }

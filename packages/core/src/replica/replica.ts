@@ -147,7 +147,7 @@ export class Replica {
       messages: options.ordering.messages,
       ...common,
     });
-    const reads = new CertifiedReads({ ...options, ...common }, given.readSources ?? []);
+    const reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.reads = reads;
     this.#handlers = { proofs: this.#proofs, status: this.#status, handler, reads: this.reads };
   }

@@ -9,6 +9,7 @@ export type { Call, Proven } from "../call.ts";
 export type { Connection } from "../connection.ts";
 export { type Calls, defineService, type Service } from "../define-service.ts";
 export { DestinyError, type ErrorCode } from "../errors.ts";
+export type { EmittedEvent, EventOptions } from "../events.ts";
 export type { AnyProof, Proof } from "../proof.ts";
 export type * from "../store/index.ts";
 export type { CallOptions } from "../transport.ts";

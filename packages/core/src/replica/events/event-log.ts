@@ -49,11 +49,6 @@ export class EventLog implements DirectPart {
     this.#stored = { count: Math.ceil(count * STORED_PER_KEPT), bytes: Math.ceil(bytes * STORED_PER_KEPT) };
   }
 
-  /** Whether the log has a place in the state. */
-  get isOpen(): boolean {
-    return this.#entries !== null;
-  }
-
   /** The number of the newest event; 0 if there is none. */
   get count(): number {
     return this.#end.count;

@@ -16,6 +16,8 @@ export const READ_TIMER: TimerId = 7;
 export interface CertifiedReadsOptions extends ReadCollectorOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
+  /** Sources beside those that the constructor gets. */
+  readonly readSources?: readonly ReadSource[] | undefined;
 }
 
 /**
@@ -34,7 +36,8 @@ export class CertifiedReads {
 
   constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[]) {
     this.#options = options;
-    const served = hasFeature(options.parameters, "applications") ? sources : [];
+    const { parameters, readSources = [] } = options;
+    const served = hasFeature(parameters, "applications") ? [...sources, ...readSources] : [];
     this.#sources = new Map(served.map((source) => [source.topic, source]));
     this.#collector = new ReadCollector(options);
     this.#signer = new ReadSigner({ ...options, sources: this.#sources });
