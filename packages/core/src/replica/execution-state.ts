@@ -53,7 +53,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
   const executor = new Executor({
     ...options,
-    ...{ n: faults.n, clients, members, time, schedule: time },
+    ...{ n: faults.n, clients, members, time, events, schedule: time },
     get partitioned() {
       return isPartitioned();
     },
