@@ -61,6 +61,11 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
   const seconds = round((performance.now() - start) / 1_000);
   if (options.json) printJson({ holds: report.finding === null, ...report, seconds });
   else printLine(describe(folder, report, seconds));
+  const differs = report.finding?.kind === "result" || report.finding?.kind === "state";
+  if (differs && options.program === undefined && report.cluster?.service === null)
+    note(
+      "The audit has run the key-value store. If the cluster runs another service, name it with --program.",
+    );
   if (report.finding !== null) process.exitCode = EXIT.failed;
 }
 
@@ -70,7 +75,10 @@ function describe(folder: string, report: AuditReport, seconds: number): string 
   const { name, protocol, service, identity, isTrusted } = cluster;
   const facts = formatPairs([
     ["cluster", `${name} (${protocol}), ${identity}`],
-    ["service", service === null ? "not named" : `${service.name}, version ${service.version}`],
+    [
+      "service",
+      service === null ? "not named in the genesis" : `${service.name}, version ${service.version}`,
+    ],
     ["certificates", `${certificates} verified`],
     ["commands", `${commands} executed in ${seconds} s`],
     [

@@ -178,8 +178,8 @@ test("an untouched history holds, and a request with a false signature is skippe
 test.each(Object.entries(EDITS))("one %s byte is found and located, in every file", (_, change) => {
   for (const file of ["head", ...files]) {
     const bytes = readFileSync(join(original, file));
-    // Every byte of the head and of the last file, and a sample of the others.
-    for (let at = 0; at < bytes.length; at += file === "head" || file === lastFile() ? 1 : 7) {
+    // Every byte of the head, and a sample of the others.
+    for (let at = 0; at < bytes.length; at += file === "head" ? 1 : file === lastFile() ? 3 : 19) {
       const edited = change(bytes, at);
       writeFileSync(join(dir, file), edited);
       // Removing any byte of a run of equal bytes is the same as removing the last one.

@@ -72,7 +72,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   const { dir } = options;
   const isFolder = statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
   if (!(isFolder && (existsSync(join(dir, HEAD_FILE)) || fileNumbersIn(dir).length > 0)))
-    throw new ConfigurationError(`${dir} has no history: name the folder that destiny follow --out wrote`);
+    throw new ConfigurationError(`${dir} has no history: name the folder that a follower has written`);
   let beginning: Beginning;
   try {
     beginning = readBeginning(options);

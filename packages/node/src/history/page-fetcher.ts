@@ -12,6 +12,8 @@ export class HistoryGoneError extends Error {
 
 /** How many times all replicas must refuse a page before the page counts as gone. One round can fail because of an overload. */
 const ROUNDS = 2;
+/** Replicas that a message names. */
+const LISTED_MAX = 3;
 
 type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
 
@@ -34,7 +36,9 @@ export class PageFetcher {
     const refusing = [...this.#refusers].map(
       (id) => `replica ${id} cannot have slot ${this.#slot} certified`,
     );
-    return `${oneCorrect} replicas must sign each page, but ${[...refusing, ...unreachable].join(", ")}`;
+    const reasons = [...refusing, ...unreachable];
+    const more = reasons.length - LISTED_MAX;
+    return `${oneCorrect} replicas must sign each page, but ${reasons.slice(0, LISTED_MAX).join(", ")}${more > 0 ? `, and ${more} more` : ""}`;
   }
 
   /** The end of the history. All replicas are asked, because a replica may be behind. */
@@ -66,7 +70,7 @@ export class PageFetcher {
         : `slot ${from.slot}, so this history cannot be continued`;
     throw new HistoryGoneError(
       `the replicas no longer have ${what}. Each replica keeps limits.auditBytesMax bytes, and lacks the slots that a state ` +
-        "transfer has skipped. Continue with a copy of another follower's folder",
+        "transfer has skipped. Continue with a copy of another follower's folder. Replicas whose results differ refuse in the same way: see destiny status",
     );
   }
 

@@ -3,9 +3,8 @@ import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import type { HistoryObserver } from "@destiny/core/replica/history-observer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
-import { checksumsOf } from "../host/replay-check.ts";
 import type { AuditLog } from "../store/audit/audit-log.ts";
-import { encodeRecord, type HistoryRecord, shortChecksum } from "./records.ts";
+import { encodeRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 
 /** A slot that is not in the log yet. */
 interface OpenSlot {
@@ -23,7 +22,7 @@ export class Recorder implements HistoryObserver {
   readonly #open: OpenSlot[] = [];
   #finished: SequenceNumber = 0;
   #isPartitioned = false;
-  #checksums: readonly number[] = [];
+  #checksums: Uint8Array = new Uint8Array(0);
 
   constructor(log: Pick<AuditLog, "append" | "skip" | "sync">) {
     this.#log = log;
@@ -39,7 +38,7 @@ export class Recorder implements HistoryObserver {
 
   /** Takes the results of the entry that `onExecuted` reports next. */
   onResults(executed: readonly ExecutedRequest[]): void {
-    this.#checksums = checksumsOf(executed).map(shortChecksum);
+    this.#checksums = shortChecksumsOf(executed);
   }
 
   onExecuted({ seq, entry, coordinator, value }: Delivery, root: Digest | null): void {

@@ -1,12 +1,14 @@
-import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import { DIGEST_BYTES, type Digest, type SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
+import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { ASSIGNMENT } from "@destiny/core/wire/assignments";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Value } from "@destiny/core/wire/value";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { frameOf } from "../store/audit/frame.ts";
+import { checksumsOf } from "../host/replay-check.ts";
+import { frameOf, frameWith } from "../store/audit/frame.ts";
 import { CHECKPOINT_KIND } from "../store/audit/segments.ts";
 
 const Kind = { Genesis: 0, Entry: 1, Assignment: 2, Checkpoint: CHECKPOINT_KIND } as const;
@@ -28,8 +30,8 @@ export interface EntryRecord extends Delivery {
   readonly type: "entry";
   /** The root of the entry's results; null if it has none. */
   readonly root: Digest | null;
-  /** A 16-bit checksum of each result. Only the root proves the results: the checksums show which one differs. */
-  readonly checksums: readonly number[];
+  /** Two bytes of checksum for each result. Only the root proves the results: the checksums show which one differs. */
+  readonly checksums: Uint8Array;
 }
 
 /** A checkpoint after a slot. */
@@ -47,9 +49,16 @@ export type HistoryRecord =
   | { readonly type: "assignment"; readonly seq: SequenceNumber; readonly request: AssignRequest }
   | CheckpointRecord;
 
-/** The part of a result's CRC-32 that an entry's record has. */
-export function shortChecksum(checksum: number): number {
-  return checksum & 0xffff;
+/** The lower half of each result's CRC-32, as an entry's record has them. */
+export function shortChecksumsOf(executed: readonly ExecutedRequest[]): Uint8Array {
+  const checksums = checksumsOf(executed);
+  const bytes = new Uint8Array(2 * checksums.length);
+  for (let index = 0; index < checksums.length; index += 1) {
+    const checksum = checksums[index] as number;
+    bytes[2 * index] = checksum;
+    bytes[2 * index + 1] = checksum >>> 8;
+  }
+  return bytes;
 }
 
 /** Encodes a record as a frame, in parts. A batch is not copied. */
@@ -63,9 +72,7 @@ export function encodeRecord(record: HistoryRecord): Uint8Array[] {
       out.u8(Kind.Entry).u16(entry).u16(coordinator);
       if (root === null) out.u8(0);
       else out.u8(1).digest(root);
-      out.u32(checksums.length).reserve(2 * checksums.length);
-      for (const checksum of checksums) out.u16(checksum);
-      return frameOf(out.finish(), value.bytes);
+      return frameWith(out.reserve(4 + checksums.length + DIGEST_BYTES).bytes(checksums), value);
     }
     case "assignment":
       ASSIGNMENT.write(record.request, out.u8(Kind.Assignment));
@@ -86,7 +93,8 @@ export function decodeRecord(body: Uint8Array): HistoryRecord {
       return { type: "genesis", seq, isPartitioned: input.flag(), identity: rest() };
     case Kind.Entry: {
       const [entry, coordinator, root] = [input.u16(), input.u16(), input.flag() ? input.digest() : null];
-      const checksums = Array.from({ length: input.count(body.length, 2) }, () => input.u16());
+      const checksums = input.bytes(body.length);
+      input.digest(); // The digest of the batch, which the frame has verified.
       return { type: "entry", seq, entry, coordinator, root, checksums, value: Value.of(rest(), digestOf) };
     }
     case Kind.Assignment:

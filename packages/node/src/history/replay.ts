@@ -4,9 +4,9 @@ import type { ExecutedRequest, Executor } from "@destiny/core/replica/executor";
 import { TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { fromDigest } from "@destiny/core/wire/reader";
-import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
+import { describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
 import type { Finding } from "./finding.ts";
-import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksum } from "./records.ts";
+import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
 
 const CAUSES = "The service is not the one that the replicas ran, or is not deterministic.";
@@ -81,11 +81,11 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
   const commands = executed.flatMap(({ request, results }) =>
     results.map((result, index) => ({ request, index, result, operation: request.operations[index] })),
   );
-  const checksums = checksumsOf(executed).map(shortChecksum);
-  const found = commands.find((_, at) => checksums[at] !== record.checksums[at]);
+  const checksums = shortChecksumsOf(executed);
+  const found = commands[checksums.findIndex((byte, at) => byte !== record.checksums[at]) >> 1];
   if (checksums.length !== record.checksums.length || found?.operation === undefined) {
     const among = describeAll(executed.flatMap(({ request }) => request.operations));
-    const counts = `${checksums.length} commands have results, and ${record.checksums.length} had at the replicas`;
+    const counts = `${commands.length} commands have results, and ${record.checksums.length / 2} had at the replicas`;
     return { ...place, message: `The results of ${among} are not the certified ones: ${counts}. ${CAUSES}` };
   }
   const { request, index, operation, result } = found;

@@ -343,6 +343,7 @@ test("an inspection counts what there is and finds no damage", async () => {
   await close(store);
 
   expect(await inspectStore(dir)).toEqual({
+    auditLog: { bytes: 0, runs: [], damage: [] },
     cluster: "63".repeat(32),
     replica: 1,
     records: [

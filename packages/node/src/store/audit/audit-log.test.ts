@@ -52,7 +52,7 @@ function ask(log: AuditLog, [slot = 0, offset = 0, toSlot = 0, toOffset = 0]: nu
 
 test("pages of bounded size give all bytes, and a replica with other segments gives the same answers", async () => {
   const [one, other] = [open(0, 1e9, join(dir, "one")), open(0, 8 * 500, join(dir, "other"))];
-  const records = [1, 2, 5, 6, 9].map((slot) => ({ slot, parts: recordOf(slot, slot === 5 ? 1_000 : 103) }));
+  const records = [1, 2, 5, 6, 9].map((slot) => ({ slot, parts: recordOf(slot, slot === 5 ? 1_000 : 99) }));
   for (const { slot, parts } of records) for (const log of [one, other]) log.append(slot, parts);
   expect(segmentsIn(join(dir, "other")).length).toBeGreaterThan(1);
 
@@ -121,14 +121,14 @@ test("damaged slots are unknown, and an inspection names their file", async () =
   await fill(open(0, 8 * 400), [1, 2, 3, 4, 5, 6]);
   const { path } = present(segmentsIn(dir)[0], "a segment");
   writeFileSync(path, readFileSync(path).fill(9, 400, 401));
-  expect(inspectAuditLog(dir, 6).damage).toEqual([`${path} is damaged at byte 294.`]);
+  expect(inspectAuditLog(dir, 6).damage).toEqual([`${path} is damaged at byte 302.`]);
   expect(ask(open(6), [3, 0, 4, 0])).toBe("unknown");
   expect(slotsFrom(open(6), 4)).toEqual([4, 5, 6]);
 });
 
 test("the oldest slots are deleted above the limit, and a limit of 0 keeps nothing", async () => {
   await fill(open(0, 500), [1, 2, 3, 4, 5, 6]);
-  expect(inspectAuditLog(dir, 6)).toMatchObject({ bytes: 441, runs: [{ first: 4, last: 6 }] });
+  expect(inspectAuditLog(dir, 6)).toMatchObject({ bytes: 453, runs: [{ first: 4, last: 6 }] });
   expect(ask(open(6), [3, 0, 5, 0])).toBe("unknown");
   await fill(open(6, 0), [7]);
   expect(segmentsIn(dir)).toEqual([]);

@@ -1,34 +1,53 @@
 import { crc32 } from "node:zlib";
+import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
+import type { Value } from "@destiny/core/wire/value";
+import type { Writer } from "@destiny/core/wire/writer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** A frame begins with the length of its body and the CRC-32 of its body, as two 32-bit little-endian numbers. */
-export const FRAME_HEAD_BYTES = 8;
+/**
+ * A frame begins with three 32-bit little-endian numbers: the length of its fields, the length of the batch after them, and the CRC-32 of
+ * the fields, computed with the batch's length as its initial value. Fields and batch are the frame's body.
+ */
+export const FRAME_HEAD_BYTES = 12;
 
-/** Puts a body, which is given in parts, into a frame. The parts are not copied. */
-export function frameOf(...body: readonly Uint8Array[]): Uint8Array[] {
-  const parts = body.filter((part) => part.length > 0);
-  const head = Buffer.alloc(FRAME_HEAD_BYTES);
-  head.writeUInt32LE(lengthOf(parts), 0);
-  head.writeUInt32LE(
-    parts.reduce((checksum, part) => crc32(part, checksum), 0),
-    4,
-  );
-  return [head, ...parts];
+/** Puts fields, which are given in parts, into a frame without a batch. The parts are not copied. */
+export function frameOf(...fields: readonly Uint8Array[]): Uint8Array[] {
+  const parts = fields.filter((part) => part.length > 0);
+  return [headOf(parts, 0), ...parts];
 }
 
-/** The body of the frame at an offset; `short` if the bytes end inside the frame, `damaged` if its checksum does not match. */
+/** Makes a frame with a batch. The batch's digest is known and ends the fields, so the batch is neither read nor copied. */
+export function frameWith(fields: Writer, { bytes, digest }: Value): Uint8Array[] {
+  const checked = fields.digest(digest).finish();
+  return [headOf([checked], bytes.length), checked, bytes];
+}
+
+function headOf(fields: readonly Uint8Array[], batchLength: number): Buffer {
+  const head = Buffer.alloc(FRAME_HEAD_BYTES);
+  const checksum = fields.reduce((sum, part) => crc32(part, sum), batchLength);
+  head.writeUInt32LE(lengthOf(fields), 0);
+  head.writeUInt32LE(batchLength, 4);
+  head.writeUInt32LE(checksum, 8);
+  return head;
+}
+
+/** The body of the frame at an offset; `short` if the bytes end inside the frame, `damaged` if its checksum or digest does not match. */
 export function bodyAt(bytes: Buffer, offset: number): Buffer | "short" | "damaged" {
   const start = offset + FRAME_HEAD_BYTES;
-  if (start > bytes.length) return "short";
-  const end = frameEnd(bytes, offset);
-  if (end > bytes.length) return "short";
-  const body = bytes.subarray(start, end);
-  // No body is empty. Zeroes, which a power failure can leave, would pass for empty bodies.
-  return body.length > 0 && crc32(body) === bytes.readUInt32LE(offset + 4) ? body : "damaged";
+  if (start > bytes.length || frameEnd(bytes, offset) > bytes.length) return "short";
+  const body = bytes.subarray(start, frameEnd(bytes, offset));
+  const length = bytes.readUInt32LE(offset);
+  const [fields, batch] = [body.subarray(0, length), body.subarray(length)];
+  // No frame is without fields. Zeroes, which a power failure can leave, would pass for such frames.
+  if (length === 0 || crc32(fields, batch.length) !== bytes.readUInt32LE(offset + 8)) return "damaged";
+  const isIntact =
+    batch.length === 0 || digestOf(batch) === fields.subarray(-DIGEST_BYTES).toString("latin1");
+  return isIntact ? body : "damaged";
 }
 
 /** The offset at which a frame ends, according to its head. */
 export function frameEnd(bytes: Buffer, offset: number): number {
-  return offset + FRAME_HEAD_BYTES + bytes.readUInt32LE(offset);
+  return offset + FRAME_HEAD_BYTES + bytes.readUInt32LE(offset) + bytes.readUInt32LE(offset + 4);
 }
 
 /** The length of all parts together. */
