@@ -128,6 +128,17 @@ test("a client has a limited number of leases, and gets room by revoking one", a
   expect((await db.grantLease(1000)).id).toBe(1001);
 });
 
+test("a long lease ends on time, and a revoked one soon leaves no scheduled command behind", async () => {
+  const { db, store } = open();
+  const [kept, revoked] = [await db.grantLease(1_000_000), await db.grantLease(1_000_000)];
+  await db.put("a", "1", { lease: kept.id });
+  await db.revokeLease(revoked.id);
+  for (let i = 0; i < 999; i += 1) store.advance(1000);
+  expect([store.scheduled, await db.get("a")]).toEqual([1, "1"]);
+  store.advance(1000);
+  expect([store.scheduled, await db.get("a")]).toEqual([0, undefined]);
+});
+
 test.each<[string, (db: Connection) => Promise<unknown>]>([
   ['no option "prefx"', (db) => db.range({ prefx: "a" } as never)],
   ["must be an object", (db) => db.range("a/" as never)],

@@ -33,6 +33,11 @@ export class StoreInMemory {
     this.service.state.moveInto(new PartEntries(this.tree, Part.Map));
   }
 
+  /** The number of scheduled commands that have not run. */
+  get scheduled(): number {
+    return this.#scheduled.length;
+  }
+
   apply(body: Uint8Array, caller: Digest = ANYBODY): Uint8Array {
     return this.#invoke(caller, false, (invocation) => this.service.apply(body, invocation));
   }

@@ -13,7 +13,8 @@ export interface Lease {
   /** The client that was granted the lease. */
   readonly owner: Digest;
   readonly ttlMillis: number;
-  /** In agreed milliseconds since 1970. */
+  /** In agreed milliseconds since 1970, as `expiresAt` is. */
+  readonly grantedAt: number;
   readonly expiresAt: number;
   readonly keys: number;
   readonly keyBytes: number;
@@ -39,8 +40,8 @@ export class Leases {
     const bytes = this.#writes.get(recordKey(RecordKind.Lease, bytesOf(id)));
     if (bytes === undefined) return undefined;
     const input = new Reader(bytes);
-    const [owner, ttlMillis, expiresAt] = [input.digest(), input.u48(), input.u48()];
-    return { id, owner, ttlMillis, expiresAt, keys: input.u32(), keyBytes: input.u32() };
+    const [owner, ttlMillis, grantedAt, expiresAt] = [input.digest(), input.u48(), input.u48(), input.u48()];
+    return { id, owner, ttlMillis, grantedAt, expiresAt, keys: input.u32(), keyBytes: input.u32() };
   }
 
   /** The lease, which must exist, and must belong to `owner` if that is given. */
@@ -55,7 +56,7 @@ export class Leases {
     );
   }
 
-  create(fields: Pick<Lease, "owner" | "ttlMillis" | "expiresAt">): Lease {
+  create(fields: Pick<Lease, "owner" | "ttlMillis" | "grantedAt" | "expiresAt">): Lease {
     const { leasesMax, leasesPerClientMax } = STORE_LIMITS;
     if (this.#count(fromDigest(fields.owner), 1) > leasesPerClientMax)
       throw new StoreRefusal("LIMIT_EXCEEDED", `a client may have ${leasesPerClientMax} leases: revoke some`);
@@ -66,8 +67,14 @@ export class Leases {
     return lease;
   }
 
-  save({ id, owner, ttlMillis, expiresAt, keys, keyBytes }: Lease): void {
-    const out = new Writer(52).digest(owner).u48(ttlMillis).u48(expiresAt).u32(keys).u32(keyBytes);
+  save({ id, owner, ttlMillis, grantedAt, expiresAt, keys, keyBytes }: Lease): void {
+    const out = new Writer(58)
+      .digest(owner)
+      .u48(ttlMillis)
+      .u48(grantedAt)
+      .u48(expiresAt)
+      .u32(keys)
+      .u32(keyBytes);
     this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), out.finish());
   }
 

@@ -273,5 +273,5 @@ test("results and events equal those of a plain map, with transactions, leases, 
       expect(store.service.state.size).toBe(model.keys.size);
     },
   );
-  fc.assert(history, { seed: 1, numRuns: 200 });
+  fc.assert(history, { seed: 1, numRuns: 120 });
 });

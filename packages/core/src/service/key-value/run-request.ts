@@ -7,6 +7,9 @@ import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
 import { type Asking, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
+/** The longest time from the grant of a lease to its first scheduled command. */
+const FIRST_CHECK_MILLIS = 10_000;
+
 /** What one request runs with. */
 interface Running extends Asking {
   readonly invocation: Invocation;
@@ -71,7 +74,7 @@ function grant(draft: StoreDraft, ttlMillis: number, { caller, rights, invocatio
   rights.checkAny("write", "take a lease");
   const now = invocation.now();
   draft.keepRevisions();
-  const lease = draft.leases.create({ owner: caller, ttlMillis, expiresAt: now + ttlMillis });
+  const lease = draft.leases.create({ owner: caller, ttlMillis, grantedAt: now, expiresAt: now + ttlMillis });
   scheduleExpiry(lease, invocation);
   return resultOf(lease, now);
 }
@@ -106,8 +109,14 @@ function expire(draft: StoreDraft, id: number, invocation: Invocation): StoreRes
   return resultOf(lease, now);
 }
 
-function scheduleExpiry({ id, expiresAt }: Lease, invocation: Invocation): void {
-  invocation.schedule(expiresAt, encodeRequest({ type: "expire", lease: id }));
+/**
+ * A scheduled command cannot be withdrawn, so that of a revoked lease takes room until it runs. The command of a long lease therefore runs
+ * early, each time the lease's age has doubled.
+ */
+function scheduleExpiry({ id, grantedAt, expiresAt }: Lease, invocation: Invocation): void {
+  const now = invocation.now();
+  const at = Math.min(expiresAt, now + Math.max(FIRST_CHECK_MILLIS, now - grantedAt));
+  invocation.schedule(at, encodeRequest({ type: "expire", lease: id }));
 }
 
 function resultOf({ id, ttlMillis, expiresAt }: Lease, now: number): LeaseResult {
