@@ -3,6 +3,9 @@ import type { Outcome } from "@destiny/core/wire/reply";
 import type { SlotReport } from "../live/live-report.ts";
 import type { StatusReport } from "../observability/status-report.ts";
 import type { ClientRelays } from "./client-relays.ts";
+import type { EventStreams } from "./event-streams.ts";
+import type { GatewayEvents } from "./gateway-events.ts";
+import type { ServiceFacts } from "./service-facts.ts";
 
 /** The outcome of one operation, and its position in the global order. */
 export interface GatewayReply {
@@ -33,8 +36,18 @@ export interface GatewayBackend extends StatusBackend {
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
   readonly relays: ClientRelays;
+  service(): ServiceFacts;
+  readonly events: GatewayEvents;
+  /** The responses that stream events. */
+  readonly streams: EventStreams;
   /** For the live page: a `LiveReport` as JSON. */
   live(): string;
   /** For the live page: the report on one slot of the global order. */
   slot(seq: number): SlotReport;
+}
+
+/** The dependencies of the route handlers. */
+export interface RouteContext {
+  readonly backend: GatewayBackend;
+  readonly deadlineMillis: number;
 }

@@ -2,17 +2,18 @@ import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
 /**
- * Throws an {@link HttpError} if a request has a condition, or writes a part of a value. The store has neither entity tags nor dates,
- * and a request that is executed without its condition could overwrite what its sender wanted to keep.
+ * Throws an {@link HttpError} if a request has a condition that its route does not obey, or writes a part of a value. A request that is
+ * executed without its condition could overwrite what its sender wanted to keep.
  */
-export function refuseConditions({ method, headers }: IncomingMessage): void {
+export function refuseConditions({ method, headers }: IncomingMessage, takesEntityTags = false): void {
   const reads = method === "GET" || method === "HEAD";
   for (const [name, value] of Object.entries(headers)) {
+    if (takesEntityTags && (name === "if-match" || name === "if-none-match")) continue;
     if (reads ? isConditionOfRead(name, value) : isConditionOfWrite(name)) {
       throw new HttpError(
         400,
         "unsupported-condition",
-        `The gateway does not support the header ${name}, and has executed nothing. For a conditional write, define a service with such a command.`,
+        `The gateway does not support the header ${name} here, and has executed nothing. Only /kv/KEY in a cluster of feature level 3 takes If-Match and If-None-Match.`,
       );
     }
   }

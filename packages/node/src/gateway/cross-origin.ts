@@ -28,7 +28,7 @@ export class CrossOrigin {
     return {
       ...depends,
       "Access-Control-Allow-Origin": origin,
-      "Access-Control-Expose-Headers": "Destiny-Seq, Destiny-Entry, Destiny-Relay",
+      "Access-Control-Expose-Headers": "Destiny-Seq, Destiny-Entry, Destiny-Relay, Destiny-Caller, ETag",
     };
   }
 
@@ -37,7 +37,7 @@ export class CrossOrigin {
     this.check(request);
     return {
       "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
-      "Access-Control-Allow-Headers": "Content-Type",
+      "Access-Control-Allow-Headers": "Content-Type, If-Match, If-None-Match, Last-Event-ID",
       "Access-Control-Max-Age": REMEMBERED,
     };
   }

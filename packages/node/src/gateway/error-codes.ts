@@ -2,8 +2,16 @@
 export type GatewayErrorCode =
   /** The request is not HTTP/1.1. */
   | "bad-request"
-  /** The path has bytes beyond ASCII, has a query string, or does not start with a slash. Use percent-encoding, such as `%3F` for `?`. */
+  /** The path has bytes beyond ASCII, has a parameter that the route does not take, or does not start with a slash. Use percent-encoding, such as `%3F` for `?`. */
   | "bad-path"
+  /** A parameter of the query is invalid, missing or repeated. The message names the parameter. */
+  | "bad-query"
+  /** The body is not JSON. The message names the line. */
+  | "bad-json"
+  /** The argument of a call does not fit its schema, or a transaction or a range is invalid. Nothing has changed. */
+  | "bad-argument"
+  /** `after` or `Last-Event-ID` is not a cursor of this cluster. */
+  | "bad-cursor"
   /** The key is empty, or is not percent-encoded UTF-8. Write `%` as `%25`. */
   | "bad-key"
   /** The cluster's service does not take the operation. Use `/kv/` only with the key-value store, and keep keys within their limit. */
@@ -17,14 +25,32 @@ export type GatewayErrorCode =
   /** The connection broke before the body was complete. */
   | "aborted"
   /**
-   * The request has `If-Match`, `If-None-Match` or another condition, and nothing was executed. Write a service with a
-   * conditional command. A cache's `If-None-Match` or `If-Modified-Since` on a read is no error, and gets the full value.
+   * The request has a condition that is invalid, or that its route does not obey, and nothing was executed. Only `/kv/KEY` at feature
+   * level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since` on a read is no error, and gets the full value.
    */
   | "unsupported-condition"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
   | "origin"
   /** The genesis lists the clients, and this gateway is not among them. */
   | "not-admitted"
+  /** The store's access rules do not let the gateway's key do this, or the lease belongs to another key. */
+  | "access-denied"
+  /** The service has no command or query of this name. The message lists the names. */
+  | "no-such-call"
+  /** The lease has expired, was revoked, or was never granted. */
+  | "no-such-lease"
+  /** The events after this cursor are no longer kept. Read the present state, and go on from there. */
+  | "cursor-too-old"
+  /** The key is not as `If-Match` or `If-None-Match` requires. Nothing has changed. */
+  | "condition-failed"
+  /** The service's command or query threw an error, whose text is the message. Nothing has changed. */
+  | "call-failed"
+  /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
+  | "limit-exceeded"
+  /** Another lease still holds the lock. Repeat the request to keep waiting, or send `DELETE` to stop waiting. */
+  | "locked"
+  /** The cluster was created without this feature. */
+  | "unsupported"
   /** The key has no value. */
   | "no-such-key"
   /** The path is unknown. The message lists the known paths. */

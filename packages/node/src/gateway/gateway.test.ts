@@ -13,8 +13,10 @@ import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import { afterEach, expect, test, vi } from "vitest";
 import type { SlotReport } from "../live/live-report.ts";
 import type { StatusReport } from "../observability/status-report.ts";
+import { factsOnDemand } from "../process/facts-on-demand.ts";
 import type { GatewayBackend, GatewayReply } from "./backend.ts";
 import { ClientRelays } from "./client-relays.ts";
+import { EventStreams } from "./event-streams.ts";
 import { type GatewayLimits, type GatewayOptions, HttpGateway } from "./http-gateway.ts";
 import { route, statusRoute } from "./routes.ts";
 
@@ -35,8 +37,9 @@ afterEach(async () => {
 
 /** The service itself, without replication. */
 class LocalBackend implements GatewayBackend {
-  readonly service = new KeyValue();
+  readonly store = new KeyValue();
   readonly relays = new ClientRelays(CLUSTER);
+  readonly streams = new EventStreams({ unexpected: () => undefined });
   seq = 0;
   reasons: readonly string[] = [];
 
@@ -44,9 +47,16 @@ class LocalBackend implements GatewayBackend {
     const decoded = decodeOperation(operation);
     if (decoded === null) throw new Error("an operation of no kind");
     const { kind, body } = decoded;
-    const result = kind === OperationKind.Command ? this.service.apply(body) : this.service.query(body);
+    const result = kind === OperationKind.Command ? this.store.apply(body) : this.store.query(body);
     this.seq += 1;
     return { outcome: { ok: true, result }, seq: this.seq, entry: 0 };
+  }
+
+  /** The store as a cluster of a released version has it. */
+  readonly service = factsOnDemand(this.store, CLUSTER.cluster, { featureLevel: 2 });
+
+  get events(): never {
+    throw new Error("a cluster of this feature level has no events");
   }
 
   /** No checkpoint is stable. */
@@ -228,7 +238,7 @@ test("status, metrics and help", async () => {
 
 test.each([
   ["/nothing", "GET", 404, "no-such-path"],
-  ["/kv", "GET", 404, "no-such-path"],
+  ["/kv", "GET", 501, "unsupported"],
   ["/kv/", "GET", 400, "bad-key"],
   ["/kv/%ff", "GET", 400, "bad-key"],
   ["/kv/%", "PUT", 400, "bad-key"],

@@ -1,12 +1,17 @@
 import {
+  BadCursorError,
   ClosedError,
+  CursorTooOldError,
   DeadlineError,
   OverloadedError,
+  ReadRefusedError,
   RefusedError,
   SupersededError,
 } from "@destiny/client/errors";
+import { readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
-import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
+import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import type { GatewayErrorCode, PageErrorCode } from "./error-codes.ts";
 
 /** An HTTP error response: a status, a machine-readable code and a human-readable message. */
@@ -59,7 +64,21 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
     );
   if (error instanceof SupersededError) return new HttpError(500, "superseded", error.message);
   if (error instanceof RefusedError) return ofRefusal(error);
-  return undefined;
+  return ofReadError(error);
+}
+
+function ofReadError(error: unknown): HttpError | undefined {
+  if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", sentence(error.message));
+  if (error instanceof CursorTooOldError)
+    return new HttpError(410, "cursor-too-old", sentence(error.message));
+  if (!(error instanceof ReadRefusedError)) return undefined;
+  return error.code === ReadRefusal.Forbidden
+    ? new HttpError(403, "access-denied", "The gateway's key may not read these events.")
+    : new HttpError(501, "unsupported", sentence(error.message));
+}
+
+function sentence(message: string): string {
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
 
 function ofRefusal(error: RefusedError): HttpError {
@@ -77,7 +96,9 @@ function ofRefusal(error: RefusedError): HttpError {
 }
 
 /** The HTTP error for a command that was executed and failed deterministically at every replica. */
-export function httpErrorOfOutcome(code: OutcomeCode): HttpError {
+export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok: false }): HttpError {
+  const refusal = readRefusal(text);
+  if (refusal !== null) return ofStoreRefusal(refusal.code, sentence(refusal.reason));
   switch (code) {
     case OutcomeCode.Malformed:
       return new HttpError(400, "bad-operation", "The service does not know such an operation.");
@@ -91,5 +112,18 @@ export function httpErrorOfOutcome(code: OutcomeCode): HttpError {
         "service-failed",
         "The service failed on this command, the same at every replica.",
       );
+  }
+}
+
+function ofStoreRefusal(code: StoreRefusalCode, message: string): HttpError {
+  switch (code) {
+    case "ACCESS_DENIED":
+      return new HttpError(403, "access-denied", message);
+    case "LEASE_NOT_FOUND":
+      return new HttpError(404, "no-such-lease", message);
+    case "LIMIT_EXCEEDED":
+      return new HttpError(422, "limit-exceeded", message);
+    case "UNSUPPORTED":
+      return new HttpError(501, "unsupported", message);
   }
 }

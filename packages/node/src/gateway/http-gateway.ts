@@ -3,6 +3,7 @@ import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
+import { type Answer, jsonText } from "./answer.ts";
 import { refuseConditions } from "./conditions.ts";
 import { CrossOrigin } from "./cross-origin.ts";
 import { HostCheck, type HostOptions } from "./host-check.ts";
@@ -10,7 +11,7 @@ import { HttpError, httpErrorOf } from "./http-error.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { DropPacer, LoadLimit } from "./load-limit.ts";
 import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./refuse-connection.ts";
-import { type Answer, jsonText, touchesData } from "./routes.ts";
+import { touchesData } from "./routes.ts";
 
 /** Resource limits and timeouts of the gateway. */
 export interface GatewayLimits {
@@ -29,6 +30,8 @@ export interface GatewayOptions extends HostOptions {
   readonly setting: "listen.http" | "listen.status";
   /** Answers a request. May reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
+  /** Whether `answer` obeys the `If-Match` and `If-None-Match` of a request. All other conditions are refused. */
+  readonly takesEntityTags?: (request: IncomingMessage) => boolean;
   readonly limits: GatewayLimits;
   /** Called once for each response, with the time taken to produce it. */
   readonly answered: (method: string, status: number, seconds: number) => void;
@@ -135,7 +138,7 @@ export class HttpGateway {
     response.on("error", () => undefined); // The user went away.
     this.#track(request.socket, response);
     const answer = await this.#answer(request).catch((error: unknown) => this.#failure(error));
-    const bare = answer.status === 204 || answer.stream !== undefined;
+    const bare = answer.status === 204 || answer.status === 304 || answer.stream !== undefined;
     response.writeHead(answer.status, {
       ...SAFETY,
       ...answer.headers,
@@ -181,7 +184,7 @@ export class HttpGateway {
       return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
     }
     if (touchesData(request)) this.#crossOrigin.check(request);
-    refuseConditions(request);
+    refuseConditions(request, this.#options.takesEntityTags?.(request));
     const load = touchesData(request) ? this.#dataLoad : this.#otherLoad;
     return load.run(request, () => this.#options.answer(request));
   }

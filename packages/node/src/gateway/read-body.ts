@@ -2,26 +2,26 @@ import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
 /** The body of a request, up to a size. Rejects with an {@link HttpError} above it, and if the request breaks off. */
-export function readBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
+export function readBody(request: IncomingMessage, bytesMax: number, what = "A value"): Promise<Uint8Array> {
   const encoding = request.headers["content-encoding"];
   if (encoding !== undefined && encoding !== "identity") {
     throw new HttpError(415, "encoded", "Send the value as it is: no Content-Encoding is understood.");
   }
   // Refuse a declared length above the limit before reading the body.
-  if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(bytesMax);
+  if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(what, bytesMax);
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     request.on("data", (chunk: Uint8Array) => {
       bytes += chunk.length;
       if (bytes <= bytesMax) chunks.push(chunk);
-      else reject(tooLarge(bytesMax));
+      else reject(tooLarge(what, bytesMax));
     });
     request.on("end", () => resolve(Uint8Array.from(Buffer.concat(chunks))));
     request.on("error", () => reject(new HttpError(400, "aborted", "The request broke off.")));
   });
 }
 
-function tooLarge(bytesMax: number): HttpError {
-  return new HttpError(413, "too-large", `A value has at most ${bytesMax} bytes.`);
+function tooLarge(what: string, bytesMax: number): HttpError {
+  return new HttpError(413, "too-large", `${what} has at most ${bytesMax} bytes.`);
 }

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
+import { jsonText } from "./answer.ts";
 import type { GatewayErrorCode } from "./error-codes.ts";
-import { jsonText } from "./routes.ts";
 
 /** Bytes that a request line and headers have at most. */
 export const HEADER_BYTES_MAX = 16_384;

@@ -1,5 +1,5 @@
 import { Bundler } from "@destiny/client/bundler";
-import { connect } from "@destiny/client/client";
+import { type Client, connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
@@ -9,9 +9,12 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import type { ReplicaLimits } from "../configuration/replica-settings.ts";
 import type { GatewayBackend } from "../gateway/backend.ts";
 import { ClientRelays } from "../gateway/client-relays.ts";
+import { EventStreams } from "../gateway/event-streams.ts";
+import { gatewayEvents } from "../gateway/gateway-events.ts";
 import type { HostOptions } from "../gateway/host-check.ts";
 import { type GatewayLimits, HttpGateway } from "../gateway/http-gateway.ts";
 import { route, statusRoute } from "../gateway/routes.ts";
+import { takesEntityTags } from "../gateway/store/store-routes.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { startReplica } from "../host/start.ts";
@@ -22,6 +25,7 @@ import { wallClock } from "../live/wall-clock.ts";
 import { type Log, partLog } from "../observability/logger.ts";
 import { createMetrics, type Metrics } from "../observability/metrics.ts";
 import type { NodeAddresses, StatusReport } from "../observability/status-report.ts";
+import { factsOnDemand } from "./facts-on-demand.ts";
 import { OwnStatus } from "./own-status.ts";
 import { WatchedService } from "./watched-service.ts";
 
@@ -88,7 +92,7 @@ async function serveWith(
       own.runs(replica);
       metrics.watch(() => ({ ...replica.status(), ready: own.unreadiness().length === 0 }));
       live.start(() => own.sample(replica));
-      const gateway = await openGateway({ configuration, replica, metrics, live, own, log });
+      const gateway = await openGateway({ configuration, replica, service, metrics, live, own, log });
       const stop = async (): Promise<void> => {
         live.stop();
         await gateway?.close();
@@ -156,6 +160,7 @@ function httpLimitsOf({ httpConnectionsMax, httpCommandsMax }: ReplicaLimits): G
 interface GatewayParts {
   readonly configuration: ReplicaConfiguration;
   readonly replica: RunningReplica;
+  readonly service: Service;
   readonly metrics: Metrics;
   readonly live: LiveView;
   readonly own: OwnStatus;
@@ -171,7 +176,7 @@ interface OpenGateway {
  * its own key, so it retries requests and verifies replies like any other client.
  */
 async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined> {
-  const { configuration, replica, metrics, live, own, log } = parts;
+  const { configuration, replica, metrics, own, log } = parts;
   const { listen, limits, secrets } = configuration;
   if (listen.http === null) return undefined;
   const logger = partLog(log.logger, "gateway");
@@ -185,30 +190,13 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
     awaitReplicas: false,
     log: (line) => logger.warn(line),
   });
-  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
-  const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
-  const backend: GatewayBackend = {
-    execute: async (operation, deadlineMillis) => {
-      const received = wallClock();
-      const { reply, position } = await bundler.execute(operation, { deadlineMillis });
-      const { seq, entry } = reply;
-      const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
-      live.answered(answer, received);
-      return answer;
-    },
-    prove: (key) => replica.prove(key),
-    relays: new ClientRelays(cluster),
-    status,
-    unreadiness: () => own.unreadiness(),
-    live: () => live.report(status),
-    slot: (seq) => live.slot(configuration.id, seq),
-    metrics: () => own.metrics(),
-  };
+  const context = { backend: backendOf(parts, client, cluster), deadlineMillis: limits.httpDeadlineMillis };
   try {
     const gateway = await HttpGateway.open({
       listen: listen.http,
       setting: "listen.http",
-      answer: (request) => route(request, { backend, deadlineMillis: limits.httpDeadlineMillis }),
+      answer: (request) => route(request, context),
+      takesEntityTags: (request) => takesEntityTags(request, context),
       limits: httpLimitsOf(limits),
       origins: configuration.origins,
       ...namesOf(configuration),
@@ -225,6 +213,35 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
     await client.close();
     throw error;
   }
+}
+
+function backendOf(parts: GatewayParts, client: Client, cluster: ClusterDescription): GatewayBackend {
+  const { configuration, replica, service, live, own, log } = parts;
+  const { limits, genesis } = configuration;
+  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
+  const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
+  return {
+    execute: async (operation, deadlineMillis) => {
+      const received = wallClock();
+      const { reply, position } = await bundler.execute(operation, { deadlineMillis });
+      const { seq, entry } = reply;
+      const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
+      live.answered(answer, received);
+      return answer;
+    },
+    prove: (key) => replica.prove(key),
+    relays: new ClientRelays(cluster),
+    service: factsOnDemand(service, client.id, genesis.parameters),
+    events: gatewayEvents(client, cluster.cluster),
+    streams: new EventStreams({
+      unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
+    }),
+    status,
+    unreadiness: () => own.unreadiness(),
+    live: () => live.report(status),
+    slot: (seq) => live.slot(configuration.id, seq),
+    metrics: () => own.metrics(),
+  };
 }
 
 /** Replaces this replica's advertised client address with its local listening address. */

@@ -1,0 +1,37 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { HttpError } from "./http-error.ts";
+
+/** An HTTP response, as a route returns it. */
+export interface Answer {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array | string;
+  /** For streaming responses: called after the headers are sent, and responsible for writing the body. */
+  readonly stream?: (response: ServerResponse) => void;
+}
+
+/** The header of a body that is JSON. */
+export const JSON_TYPE: Answer["headers"] = { "Content-Type": "application/json" };
+/** The header of a body that may be any bytes. */
+export const BYTES: Answer["headers"] = { "Content-Type": "application/octet-stream" };
+
+/** A response whose body is a value as JSON. */
+export function json(value: unknown, headers: Answer["headers"] = {}, status = 200): Answer {
+  return { status, headers: { ...headers, ...JSON_TYPE }, body: jsonText(value) };
+}
+
+/** Encodes a JSON body with a trailing newline, for display in a terminal. */
+export function jsonText(value: unknown): string {
+  return `${JSON.stringify(value)}\n`;
+}
+
+/** The answer, if the request only reads. Otherwise throws an {@link HttpError}. */
+export function read(request: IncomingMessage, answer: Answer): Answer {
+  if (request.method === "GET" || request.method === "HEAD") return answer;
+  throw notAllowed("GET, HEAD");
+}
+
+/** The error for a method other than those in `allow`. */
+export function notAllowed(allow: string): HttpError {
+  return new HttpError(405, "method", `This path takes ${allow}.`, { Allow: allow });
+}

@@ -1,0 +1,43 @@
+import type { IncomingMessage } from "node:http";
+import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
+import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { type Answer, notAllowed } from "./answer.ts";
+import type { RouteContext } from "./backend.ts";
+import { lastEventIdOf } from "./event-streams.ts";
+import { needApplications } from "./execute.ts";
+import { queryOf } from "./target.ts";
+
+/** `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on. */
+export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  if (request.method !== "GET") throw notAllowed("GET");
+  needApplications(context, "Events");
+  const { events, streams } = context.backend;
+  const query = queryOf(request, ["after"]);
+  const after = await startOf(lastEventIdOf(request) ?? query.after, context);
+  const present = ({ type, data, number }: NumberedEvent) => ({
+    type,
+    ...dataPart(data),
+    cursor: cursorOf(events, number),
+  });
+  return streams.answer(request, {
+    after: after === undefined ? undefined : cursorOf(events, after),
+    read: (signal) => events.read({ after, signal, present }),
+  });
+}
+
+async function startOf(after: string | undefined, context: RouteContext): Promise<number | undefined> {
+  const { events } = context.backend;
+  if (after === undefined) return undefined;
+  return after === "now" ? events.newest(context.deadlineMillis) : numberOfCursor(events, after);
+}
+
+/** A service that `defineService` did not make may emit any bytes. */
+function dataPart(data: Uint8Array): object {
+  return (
+    unlessMalformed(() => ({ data: decodeJson(data) })) ?? {
+      dataBase64: Buffer.from(data).toString("base64"),
+    }
+  );
+}

@@ -1,0 +1,140 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Answer } from "./answer.ts";
+import { HttpError, httpErrorOf } from "./http-error.ts";
+
+/** Streams of events and waits for locks that one gateway serves at a time. */
+const STREAMS_MAX = 128;
+/** Shorter than the read timeouts of proxies (nginx 60 s). */
+export const HEARTBEAT_MILLIS = 10_000;
+/** How long a client may read nothing of what waits for it, before its stream ends. */
+const STALL_MILLIS = 60_000;
+/** How long the response waits for a first event. An error in this time, such as a cursor that is too old, gets an HTTP status. */
+const OPENING_MILLIS = 250;
+// `X-Accel-Buffering` stops nginx from buffering the stream.
+const HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
+
+/** An event as a stream sends it: all of it as JSON, and the cursor also as the event's id. */
+export interface StreamedEvent {
+  readonly cursor: string | number;
+}
+
+/** Events in order, and where they begin. */
+export interface EventFeed {
+  /** The cursor after which the events begin. A client that loses the stream before its first event resumes there. */
+  readonly after: string | undefined;
+  /** Must end when the signal aborts. */
+  read(signal: AbortSignal): AsyncIterable<StreamedEvent>;
+}
+
+/** Settings of {@link EventStreams}. */
+export interface StreamOptions {
+  /** Receives errors that have no HTTP mapping. */
+  readonly unexpected: (error: unknown) => void;
+  readonly streamsMax?: number;
+  readonly heartbeatMillis?: number;
+  readonly stallMillis?: number;
+}
+
+/** A place for a stream. The signal aborts when the place is freed. */
+interface Reserved {
+  readonly signal: AbortSignal;
+  readonly end: () => void;
+}
+
+interface Opened extends Reserved {
+  readonly events: AsyncIterator<StreamedEvent>;
+  readonly first: Promise<IteratorResult<StreamedEvent>>;
+}
+
+/** The id of the last event that a client has got, if the client resumes a stream. */
+export function lastEventIdOf({ headers }: IncomingMessage): string | undefined {
+  return headers["last-event-id"]?.toString() || undefined;
+}
+
+/** Sends events as server-sent events. A stream reads its next event only when its client has taken the earlier ones. */
+export class EventStreams {
+  readonly #options: Required<StreamOptions>;
+  #count = 0;
+
+  constructor(options: StreamOptions) {
+    const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
+    this.#options = { ...usual, ...options };
+  }
+
+  /** The response that streams a feed. Rejects with an {@link HttpError} at the limit of streams, and if the feed fails at once. */
+  async answer(request: IncomingMessage, feed: EventFeed): Promise<Answer> {
+    const { signal, end } = this.reserve(request);
+    let opened: Opened;
+    try {
+      const events = feed.read(signal)[Symbol.asyncIterator]();
+      opened = { signal, end, events, first: events.next() };
+      await Promise.race([opened.first, pause(OPENING_MILLIS)]);
+    } catch (error) {
+      end();
+      throw error;
+    }
+    const stream = (response: ServerResponse): void => {
+      response.once("close", end);
+      response.write(`retry: 1000\n${feed.after === undefined ? "" : `id: ${feed.after}\n`}\n`);
+      void this.#send(opened, response);
+    };
+    return { status: 200, headers: HEADERS, body: "", stream };
+  }
+
+  /** Takes one of the places for streams, until `end` or the end of the connection. Throws an {@link HttpError} if none is free. */
+  reserve({ socket }: IncomingMessage): Reserved {
+    const { streamsMax } = this.#options;
+    if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");
+    if (this.#count >= streamsMax) {
+      const message = `The gateway has reached its limit of ${streamsMax} streams of events and waits for locks.`;
+      throw new HttpError(503, "busy", message, { "Retry-After": "1" });
+    }
+    const controller = new AbortController();
+    const end = (): void => {
+      if (controller.signal.aborted) return;
+      this.#count -= 1;
+      socket.off("close", end);
+      controller.abort();
+    };
+    this.#count += 1;
+    // A response that never gets its connection reports no end, so the place is also freed with the connection.
+    socket.once("close", end);
+    return { signal: controller.signal, end };
+  }
+
+  async #send({ events, first, signal, end }: Opened, response: ServerResponse): Promise<void> {
+    const write = (text: string): boolean => response.writableEnded || response.write(text);
+    const beat = (): void => void (response.writableNeedDrain || write(":\n\n"));
+    const heartbeats = setInterval(beat, this.#options.heartbeatMillis);
+    try {
+      for (let next = await first; next.done !== true && !signal.aborted; next = await events.next()) {
+        const isTaken = write(`id: ${next.value.cursor}\ndata: ${JSON.stringify(next.value)}\n\n`);
+        if (!isTaken) await this.#drained(response, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) write(`event: failure\ndata: ${JSON.stringify(this.#describe(error))}\n\n`);
+    } finally {
+      clearInterval(heartbeats);
+      end();
+      response.end();
+    }
+  }
+
+  async #drained(response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const stalled = setTimeout(() => response.destroy(), this.#options.stallMillis);
+    try {
+      await once(response, "drain", { signal });
+    } finally {
+      clearTimeout(stalled);
+    }
+  }
+
+  #describe(error: unknown): object {
+    const known = httpErrorOf(error);
+    if (known === undefined) this.#options.unexpected(error);
+    const { code, message } = known ?? new HttpError(500, "internal", "The gateway failed.");
+    return { error: { code, message } };
+  }
+}

@@ -1,0 +1,64 @@
+/** A part of an OpenAPI document. */
+export type Part = Readonly<Record<string, unknown>>;
+
+/** The paths that a kind of service has, and the schemas to which they refer. */
+export interface Described {
+  readonly paths: Part;
+  readonly schemas: Part;
+}
+
+export const TEXT: Part = { type: "string" };
+export const WHOLE: Part = { type: "integer", minimum: 0 };
+export const FLAG: Part = { type: "boolean" };
+
+/** A reference to a schema of the document's components. */
+export function schemaRef(name: string): { readonly $ref: string } {
+  return { $ref: `#/components/schemas/${name}` };
+}
+
+/** The schema of an object that has all of `members`, and may have those of `optional`. */
+export function objectOf(members: Part, optional: Part = {}): Part {
+  return { type: "object", properties: { ...members, ...optional }, required: Object.keys(members) };
+}
+
+/** A response or a request's body in JSON. */
+export function jsonBody(description: string, schema: Part): Part {
+  return { description, content: { "application/json": { schema } } };
+}
+
+/** A response with an error. */
+export function failure(description: string): Part {
+  return jsonBody(description, schemaRef("Error"));
+}
+
+/** A parameter. Those in the path are required. */
+export function parameter(
+  place: "path" | "query" | "header",
+  name: string,
+  schema: Part,
+  description: string,
+): Part {
+  return { name, in: place, description, schema, ...(place === "path" && { required: true }) };
+}
+
+/** An operation, with the response for all errors that `responses` does not name. */
+export function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
+  const others = failure("An error. After 504 with the code unknown-outcome, a command may have executed.");
+  return { operationId, summary, ...more, responses: { ...responses, default: others } };
+}
+
+/** An operation that answers with server-sent events, whose data has the schema of this name. */
+export function streamOperation(
+  operationId: string,
+  summary: string,
+  schema: string,
+  parameters: readonly Part[],
+): Part {
+  const description = `Server-sent events. The id of each is its cursor, and its data is JSON of the schema ${schema}.`;
+  const responses = {
+    200: { description, content: { "text/event-stream": { schema: TEXT } } },
+    410: failure("The events after this cursor are no longer kept."),
+  };
+  const resume = parameter("header", "Last-Event-ID", TEXT, "A cursor that replaces the parameter after.");
+  return operation(operationId, summary, responses, { parameters: [...parameters, resume] });
+}

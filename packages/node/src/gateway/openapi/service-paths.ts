@@ -1,0 +1,69 @@
+import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
+import type { ServiceFacts } from "../service-facts.ts";
+import {
+  type Described,
+  failure,
+  jsonBody,
+  objectOf,
+  operation,
+  type Part,
+  parameter,
+  schemaRef,
+  streamOperation,
+  TEXT,
+} from "./parts.ts";
+
+/** The calls and the events of a service of one's own. */
+export function servicePaths({ functions, events, hasApplications }: ServiceFacts): Described {
+  const schemas: Record<string, Part> = {};
+  const add = (name: string, schema: JsonSchema | undefined): Part => {
+    if (schema === undefined) return {};
+    let key = name.replaceAll(/[^\w.-]/g, "_");
+    while (Object.hasOwn(schemas, key)) key += "_";
+    const { $schema: _, $id: __, ...own } = schema;
+    schemas[key] = rebased(own, schemaRef(key).$ref) as Part;
+    return schemaRef(key);
+  };
+  const calls = functions.map((each) => [
+    `/call/${encodeURIComponent(each.name)}`,
+    { post: callOperation(each, add(`${each.name}.argument`, each.arguments)) },
+  ]);
+  if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
+
+  const kinds = events.map(({ type, data }) =>
+    objectOf({ type: { const: type }, data: add(`${type}.data`, data), cursor: TEXT }),
+  );
+  schemas["Event"] = kinds.length > 0 ? { oneOf: kinds } : objectOf({ type: TEXT, data: {}, cursor: TEXT });
+  const after = parameter(
+    "query",
+    "after",
+    TEXT,
+    "A cursor, or now. Without it, from the oldest event that is kept.",
+  );
+  const taken = new Set(functions.map(({ name }) => name));
+  let id = "events";
+  while (taken.has(id)) id += "_";
+  const stream = { get: streamOperation(id, "The service's events, in order", "Event", [after]) };
+  return { paths: { ...Object.fromEntries(calls), "/events": stream }, schemas };
+}
+
+function callOperation({ name, kind, arguments: given }: FunctionDescription, schema: Part): Part {
+  const responses = {
+    200: jsonBody("The result; null for none.", {}),
+    400: failure("The argument is not JSON, or does not fit its schema. Nothing has changed."),
+    422: failure(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
+  };
+  const requestBody = { ...jsonBody("The argument.", schema), required: given?.["type"] !== undefined };
+  return operation(name, `The ${kind} ${name}`, responses, { requestBody });
+}
+
+/** A schema's references to its own parts are relative to its root, which in the document is at `root`. */
+function rebased(value: unknown, root: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => rebased(item, root));
+  if (typeof value !== "object" || value === null) return value;
+  const members = Object.entries(value).map(([name, member]) => {
+    const isOwn = name === "$ref" && typeof member === "string" && /^#(\/|$)/.test(member);
+    return [name, isOwn ? `${root}${member.slice(1)}` : rebased(member, root)];
+  });
+  return Object.fromEntries(members);
+}

@@ -1,0 +1,164 @@
+import { command } from "@destiny/core/service/checked-function";
+import { defineService } from "@destiny/core/service/define-service";
+import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { OperationKind } from "@destiny/core/service/operation";
+import { InvalidArguments } from "@destiny/core/service/service";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import {
+  type BedOptions,
+  GatewayBed,
+  serverSentEvents,
+  takeEvents,
+} from "@destiny/testkit/gateway/gateway-bed";
+import { afterEach, expect, test } from "vitest";
+import { z } from "zod";
+
+const CALLER = Buffer.from(GatewayBed.KEY).toString("hex");
+const TREE = z.object({
+  get children() {
+    return z.array(TREE);
+  },
+});
+const counter = defineService({
+  name: "counter",
+  version: 7,
+  initial: () => ({ sum: 0 }),
+  commands: {
+    add: command(z.object({ amount: z.int() }), (state, { amount }, context) => {
+      if (amount < 0) throw new Error("only <b>up</b>");
+      state.sum += amount;
+      context.emit("added", { amount });
+      return context.caller;
+    }),
+    "plant/tree": command(TREE, () => null),
+  },
+  queries: { sum: (state) => state.sum },
+});
+let bed: GatewayBed;
+let events: ServiceEvent[];
+
+async function open(options: BedOptions = {}): Promise<void> {
+  const service = counter.create();
+  events = [];
+  const execute = (operation: Uint8Array, caller: string): Outcome => {
+    const invocation = {
+      caller,
+      emit: (event) => void events.push(event),
+      check: () => undefined,
+    } as Invocation;
+    try {
+      const method = operation[0] === OperationKind.Query ? "query" : "apply";
+      return { ok: true, result: service[method](operation.subarray(1), invocation) };
+    } catch (error) {
+      const code =
+        error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
+      return { ok: false, code, text: (error as Error).message };
+    }
+  };
+  bed = await GatewayBed.open({ service, events, execute }, options);
+}
+
+const add = (amount: unknown) => bed.ask("POST /call/add", JSON.stringify({ amount }));
+
+afterEach(async () => {
+  await bed.close();
+  expect(bed.unexpected).toEqual([]);
+});
+
+test("commands and queries are called by name, with the gateway's key as the caller", async () => {
+  await open();
+  expect(await add(2)).toEqual({ status: 200, body: CALLER });
+  await bed.ask("POST /call/add", Buffer.from('\ufeff{"amount":3}\r\n', "utf16le"));
+  expect(await bed.ask("POST /call/sum")).toEqual({ status: 200, body: 5 });
+  expect(await bed.ask("POST /call/plant%2Ftree", '{"children":[]}')).toEqual({ status: 200, body: null });
+});
+
+test("each error of a call names its cause, and changes nothing", async () => {
+  await open();
+  const naming = (text: string): unknown => expect.stringContaining(text);
+  expect(await add(-1)).toMatchObject({ status: 422, code: "call-failed", message: "only <b>up</b>" });
+  expect(await add("1")).toMatchObject({ status: 400, code: "bad-argument", message: naming("amount") });
+  expect(await bed.ask("POST /call/add", "{amount:1}")).toMatchObject({ code: "bad-json" });
+  expect(await bed.ask("POST /call/add", '{"amount":1e999}')).toMatchObject({ code: "bad-argument" });
+  expect(await bed.ask("POST /call/ad")).toMatchObject({
+    status: 404,
+    message: naming("add, plant/tree, sum"),
+  });
+  expect(await bed.ask("GET /call/add")).toMatchObject({ status: 405 });
+  expect(await bed.ask("PUT /kv/a")).toMatchObject({ status: 400, message: naming("the service counter") });
+  expect(await bed.ask("POST /call/add", '{"amount":1}', { "If-Match": "*" })).toMatchObject({ status: 400 });
+  for (const line of ["POST /call/add", "GET /events", "GET /events?after=now"])
+    expect(await bed.ask(line, undefined, { Origin: "https://other.example" })).toMatchObject({
+      code: "origin",
+    });
+  expect((await bed.ask("POST /call/sum")).body).toBe(0);
+});
+
+test("the help names the service, its calls and the caller", async () => {
+  await open();
+  const { body } = await bed.ask("GET /");
+  for (const text of ["counter, version 7", "/call/add", "/call/sum", `own key, not yours: ${CALLER}`])
+    expect(body).toContain(text);
+  expect(body).not.toMatch(/key-value|\/kv/);
+});
+
+test("the OpenAPI document has the schemas of the calls, and its references lead to their own schema", async () => {
+  await open();
+  const { info, paths, components } = Object((await bed.ask("GET /openapi.json")).body);
+  expect(info).toMatchObject({ title: "counter", version: "7" });
+  expect(Object.keys(paths)).toEqual(["/call/add", "/call/plant%2Ftree", "/call/sum", "/events"]);
+  expect(components.schemas["add.argument"]).toMatchObject({ properties: { amount: { type: "integer" } } });
+  const tree = paths["/call/plant%2Ftree"].post.requestBody.content["application/json"].schema;
+  expect(components.schemas[tree.$ref.split("/").at(-1)].properties.children.items).toEqual(tree);
+});
+
+test("events come from the oldest, from now on, or after Last-Event-ID", async () => {
+  await open();
+  await add(1);
+  const [all, fresh] = [await bed.send("GET /events"), await bed.send("GET /events?after=now")];
+  await add(2);
+  const [first, second] = await takeEvents(all, 2);
+  expect([first, second]).toMatchObject([{ type: "added", data: { amount: 1 } }, { data: { amount: 2 } }]);
+  const messages = serverSentEvents(fresh);
+  expect((await messages.next()).value, "a stream names its start").toMatchObject({ id: first?.["cursor"] });
+  expect((await messages.next()).value).toEqual({ id: second?.["cursor"], data: JSON.stringify(second) });
+  const resume = { "Last-Event-ID": String(first?.["cursor"]) };
+  expect(await takeEvents(await bed.send("GET /events?after=now", undefined, resume), 1)).toEqual([second]);
+  expect(await bed.ask("GET /events?after=7")).toMatchObject({ status: 400, code: "bad-cursor" });
+  bed.expired = 2;
+  expect(await bed.ask("GET /events", undefined, resume)).toMatchObject({
+    status: 410,
+    code: "cursor-too-old",
+  });
+});
+
+test("a quiet stream has heartbeats, and a stream that fails says why and ends", async () => {
+  await open({ heartbeatMillis: 10 });
+  const messages = serverSentEvents(await bed.send("GET /events"));
+  await messages.next();
+  expect((await messages.next()).value).toEqual({ "": "" });
+  bed.expired = 1;
+  await add(1);
+  let last: Record<string, string> | undefined;
+  for await (const message of messages) last = message;
+  expect(last).toEqual({ event: "failure", data: expect.stringContaining("cursor-too-old") });
+});
+
+test("streams are limited, and one that ends frees its place", async () => {
+  await open({ streamsMax: 1 });
+  await add(1);
+  const first = await bed.send("GET /events");
+  expect(await bed.ask("GET /events")).toMatchObject({ status: 503, code: "busy" });
+  await first.body?.cancel();
+  await expect.poll(async () => (await bed.send("GET /events")).status).toBe(200);
+});
+
+test("a client that does not read holds its stream back, and then loses it", async () => {
+  await open({ streamsMax: 1, stallMillis: 200 });
+  const event = { type: "large", key: new Uint8Array(0), data: Buffer.from(`"${"x".repeat(65_536)}"`) };
+  events.push(...Array.from({ length: 2_000 }, () => event));
+  const unread = await bed.send("GET /events");
+  await expect.poll(async () => (await bed.send("GET /events?after=now")).status).toBe(200);
+  expect(bed.taken).toBeLessThan(1_000);
+  await unread.body?.cancel().catch(() => undefined);
+});

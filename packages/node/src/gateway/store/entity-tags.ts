@@ -1,0 +1,62 @@
+import { createHash } from "node:crypto";
+import type { IncomingHttpHeaders } from "node:http";
+import type { Comparison } from "@destiny/core/service/key-value/requests";
+import { HttpError } from "../http-error.ts";
+
+/** Entity tags in one header. A write may take an operation for each. */
+const TAGS_MAX = 8;
+const TAG = /^(W\/)?("[^"]*")$/;
+const OWN_TAG = /^"[0-9a-f]{64}"$/;
+
+/** Any value, or the values with these entity tags. */
+type Tags = "*" | readonly string[];
+
+/** The `If-Match` and `If-None-Match` of a request. */
+export interface Preconditions {
+  readonly match: Tags | undefined;
+  readonly noneMatch: Tags | undefined;
+}
+
+/** The entity tag of a value is its SHA-256, so a store needs no revisions for it, and all gateways give the same tag. */
+export function entityTagOf(value: Uint8Array): string {
+  return `"${createHash("sha256").update(value).digest("hex")}"`;
+}
+
+/** Null if the request has neither header. Throws an {@link HttpError}. */
+export function preconditionsOf(headers: IncomingHttpHeaders): Preconditions | null {
+  const { "if-match": match, "if-none-match": noneMatch } = headers;
+  if (match === undefined && noneMatch === undefined) return null;
+  return { match: tagsOf("If-Match", match), noneMatch: tagsOf("If-None-Match", noneMatch) };
+}
+
+/** Leaves out the tags that no value has. `If-Match` compares strongly, so a weak tag matches nothing there (RFC 9110, 13.1.1). */
+function tagsOf(name: "If-Match" | "If-None-Match", header: string | undefined): Tags | undefined {
+  if (header === undefined || header === "*") return header;
+  const tags = header.split(",").map((each) => TAG.exec(each.trim()));
+  if (tags.length > TAGS_MAX || tags.includes(null)) {
+    const message = `${name} takes *, or up to ${TAGS_MAX} entity tags in double quotes, as the header ETag gives them.`;
+    throw new HttpError(400, "unsupported-condition", message);
+  }
+  return tags
+    .filter((tag) => name === "If-None-Match" || tag?.[1] === undefined)
+    .map((tag) => tag?.[2] ?? "")
+    .filter((tag) => OWN_TAG.test(tag));
+}
+
+/** Whether the header names a value with this entity tag. */
+export function names(tags: Tags | undefined, tag: string): boolean {
+  return tags === "*" || tags?.includes(tag) === true;
+}
+
+/** The preconditions hold if all comparisons of one of these lists hold. A transaction takes one list. */
+export function alternativesOf(key: string, { match, noneMatch }: Preconditions): Comparison[][] {
+  const exists = (operand: 0 | 1): Comparison[] => [{ key, target: "exists", operator: "=", operand }];
+  const digest = (operator: "=" | "!=", tag: string): Comparison => {
+    return { key, target: "digest", operator, operand: Buffer.from(tag.slice(1, -1), "hex") };
+  };
+  const matching = match === "*" ? [exists(1)] : (match?.map((tag) => [digest("=", tag)]) ?? [[]]);
+  if (noneMatch === undefined) return matching;
+  // Every comparison of an absent key's digest fails, so absence is an alternative of its own.
+  const others = noneMatch === "*" ? [exists(0)] : [noneMatch.map((tag) => digest("!=", tag)), exists(0)];
+  return matching.flatMap((first) => others.map((second) => [...first, ...second]));
+}

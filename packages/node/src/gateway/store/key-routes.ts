@@ -1,0 +1,117 @@
+import type { IncomingMessage } from "node:http";
+import {
+  decodeExisted,
+  decodeValue,
+  encodeDelete,
+  encodeGet,
+  encodePut,
+  VALUE_BYTES_MAX,
+} from "@destiny/core/service/key-value";
+import type { Step } from "@destiny/core/service/key-value/requests";
+import { OperationKind } from "@destiny/core/service/operation";
+import { type Answer, BYTES, json, notAllowed } from "../answer.ts";
+import type { RouteContext } from "../backend.ts";
+import { execute, sharingDeadline } from "../execute.ts";
+import { HttpError } from "../http-error.ts";
+import { readBody } from "../read-body.ts";
+import { flagOf, queryOf, refuseQuery, wholeOf } from "../target.ts";
+import { type Asked, ofType, runStep, transact } from "./ask-store.ts";
+import { alternativesOf, entityTagOf, names, type Preconditions, preconditionsOf } from "./entity-tags.ts";
+import { entryJson } from "./store-json.ts";
+
+/** `GET`, `PUT` and `DELETE` of `/kv/KEY`. Without a condition or a parameter, they are the store's plain operations. */
+export function keyRoute(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
+  // The question mark probably belongs to the key.
+  if (request.url?.endsWith("?")) refuseQuery(request);
+  switch (request.method) {
+    case "GET":
+    case "HEAD":
+      return flagOf("revisions", queryOf(request, ["revisions"]).revisions)
+        ? getEntry(key, context)
+        : get(request, key, context);
+    case "PUT":
+      return put(request, key, context);
+    case "DELETE":
+      return remove(request, key, context);
+    default:
+      throw notAllowed("GET, HEAD, PUT, DELETE");
+  }
+}
+
+/** Whether the gateway gives entity tags, and obeys `If-Match` and `If-None-Match`. */
+export function hasEntityTags({ backend }: RouteContext): boolean {
+  const { kind, hasApplications } = backend.service();
+  return kind === "store" && hasApplications;
+}
+
+async function get(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
+  const conditions = hasEntityTags(context) ? preconditionsOf(request.headers) : null;
+  const { result, headers: place } = await execute(OperationKind.Query, encodeGet(key), context);
+  const value = decodeValue(result);
+  if (value === undefined) throw absent(place);
+  if (!hasEntityTags(context)) return { status: 200, headers: { ...place, ...BYTES }, body: value };
+  const headers = { ...place, ETag: entityTagOf(value) };
+  if (conditions?.match !== undefined && !names(conditions.match, headers.ETag)) throw unmet(headers);
+  if (names(conditions?.noneMatch, headers.ETag)) return { status: 304, headers, body: "" };
+  return { status: 200, headers: { ...headers, ...BYTES }, body: value };
+}
+
+async function getEntry(key: string, context: RouteContext): Promise<Answer> {
+  const { result, revision, headers } = await runStep({ type: "get", key } as const, context);
+  return json({ entry: result.stored && entryJson(key, result.stored), revision }, headers);
+}
+
+async function put(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
+  const lease = wholeOf("lease", queryOf(request, ["lease"]).lease) ?? 0;
+  const conditions = preconditionsOf(request.headers);
+  const value = await readBody(request, VALUE_BYTES_MAX);
+  const { result: existed, headers } =
+    conditions === null && lease === 0
+      ? await writePlain(encodePut(key, value), context)
+      : await writeIf({ type: "put", key, value, lease }, conditions, context);
+  const tag = hasEntityTags(context) ? { ETag: entityTagOf(value) } : {};
+  return { status: existed ? 204 : 201, headers: { ...headers, ...tag }, body: "" };
+}
+
+async function remove(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
+  refuseQuery(request);
+  const conditions = preconditionsOf(request.headers);
+  const { result: existed, headers } =
+    conditions === null
+      ? await writePlain(encodeDelete(key), context)
+      : await writeIf({ type: "delete", key }, conditions, context);
+  if (!existed) throw absent(headers);
+  return { status: 204, headers, body: "" };
+}
+
+/** Gives whether the key existed. */
+async function writePlain(operation: Uint8Array, context: RouteContext): Promise<Asked<boolean>> {
+  const { result, headers } = await execute(OperationKind.Command, operation, context);
+  return { result: decodeExisted(result), headers };
+}
+
+/** Gives whether the key existed. Each try compares and writes at once, so a write happens only while its condition holds. */
+async function writeIf(
+  step: Step & { readonly type: "put" | "delete"; readonly key: string },
+  conditions: Preconditions | null,
+  context: RouteContext,
+): Promise<Asked<boolean>> {
+  const remaining = sharingDeadline(context);
+  for (const compare of conditions === null ? [[]] : alternativesOf(step.key, conditions)) {
+    const { result, headers } = await transact(
+      { withRevisions: false, compare, success: [step] },
+      remaining(),
+    );
+    if (result.succeeded) return { result: ofType(result.results[0], step.type).existed, headers };
+  }
+  throw unmet({});
+}
+
+function absent(headers: Answer["headers"]): HttpError {
+  return new HttpError(404, "no-such-key", "The key has no value.", headers);
+}
+
+function unmet(headers: Answer["headers"]): HttpError {
+  const message = "The key is not as If-Match or If-None-Match requires, and nothing has changed.";
+  return new HttpError(412, "condition-failed", message, headers);
+}

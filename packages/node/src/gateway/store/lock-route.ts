@@ -1,0 +1,117 @@
+import type { IncomingMessage } from "node:http";
+import { CursorTooOldError } from "@destiny/client/errors";
+import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { type Answer, json, notAllowed } from "../answer.ts";
+import type { RouteContext } from "../backend.ts";
+import { sharingDeadline } from "../execute.ts";
+import { HttpError } from "../http-error.ts";
+import { badQuery, queryOf, wholeOf } from "../target.ts";
+import { runStep, transact } from "./ask-store.ts";
+import { rangeStepOf } from "./transaction-schema.ts";
+
+/** A key that holds a lock or waits for it, and the revision at which the key was created. */
+interface Place {
+  readonly key: string;
+  readonly token: number;
+}
+
+/**
+ * `/locks/NAME?lease=ID`: `POST` waits for a lock, and `DELETE` releases it. The keys are those of the library's `lock`, so both exclude
+ * each other: each contender puts `NAME/LEASE`, and the key that was created first holds the lock.
+ */
+export async function lockRoute(
+  request: IncomingMessage,
+  name: string,
+  context: RouteContext,
+): Promise<Answer> {
+  if (request.method !== "POST" && request.method !== "DELETE") throw notAllowed("POST, DELETE");
+  const lease = wholeOf("lease", queryOf(request, ["lease"]).lease);
+  if (!lease)
+    throw badQuery("A lock ends with a lease. Take one by POST /leases, and give its id as ?lease=ID.");
+  const key = `${name}/${lease}`;
+  if (request.method === "DELETE") {
+    const { headers } = await runStep({ type: "delete", key }, context);
+    return { status: 204, headers, body: "" };
+  }
+
+  const { signal, end } = context.backend.streams.reserve(request);
+  // The other half of the deadline is for the operations after the wait.
+  const late = setTimeout(end, context.deadlineMillis / 2);
+  try {
+    const remaining = sharingDeadline(context);
+    // A repeated request finds its key, and so keeps its turn.
+    const compare = [{ key, target: "lease", operator: "!=", operand: lease }] as const;
+    await transact(
+      { compare, success: [{ type: "put", key, value: new Uint8Array(0), lease }] },
+      remaining(),
+    );
+    return json(await awaitTurn(name, key, remaining, signal));
+  } finally {
+    clearTimeout(late);
+    end();
+  }
+}
+
+async function awaitTurn(
+  name: string,
+  key: string,
+  remaining: () => RouteContext,
+  signal: AbortSignal,
+): Promise<Place> {
+  for (;;) {
+    const { queue, revision } = await queueOf(name, remaining);
+    const index = queue.findIndex((place) => place.key === key);
+    const [own, before] = [queue[index], queue[index - 1]];
+    if (own === undefined) {
+      throw new HttpError(
+        404,
+        "no-such-lease",
+        "The lease has ended, or its key was deleted, during the wait.",
+      );
+    }
+    if (before === undefined) return own;
+    if (!signal.aborted) await nextChange(before.key, revision, remaining(), signal);
+    if (signal.aborted) {
+      throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
+    }
+  }
+}
+
+/** The keys that hold or wait for a lock, in their turn, and the revision of the first page. */
+async function queueOf(
+  name: string,
+  remaining: () => RouteContext,
+): Promise<{ queue: Place[]; revision: number }> {
+  const queue: Place[] = [];
+  let revision = 0;
+  let step: RangeStep = rangeStepOf({ prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax });
+  for (let more = true; more; ) {
+    const page = await runStep(step, remaining());
+    revision ||= page.revision;
+    more = page.result.more;
+    for (const { key: bytes, revisions } of page.result.entries) {
+      const key = decodeUtf8(bytes);
+      if (revisions.lease !== 0 && key === `${name}/${revisions.lease}`)
+        queue.push({ key, token: revisions.createRevision });
+      step = { ...step, after: key };
+    }
+  }
+  return { queue: queue.sort((a, b) => a.token - b.token), revision };
+}
+
+/** Resolves at the next change of a key, when the signal aborts, or if the changes are no longer kept. */
+async function nextChange(
+  key: string,
+  after: number,
+  { backend }: RouteContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const filter = { key: encodeKey(key), isPrefix: false };
+  try {
+    for await (const _ of backend.events.read({ after, filter, signal, present: () => null })) return;
+  } catch (error) {
+    if (!(error instanceof CursorTooOldError)) throw error;
+  }
+}

@@ -1,0 +1,41 @@
+import type { IncomingMessage } from "node:http";
+import { present } from "@destiny/core/kernel/invariant";
+import { type Answer, json, notAllowed } from "../answer.ts";
+import type { RouteContext } from "../backend.ts";
+import { readJsonBody } from "../read-json.ts";
+import { flagOf, queryOf, wholeOf } from "../target.ts";
+import { runStep, transact } from "./ask-store.ts";
+import { stepJson } from "./store-json.ts";
+import { deletionStepOf, rangeStepOf, transactionOf } from "./transaction-schema.ts";
+
+const BOUNDS = ["prefix", "from", "to", "limit"] as const;
+
+/** `GET /kv` reads one page of a range, and `DELETE /kv` deletes a range. */
+export async function rangeRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  const { method } = request;
+  if (method !== "GET" && method !== "HEAD" && method !== "DELETE") throw notAllowed("GET, HEAD, DELETE");
+  const query = queryOf(request, method === "DELETE" ? BOUNDS : [...BOUNDS, "after", "reverse", "keysOnly"]);
+  const range = {
+    ...query,
+    limit: wholeOf("limit", query.limit),
+    reverse: flagOf("reverse", query.reverse),
+    keysOnly: flagOf("keysOnly", query.keysOnly),
+  };
+  const step = method === "DELETE" ? deletionStepOf(range) : rangeStepOf(range);
+  const { result, revision, headers } = await runStep(step, context);
+  const { type: _, ...body } = stepJson(step, result);
+  return json({ ...body, revision }, headers);
+}
+
+/** `POST /txn`: compares, and executes one of two lists of steps. */
+export async function transactionRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  if (request.method !== "POST") throw notAllowed("POST");
+  const transaction = transactionOf(await readJsonBody(request));
+  const { result, headers } = await transact(transaction, context);
+  const { succeeded, revision } = result;
+  const steps = succeeded ? transaction.success : transaction.failure;
+  const results = steps.map((step, index) =>
+    stepJson(step, present(result.results[index], "a step's result")),
+  );
+  return json({ succeeded, revision, results }, headers);
+}

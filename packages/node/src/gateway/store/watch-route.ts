@@ -1,0 +1,44 @@
+import type { IncomingMessage } from "node:http";
+import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import { encodeKey } from "@destiny/core/service/key-value/requests";
+import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { type Answer, notAllowed } from "../answer.ts";
+import type { RouteContext } from "../backend.ts";
+import { lastEventIdOf, type StreamedEvent } from "../event-streams.ts";
+import { HttpError } from "../http-error.ts";
+import { badQuery, queryOf } from "../target.ts";
+import { transact } from "./ask-store.ts";
+import { entryJson } from "./store-json.ts";
+
+/** `GET /watch`: the changes of a key, or of the keys with a prefix, as server-sent events. */
+export async function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  if (request.method !== "GET") throw notAllowed("GET");
+  const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
+  if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
+  const filter = { key: encodeKey(key ?? prefix ?? ""), isPrefix: key === undefined };
+  const cursor = lastEventIdOf(request) ?? given;
+  if (cursor !== undefined && !/^\d{1,14}$/.test(cursor)) {
+    throw new HttpError(400, "bad-cursor", "A watch begins after a revision or a cursor, which is a number.");
+  }
+
+  // This read gives the present revision, and makes the store emit its changes. It also needs the right to read the watched keys.
+  const compare = [{ key: key ?? prefix ?? "", target: "exists", operator: "=", operand: 1 }] as const;
+  const { revision } = (await transact({ compare }, context)).result;
+  const after = cursor === undefined ? revision : Number(cursor);
+  if (after > revision) throw new HttpError(400, "bad-cursor", `The store's revision is only ${revision}.`);
+  const { events, streams } = context.backend;
+  return streams.answer(request, {
+    after: String(after),
+    read: (signal) => changesOf(events.read({ after, filter, signal, present: (event) => event })),
+  });
+}
+
+async function* changesOf(events: AsyncIterable<NumberedEvent>): AsyncGenerator<StreamedEvent> {
+  for await (const { type, key: bytes, data, number: cursor } of events) {
+    if (type === EventType.Start) continue;
+    const [key, { revision, stored }] = [decodeUtf8(bytes), decodeChange(data)];
+    const change = { type, ...(stored === null ? { key } : entryJson(key, stored)), revision, cursor };
+    yield change;
+  }
+}

@@ -1,0 +1,143 @@
+import { EventEmitter, once } from "node:events";
+import { CursorTooOldError } from "@destiny/client/errors";
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
+import type { ServiceEvent } from "@destiny/core/service/invocation";
+import type { Service } from "@destiny/core/service/service";
+import type { Outcome } from "@destiny/core/wire/reply";
+import type { GatewayBackend } from "@destiny/node/gateway/backend";
+import { EventStreams, type StreamOptions } from "@destiny/node/gateway/event-streams";
+import { HttpGateway } from "@destiny/node/gateway/http-gateway";
+import { route } from "@destiny/node/gateway/routes";
+import { takesEntityTags } from "@destiny/node/gateway/store/store-routes";
+import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
+
+/** A service that executes in this process, and the events that it has emitted. */
+export interface LocalService {
+  readonly service: Service;
+  readonly events: readonly ServiceEvent[];
+  execute(operation: Uint8Array, caller: string): Outcome;
+}
+
+/** What a test chooses of its gateway. */
+export interface BedOptions extends Partial<StreamOptions> {
+  readonly featureLevel?: number;
+  readonly deadlineMillis?: number;
+}
+
+/** A gateway with all routes on a free port, in front of a service without replication. */
+export class GatewayBed {
+  /** The gateway's own key. */
+  static readonly KEY: string = "g".repeat(32);
+  /** The events up to this number count as no longer kept. */
+  expired = 0;
+  /** How many events the routes have taken from their streams. */
+  taken = 0;
+  readonly unexpected: unknown[] = [];
+  readonly #local: LocalService;
+  readonly #executed = new EventEmitter().setMaxListeners(0);
+  #gateway: HttpGateway | undefined;
+
+  private constructor(local: LocalService) {
+    this.#local = local;
+  }
+
+  static async open(local: LocalService, options: BedOptions = {}): Promise<GatewayBed> {
+    const bed = new GatewayBed(local);
+    await bed.#listen(options);
+    return bed;
+  }
+
+  async #listen(options: BedOptions): Promise<void> {
+    const context = { backend: this.#backend(options), deadlineMillis: options.deadlineMillis ?? 30_000 };
+    this.#gateway = await HttpGateway.open({
+      listen: { host: "127.0.0.1", port: 0 },
+      setting: "listen.http",
+      answer: (request) => route(request, context),
+      takesEntityTags: (request) => takesEntityTags(request, context),
+      origins: [],
+      limits: { connectionsMax: 64, commandsMax: 16, requestTimeoutMillis: 5_000 },
+      answered: () => undefined,
+      unexpected: (error) => void this.unexpected.push(error),
+    });
+  }
+
+  /** Sends a request such as `PUT /kv/a`. */
+  send(line: string, body?: string | Uint8Array, headers: Record<string, string> = {}): Promise<Response> {
+    const [method = "", path] = line.split(" ");
+    return fetch(`http://127.0.0.1:${this.#gateway?.port}${path}`, { method, body: body ?? null, headers });
+  }
+
+  /** As {@link send}. Gives the status with the error's code and message, or with the body, parsed if it is JSON. */
+  async ask(
+    ...request: Parameters<GatewayBed["send"]>
+  ): Promise<{ readonly status: number; readonly body: unknown }> {
+    const response = await this.send(...request);
+    const text = await response.text();
+    const body = response.headers.get("Content-Type") === "application/json" ? JSON.parse(text) : text;
+    return { status: response.status, body, ...(response.ok ? {} : body.error) };
+  }
+
+  async close(): Promise<void> {
+    await this.#gateway?.close();
+  }
+
+  #backend({ featureLevel = 3, deadlineMillis: _, ...streams }: BedOptions): GatewayBackend {
+    const local = this.#local;
+    const parts: Pick<GatewayBackend, "execute" | "service" | "events" | "streams"> = {
+      execute: async (operation) => {
+        const outcome = local.execute(operation, GatewayBed.KEY);
+        this.#executed.emit("executed");
+        return { outcome, seq: 1, entry: 0 };
+      },
+      service: factsOnDemand(local.service, GatewayBed.KEY, { featureLevel }),
+      events: {
+        cluster: "c".repeat(32),
+        read: (options) => this.#read(options),
+        newest: async () => local.events.length,
+      },
+      streams: new EventStreams({ unexpected: (error) => void this.unexpected.push(error), ...streams }),
+    };
+    return parts as GatewayBackend;
+  }
+
+  async *#read<T>({
+    after = this.expired,
+    filter = ALL_EVENTS,
+    signal,
+    present,
+  }: EventStreamOptions<T>): AsyncGenerator<T> {
+    for (let position = after; signal?.aborted !== true; ) {
+      if (position < this.expired) throw new CursorTooOldError(position, this.expired);
+      const event = this.#local.events[position];
+      if (event === undefined) {
+        await once(this.#executed, "executed", { signal }).catch(() => undefined);
+        continue;
+      }
+      position += 1;
+      this.taken += 1;
+      if (passes(filter, event.key)) yield present({ ...event, number: position });
+    }
+  }
+}
+
+/** The messages of a stream of server-sent events, each with its fields. A comment is the field with the empty name. */
+export async function* serverSentEvents(response: Response): AsyncGenerator<Record<string, string>> {
+  let text = "";
+  for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    const messages = (text + chunk).split("\n\n");
+    text = messages.pop() ?? "";
+    for (const message of messages) {
+      yield Object.fromEntries(message.split("\n").map((line) => line.split(/: ?(.*)/s, 2)));
+    }
+  }
+}
+
+/** The data of the next events of a stream, parsed. The stream is closed afterwards. */
+export async function takeEvents(response: Response, count: number): Promise<Record<string, unknown>[]> {
+  const events: Record<string, unknown>[] = [];
+  for await (const { data } of serverSentEvents(response)) {
+    if (data !== undefined && events.push(JSON.parse(data)) === count) break;
+  }
+  return events;
+}
