@@ -1,8 +1,11 @@
+import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
 import { clusterView } from "@destiny/node/live/cluster-view";
 import type { LiveReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
+import { Events } from "./events.tsx";
 import { Follow } from "./follow.tsx";
 import { Headline } from "./headline.tsx";
 import { Instances } from "./instances.tsx";
@@ -11,6 +14,7 @@ import { Replicas } from "./replicas.tsx";
 import { seriesOf } from "./series.ts";
 import { key, type OrderPosition } from "./server.ts";
 import { useLive } from "./use-live.ts";
+import { useService } from "./use-service.ts";
 
 export function Page(): JSX.Element {
   const { report, lostSince } = useLive();
@@ -30,13 +34,17 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at });
   const series = seriesOf(replicas, { at, n: cluster.n });
   const where = local === null ? `as replica ${statuses[0]?.replica} sees them` : "on this machine";
-  const mayWrite = cluster.keyValue && (local === null || key !== null);
+  const hasAccess = local === null || key !== null;
+  const mayWrite = cluster.keyValue && hasAccess;
+  const service = useService(!cluster.keyValue);
+  const runs = service === null ? "" : `${service.name}, version ${service.version}, on `;
   return (
     <>
-      <Header>{`${cluster.n} replicas ${where}, protocol ${cluster.protocol}`}</Header>
+      <Header>{`${runs}${cluster.n} replicas ${where}, protocol ${cluster.protocol}`}</Header>
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
+        <OwnService service={service} mayCall={hasAccess} follow={follow} />
         <Charts report={report} series={series} />
         <Replicas
           view={view}
@@ -56,6 +64,22 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
         <footer>To stop and start replicas here, open the address that destiny up has printed.</footer>
       )}
     </>
+  );
+}
+
+interface OwnServiceProps {
+  readonly service: ServiceFacts | null;
+  readonly mayCall: boolean;
+  readonly follow: (place: OrderPosition) => void;
+}
+
+function OwnService({ service, mayCall, follow }: OwnServiceProps): JSX.Element | null {
+  if (service === null) return null;
+  return (
+    <div class="service">
+      <CallForm service={service} mayCall={mayCall} follow={follow} />
+      {service.hasApplications && <Events />}
+    </div>
   );
 }
 

@@ -1,3 +1,4 @@
+import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
 import type { LiveReport, SlotReport } from "@destiny/node/live/live-report";
 
 /** What can be done to a replica whose process the server runs. */
@@ -7,6 +8,14 @@ export type Action = "stop" | "kill" | "freeze" | "resume" | "start";
 export interface OrderPosition {
   readonly seq: number;
   readonly entry: number;
+}
+
+/** The answer to a call of the service. */
+export interface Called {
+  readonly result: unknown;
+  /** The key of the gateway that made the call. */
+  readonly caller: string | null;
+  readonly place: OrderPosition;
 }
 
 const KEY_STORE = "destiny-key";
@@ -39,6 +48,26 @@ export async function fetchSlot(seq: number): Promise<SlotReport> {
 export async function putKey(name: string, value: string): Promise<OrderPosition> {
   const path = `/kv/${encodeURIComponent(name)}`;
   const { headers } = await call(path, { method: "PUT", body: value }, 60_000);
+  return placeOf(headers);
+}
+
+/** The name, version and calls of the cluster's own service. */
+export async function fetchService(): Promise<ServiceFacts> {
+  return (await call("/call")).json();
+}
+
+/** Calls a command or query. `argument` is JSON, or empty for no argument. */
+export async function callService(name: string, argument: string): Promise<Called> {
+  const response = await call(
+    `/call/${encodeURIComponent(name)}`,
+    { method: "POST", body: argument },
+    60_000,
+  );
+  const { headers } = response;
+  return { result: await response.json(), caller: headers.get("Destiny-Caller"), place: placeOf(headers) };
+}
+
+function placeOf(headers: Headers): OrderPosition {
   return { seq: Number(headers.get("Destiny-Seq")), entry: Number(headers.get("Destiny-Entry")) };
 }
 

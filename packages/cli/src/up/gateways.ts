@@ -47,6 +47,11 @@ export class Gateways {
     );
   }
 
+  /** The address of the first gateway among these replicas. */
+  firstOf(running: readonly ReplicaId[]): string | undefined {
+    return running.map((replica) => this.#urls.get(replica)).find((url) => url !== undefined);
+  }
+
   /** What they know of a slot of the global order. */
   async slot(running: readonly ReplicaId[], seq: number): Promise<Pick<SlotReport, "replicas">> {
     const reports = await Promise.all(

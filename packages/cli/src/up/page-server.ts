@@ -9,6 +9,7 @@ import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
 import { pageFile } from "@destiny/node/gateway/page-files";
 import { readBody } from "@destiny/node/gateway/read-body";
 import type { LiveReport } from "@destiny/node/live/live-report";
+import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
 import { guard } from "./guard.ts";
 import { PageClients } from "./page-clients.ts";
@@ -81,7 +82,8 @@ export class PageServer {
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.on("error", () => undefined); // The user went away.
-    const answer = await this.#answer(request).catch(failure);
+    const answer = await this.#answer(request, response).catch(failure);
+    if (answer === null) return;
     response.writeHead(answer.status, {
       "X-Content-Type-Options": "nosniff",
       "Cache-Control": "no-store",
@@ -92,9 +94,14 @@ export class PageServer {
     request.resume();
   }
 
-  async #answer(request: IncomingMessage): Promise<Answer> {
+  /** Null if a gateway has written the response. */
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<Answer | null> {
     guard(request, { port: this.#port, key: this.#key });
     refuseConditions(request);
+    if (isForGateway(request)) {
+      await forward(request, response, this.#gateways.firstOf(this.#running));
+      return null;
+    }
     const { method = "", url = "" } = request;
     if (method === "GET" || method === "HEAD") return this.#read(url);
     const [, first = "", second = "", third = ""] = url.split("/");

@@ -1,0 +1,44 @@
+import { once } from "node:events";
+import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
+import { pipeline } from "node:stream/promises";
+import { CrossOrigin } from "@destiny/node/gateway/cross-origin";
+import { HEARTBEAT_MILLIS } from "@destiny/node/gateway/event-streams";
+import { HttpError } from "@destiny/node/gateway/http-error";
+
+/** The paths by which the page uses a service of one's own. */
+const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;
+const PASSED_HEADERS = ["content-length", "content-type", "last-event-id"] as const;
+/** A stream that has missed its heartbeats comes from a frozen replica. The browser then opens another. */
+const SILENCE_MILLIS = 2 * HEARTBEAT_MILLIS;
+const OWN_ORIGIN = new CrossOrigin([]);
+
+/** Whether a gateway answers the request, and not the page's server. */
+export function isForGateway({ url = "" }: IncomingMessage): boolean {
+  return SERVICE_PATH.test(url);
+}
+
+/** Passes a request to a gateway, and its response back. Rejects with an {@link HttpError} if no response has begun. */
+export async function forward(
+  request: IncomingMessage,
+  response: ServerResponse,
+  gateway: string | undefined,
+): Promise<void> {
+  // The gateway does not get the browser's headers, so it cannot make this check itself.
+  OWN_ORIGIN.check(request);
+  if (gateway === undefined) throw new HttpError(503, "down", "No replica with a gateway runs.");
+  const passed = PASSED_HEADERS.filter((name) => name in request.headers);
+  const headers = Object.fromEntries(passed.map((name) => [name, request.headers[name]]));
+  const sent = httpRequest(gateway, { method: request.method, path: request.url, headers, agent: false });
+  sent.on("error", () => undefined);
+  response.once("close", () => sent.destroy());
+  if (request.method === "GET") sent.setTimeout(SILENCE_MILLIS, () => sent.destroy());
+  request.pipe(sent);
+  const [answer] = (await once(sent, "response").catch(() => {
+    throw request.method === "POST"
+      ? new HttpError(504, "unknown-outcome", "The replica did not answer. The call may have executed.")
+      : new HttpError(503, "down", "The replica did not answer.");
+  })) as [IncomingMessage];
+  response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
+  // A response that breaks off ends the page's connection too.
+  await pipeline(answer, response).catch(() => undefined);
+}
