@@ -1,20 +1,53 @@
+import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import { Command } from "commander";
+import { keyRangeOf, type RangeFlags } from "../client/key-range.ts";
 import { type ClientOptions, useStore, withClientOptions } from "../cluster/find-cluster.ts";
+import { useConnection } from "../cluster/use-connection.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
-/** `destiny del`: removes a key. */
+const EXAMPLES = `
+Examples:
+  destiny del greeting --dir cluster
+  destiny del jobs/ --prefix --dir cluster
+
+A range of up to 1,000 keys is removed at once, and a larger range in parts of that size.`;
+
+interface DelOptions extends ClientOptions, RangeFlags {
+  readonly json?: true;
+}
+
+/** `destiny del`: removes a key or a range of keys. */
 export function delCommand(): Command {
   const command = new Command("del")
-    .description("remove a key of the built-in key-value service")
-    .argument("<key>", "the key")
+    .description("remove a key, or a range of keys, of the built-in key-value service")
+    .argument("[key]", "the key, or with --prefix the prefix")
+    .option("--prefix", "all keys that begin with the argument")
+    .option("--from <key>", "the first key of a range")
+    .option("--to <key>", "the range ends before this key")
     .addOption(jsonOption())
-    .addHelpText("after", "\nExample: destiny del greeting --dir cluster");
+    .addHelpText("after", EXAMPLES);
   return withClientOptions(command).action(del);
 }
 
-async function del(key: string, options: ClientOptions & { readonly json?: true }): Promise<void> {
+async function del(key: string | undefined, options: DelOptions): Promise<void> {
+  if (key === undefined || (options.prefix ?? options.from ?? options.to) !== undefined)
+    return delRange(key, options);
   const { value: existed, reply } = await useStore(options, (store) => store.delete(key));
   if (options.json) printJson({ key, existed, seq: reply.seq });
   else printLine(`${existed ? "removed" : "was not there"} at slot ${reply.seq}`);
+}
+
+function delRange(key: string | undefined, options: DelOptions): Promise<void> {
+  const range = { ...keyRangeOf(key, options), limit: STORE_LIMITS.changesMax };
+  return useConnection(options, async (db) => {
+    let part = await db.deleteRange(range);
+    let { deleted } = part;
+    while (part.more) {
+      part = await db.deleteRange(range);
+      deleted += part.deleted;
+    }
+    if (options.json) printJson({ deleted, revision: part.revision });
+    else printLine(`keys removed: ${deleted}`);
+  });
 }

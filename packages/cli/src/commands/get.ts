@@ -1,13 +1,15 @@
-import { isUtf8 } from "node:buffer";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { VerifiedReply } from "@destiny/client/verified-reply";
 import { fetchEntry } from "@destiny/client/verify-entry";
 import { replyToJson, verifyReply } from "@destiny/client/verify-reply";
+import { valuePart } from "@destiny/node/gateway/store/store-json";
 import { Command, Option } from "commander";
-import { type ClientOptions, findCluster, useStore, withClientOptions } from "../cluster/find-cluster.ts";
+import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts";
+import { findCluster, useStore, withClientOptions } from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson } from "../output/print.ts";
-import { jsonOption } from "./options.ts";
+import { forTerminal, write } from "../output/user-text.ts";
+import { jsonOption, whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -15,37 +17,62 @@ Examples:
   destiny get greeting --proof --dir cluster > proof.json
   destiny get picture --dir cluster > picture.png
   destiny get greeting --from http://127.0.0.1:8080 --dir cluster
+  destiny get jobs/ --prefix --keys-only --dir cluster
+  destiny get --from a --to n --limit 10 --dir cluster
 
 A file or a pipe gets exactly the bytes of the value: no line end is added. On a terminal text ends with one, and what is not text
 is described. --json gives text as value, and other bytes as valueBase64. Exit status 1 if the key has no value. With --proof,
 a JSON value is printed that anybody who has the cluster's client.json can check without the cluster (verifyProof in the library).
---from orders no command: one replica answers, and need not be trusted. The value may be older than the latest write.`;
+With a key, --from names a gateway and orders no command: one replica answers, and need not be trusted. The value may be older than the latest write.
 
-interface GetOptions extends ClientOptions {
+A range prints each key and its value on lines of their own, in the order of the keys' bytes. Each page of up to 1,000 keys is read at one revision.`;
+
+interface GetOptions extends GetRangeOptions {
   readonly proof?: true;
-  readonly from?: string;
-  readonly json?: true;
+  readonly revisions?: true;
 }
+
+const RANGE_OPTIONS = ["prefix", "to", "limit", "keysOnly", "reverse"] as const;
 
 /** `destiny get`: a key's value, and on request what proves it. */
 export function getCommand(): Command {
   const command = new Command("get")
-    .description("a key's value, linearizable and verified")
-    .argument("<key>", "the key")
+    .description("a key's value or a range of keys, linearizable and verified")
+    .argument("[key]", "the key, or with --prefix the prefix")
+    .option("--prefix", "all keys that begin with the argument")
     .addOption(
       new Option(
-        "--from <url>",
-        "read from this replica's gateway alone: the value after its last checkpoint, proven",
-      ).conflicts(["proof", "coordinator"]),
+        "--from <key or url>",
+        "for a range, its first key; for one key, the gateway from which alone to read the value after its last checkpoint, proven",
+      ).conflicts(["proof", "coordinator", "revisions"]),
     )
-    .option("--proof", "print the reply with its proof, as JSON, and say what it proves")
+    .option("--to <key>", "the range ends before this key")
+    .option("--limit <keys>", "at most so many keys of the range", whole(1, Number.MAX_SAFE_INTEGER))
+    .option("--keys-only", "the range's keys without their values")
+    .option("--reverse", "the range in descending order")
+    .addOption(
+      new Option("--revisions", "print the key with its revisions, as JSON").conflicts([
+        ...RANGE_OPTIONS,
+        "proof",
+      ]),
+    )
+    .addOption(
+      new Option("--proof", "print the reply with its proof, as JSON, and say what it proves").conflicts([
+        ...RANGE_OPTIONS,
+      ]),
+    )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);
   return withClientOptions(command).action(get);
 }
 
-async function get(key: string, options: GetOptions): Promise<void> {
-  if (options.from !== undefined) return getFrom(options.from, key, options);
+function get(key: string | undefined, options: GetOptions): Promise<void> {
+  if (key === undefined || RANGE_OPTIONS.some((name) => name in options)) return getRange(key, options);
+  if (options.revisions) return getEntry(key, options);
+  return options.from === undefined ? getValue(key, options) : getFrom(options.from, key, options);
+}
+
+async function getValue(key: string, options: GetOptions): Promise<void> {
   const { value, reply } = await useStore(options, (store) => store.get(key));
   const found = value !== undefined;
   if (options.proof || options.json) {
@@ -71,12 +98,6 @@ async function getFrom(gateway: string, key: string, options: GetOptions): Promi
   if (!found) process.exitCode = 1;
 }
 
-/** As text where it is text. */
-function valuePart(value: Uint8Array): { readonly value: string } | { readonly valueBase64: string } {
-  const bytes = Buffer.from(value);
-  return isUtf8(bytes) ? { value: bytes.toString("utf8") } : { valueBase64: bytes.toString("base64") };
-}
-
 async function provenPart(
   reply: VerifiedReply,
   cluster: ClusterDescription,
@@ -93,22 +114,7 @@ async function provenPart(
   return { verified: true, proves, reply: replyToJson(reply) };
 }
 
-/** Control characters, but those that lay out text: a terminal would obey them. */
-const CONTROL = /(?![\t\n\r])\p{Cc}/u;
-
 /** Writes a value: exactly its bytes into a file or a pipe, and something readable on a terminal. */
-async function printValue(value: Uint8Array): Promise<void> {
-  const { stdout } = process;
-  await new Promise<void>((written) => {
-    // Whoever stops reading in the middle has what he wants.
-    stdout.write(stdout.isTTY ? forTerminal(value) : value, () => written());
-  });
-}
-
-/** Text with an end of line; of other bytes, how many there are and how to get them. */
-export function forTerminal(value: Uint8Array): string {
-  const bytes = Buffer.from(value);
-  const text = bytes.toString("utf8");
-  if (isUtf8(bytes) && !CONTROL.test(text)) return `${text}\n`;
-  return `${bytes.length} bytes that are not text: send them to a file with > FILE\n`;
+function printValue(value: Uint8Array): Promise<void> {
+  return write(process.stdout.isTTY ? forTerminal(value) : value);
 }

@@ -260,6 +260,8 @@ function tableOf({ directory, genesis, processes, description }: LocalCluster, p
   const hints = [
     ...(isKeyValue && first ? [`  curl -X PUT ${urlOf(first)}/kv/a -d 1`] : []),
     ...(isKeyValue && last ? [`  curl ${urlOf(last)}/kv/a`] : []),
+    ...(!isKeyValue && first ? [`  curl ${urlOf(first)}/`] : []),
+    ...(isKeyValue ? [] : [`  destiny call NAME JSON --dir ${shellWord(directory)}`]),
     ...(isKeyValue ? [] : [`  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`]),
     `  destiny status --dir ${shellWord(directory)}`,
   ];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { forTerminal } from "../commands/get.ts";
+import { forTerminal } from "./user-text.ts";
 
 test("a terminal gets text as it is, and a description of what it could not show", () => {
   expect(forTerminal(Buffer.from("grüße\n\tund mehr"))).toBe("grüße\n\tund mehr\n");

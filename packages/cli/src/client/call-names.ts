@@ -1,0 +1,40 @@
+import { dirname, join } from "node:path";
+import { urlOf } from "@destiny/node/cluster/fetch-status";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
+import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { type ClientOptions, descriptionPath } from "../cluster/find-cluster.ts";
+import { printable } from "../output/user-text.ts";
+
+const TIMEOUT_MILLIS = 2_000;
+
+/** Says why the cluster does not take a call, and lists the calls if a gateway of the genesis beside `client.json` answers. */
+export async function explainUnknownCall(name: string, options: ClientOptions): Promise<string> {
+  const service = await askGateways(options).catch(() => null);
+  const unknown = `has no command or query ${JSON.stringify(name)}`;
+  if (service === null) return `the service ${unknown}, or does not take this argument`;
+  if (service.kind === "store")
+    return "the cluster runs the key-value store: use destiny put, destiny get and destiny txn";
+  if (service.kind === "bytes") return "only a service that defineService made can be called by name";
+  const names = service.functions.map((each) => each.name);
+  if (names.includes(name)) return `${name} does not take this argument`;
+  return printable(`${service.name} ${unknown}. There are: ${names.join(", ")}`);
+}
+
+/** The answer is not verified, so it serves only for advice. */
+async function askGateways(options: ClientOptions): Promise<ServiceFacts> {
+  const { replicas } = readGenesis(join(dirname(descriptionPath(options)), CLUSTER_FILES.genesis));
+  const done = new AbortController();
+  const late = setTimeout(() => done.abort(), TIMEOUT_MILLIS);
+  const ask = async (url: string): Promise<ServiceFacts> => {
+    const service = (await (await fetch(`${url}/call`, { signal: done.signal })).json()) as ServiceFacts;
+    if (!Array.isArray(service.functions)) throw new Error("the gateway is of an earlier version");
+    return service;
+  };
+  try {
+    return await Promise.any(replicas.flatMap(({ http }) => (http === null ? [] : [ask(urlOf(http))])));
+  } finally {
+    clearTimeout(late);
+    done.abort();
+  }
+}

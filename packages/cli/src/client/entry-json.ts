@@ -1,0 +1,9 @@
+import { valuePart } from "@destiny/node/gateway/store/store-json";
+
+/** An entry or a change with its value as text, or as `valueBase64`, as the gateway gives it. */
+export function entryJson<Given extends { readonly key: string; readonly value?: Uint8Array | undefined }>(
+  given: Given,
+): object {
+  const { value, ...rest } = given;
+  return value === undefined ? rest : { ...rest, ...valuePart(value) };
+}

@@ -1,0 +1,46 @@
+import { resolve } from "node:path";
+import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
+import { Failure, UsageError } from "../output/failure.ts";
+import { printable } from "../output/user-text.ts";
+import { type ClientOptions, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
+
+/** The errors that wrong usage causes, for exit status 2. */
+const USAGE: readonly ErrorCode[] = ["BAD_ARGUMENT", "BAD_CONFIGURATION", "BAD_CURSOR"];
+
+/** Connects by the public client. Rejects with a `DestinyError`. */
+function openConnection(options: ClientOptions, key: Uint8Array | undefined): Promise<Connection> {
+  // This error says how to name a cluster on the command line.
+  findCluster(options);
+  const timeoutMillis = Math.ceil(options.deadline * 1_000);
+  return connect(resolve(descriptionPath(options)), {
+    ...{ timeoutMillis, connectTimeoutMillis: timeoutMillis },
+    ...(key !== undefined && { key }),
+    ...(options.coordinator !== undefined && { coordinator: options.coordinator }),
+  });
+}
+
+/** Does work over a connection and closes the connection. The client's errors become those of the command line. */
+export async function useConnection<T>(
+  options: ClientOptions,
+  work: (db: Connection) => Promise<T>,
+  key: Uint8Array | undefined = seedOf(options),
+): Promise<T> {
+  let db: Connection | undefined;
+  try {
+    db = await openConnection(options, key);
+    return await work(db);
+  } catch (error) {
+    if (!(error instanceof DestinyError)) throw error;
+    // A message may hold a service's text, and the service may have it from any client.
+    const message = printable(error.message);
+    throw new (USAGE.includes(error.code) ? UsageError : Failure)(message, { cause: error });
+  } finally {
+    await db?.close();
+  }
+}
+
+/** Whether the error, or its cause, is the client's error with one of these codes. */
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
+  if (error instanceof DestinyError) return codes.includes(error.code);
+  return error instanceof Error && hasCode(error.cause, ...codes);
+}

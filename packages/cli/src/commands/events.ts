@@ -1,0 +1,43 @@
+import { Command } from "commander";
+import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
+import { useConnection } from "../cluster/use-connection.ts";
+import { interruption } from "../output/interruption.ts";
+import { writeJson } from "../output/user-text.ts";
+import { countOption } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny events --dir cluster
+  destiny events --after CURSOR --count 100 --dir cluster
+
+Each event is one line of JSON with type, data and cursor. The events are verified, and come in order with no gap and none twice. The
+command waits for further events until Ctrl-C.`;
+
+interface EventsOptions extends ClientOptions {
+  readonly after?: string;
+  readonly count?: number;
+}
+
+/** `destiny events`: the events of the cluster's own service. */
+export function eventsCommand(): Command {
+  const command = new Command("events")
+    .description("print the events of the cluster's own service as they come")
+    .option(
+      "--after <cursor>",
+      "begin after the event with this cursor (default: with the oldest that is kept)",
+    )
+    .addOption(countOption("events"))
+    .addHelpText("after", EXAMPLES);
+  return withClientOptions(command).action(events);
+}
+
+function events(options: EventsOptions): Promise<void> {
+  return useConnection(options, async (db) => {
+    let left = options.count ?? Number.POSITIVE_INFINITY;
+    for await (const event of db.events(null, { after: options.after, signal: interruption() })) {
+      await writeJson(event);
+      left -= 1;
+      if (left === 0) break;
+    }
+  });
+}
