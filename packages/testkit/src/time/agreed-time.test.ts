@@ -1,0 +1,216 @@
+import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
+import { readingOf } from "@destiny/core/wire/clock-reading";
+import { Forward } from "@destiny/core/wire/forward";
+import { ExecProof } from "@destiny/core/wire/messages";
+import type { Submission } from "@destiny/simulator/clients/client";
+import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
+import type { Parcel } from "@destiny/simulator/network/network";
+import { describe, expect, test } from "vitest";
+import { Diary, diaryCommands, textsOf } from "./diary.ts";
+
+const SECOND = 1_000_000;
+const HOUR_MILLIS = 3_600_000;
+const TOLERANCE_MILLIS = 1_000;
+
+type Cluster = Simulation<Diary>;
+
+function start(name: string, options: Partial<SimulationOptions<Diary>> = {}): Cluster {
+  const protocol = present(findProtocol(name), "a protocol");
+  const n = protocol.faults(4).kind === "hybrid" ? 3 : 4;
+  const cluster = new Simulation({ protocol, n, seed: 1, service: () => new Diary(), ...options });
+  cluster.world.run(SECOND / 2);
+  return cluster;
+}
+
+function statuses(cluster: Cluster): ReturnType<ReturnType<Cluster["replica"]>["status"]>[] {
+  return cluster.world.hosts.map((_, self) => cluster.replica(self).status());
+}
+
+function views(cluster: Cluster): number[] {
+  return statuses(cluster).flatMap(({ instances }) => instances.map(({ view }) => view));
+}
+
+/** Submits a command that reads the time, runs until the reply, and checks the bound against a right clock. */
+function readTime(cluster: Cluster, coordinator: number, limit = SECOND): Submission {
+  const { world } = cluster;
+  const before = world.wallTime;
+  const submission = cluster.addClient(coordinator).submit(diaryCommands("now a"));
+  world.engine.run(world.engine.now + limit, () => submission.results !== null);
+  const time = Number(textsOf(submission.results)[0]);
+  expect(time).toBeGreaterThanOrEqual(before - TOLERANCE_MILLIS);
+  expect(time).toBeLessThanOrEqual(world.wallTime);
+  return submission;
+}
+
+function isReading({ content }: Parcel): boolean {
+  return content instanceof Forward && readingOf(content.request) !== null;
+}
+
+describe.each(CATALOGUE.map(({ name }) => name))("%s", (name) => {
+  test("answers a command that reads the time, runs a scheduled one, and then writes no slots", () => {
+    const cluster = start(name, { parameters: { replies: "proven" } });
+    const { world } = cluster;
+    expect(readTime(cluster, 1).proven).toBe(true);
+    const due = world.wallTime + 2_500;
+    cluster.addClient(2).submit(diaryCommands(`at ${due} now later`));
+    world.run(2 * SECOND);
+    expect(cluster.service(0).names).toEqual(["a"]);
+    world.run(2 * SECOND);
+    expect(cluster.service(0).lines.at(-1)).toBe(`now later ${due}`);
+
+    const executed = statuses(cluster).map((status) => status.executed);
+    world.run(6 * SECOND);
+    expect(statuses(cluster).map((status) => status.executed)).toEqual(executed);
+    expect(world.reports).toEqual([]);
+  });
+
+  test("agrees on a time with a replica down, among listed clients, and in the protocol's own style of replies", () => {
+    const clients = new Set<string>();
+    const cluster = start(name, { clientPolicy: { type: "list", clients }, retryMicros: SECOND });
+    for (let index = 0; index < 64; index += 1) clients.add(cluster.world.trust.clientKey(index));
+    cluster.crash(0);
+    readTime(cluster, 1, 30 * SECOND);
+  });
+});
+
+describe("wrong clocks", () => {
+  test.each([HOUR_MILLIS, 900, -900, -HOUR_MILLIS])(
+    "f clocks that are %i ms ahead keep the time within its bound",
+    (offset) => {
+      for (const name of ["destiny", "dqpbft"]) {
+        const cluster = start(name, { n: 7 });
+        for (let self = 0; self < cluster.faults.f; self += 1) cluster.world.setClockOffset(self, offset);
+        readTime(cluster, 0);
+        cluster.world.run(5 * SECOND);
+        readTime(cluster, 6);
+      }
+    },
+  );
+
+  test("the time does not go back when all clocks do", () => {
+    const cluster = start("destiny");
+    const [first] = textsOf(readTime(cluster, 0).results);
+    for (const self of [0, 1, 2]) cluster.world.setClockOffset(self, -HOUR_MILLIS);
+    const second = cluster.addClient(0).submit(diaryCommands("now b"));
+    cluster.world.run(SECOND);
+    expect(textsOf(second.results)).toEqual([first]);
+  });
+
+  test.each(["destiny", "single-pbft"])(
+    "%s: while clocks disagree only commands that read the time wait, and nobody is suspected",
+    (name) => {
+      const cluster = start(name, { retryMicros: 2 * SECOND });
+      const { world } = cluster;
+      for (const [self, offset] of [-1e15, 1e15, HOUR_MILLIS, Number.NaN].entries())
+        world.setClockOffset(self, offset);
+      world.setClockOffset(3, -HOUR_MILLIS);
+      const waiting = cluster.addClient(1).submit(diaryCommands("before", "now a"));
+      const other = cluster.addClient(1).submit(diaryCommands("plain"));
+      world.run(SECOND);
+      expect(other.results).not.toBeNull();
+      world.run(40 * SECOND);
+      expect(waiting.results).toBeNull();
+      expect(statuses(cluster)[2]?.time).toEqual({
+        agreed: 0,
+        deferred: 1,
+        scheduled: 0,
+        clocksDisagree: true,
+      });
+      expect(statuses(cluster)[2]?.executed).toBeLessThan(45);
+
+      for (const self of [0, 1]) world.setClockOffset(self, 0);
+      world.run(17 * SECOND);
+      expect(waiting.results).not.toBeNull();
+      expect(cluster.service(2).names).toEqual(["before", "plain", "a"]);
+      expect(statuses(cluster)[2]?.time).toMatchObject({ deferred: 0, clocksDisagree: false });
+      expect(new Set(views(cluster))).toEqual(new Set([0]));
+    },
+  );
+
+  test("a clock that is far ahead gives one reading for a scheduled command, which does not run early", () => {
+    const cluster = start("destiny");
+    cluster.world.setClockOffset(0, 2 * HOUR_MILLIS);
+    cluster.addClient(1).submit(diaryCommands(`at ${cluster.world.wallTime + HOUR_MILLIS} late`));
+    cluster.world.run(20 * SECOND);
+    expect(statuses(cluster)[1]).toMatchObject({ executed: 2, time: { scheduled: 1 } });
+  });
+});
+
+describe("readings", () => {
+  test("a primary that leaves out the reading of one correct replica loses its view", () => {
+    const cluster = start("single-linear-hybster");
+    const { world } = cluster;
+    world.setClockOffset(0, -HOUR_MILLIS);
+    const censored = world.trust.identities?.(2, world.host(2).subsystem).genesis[2]?.hostKey;
+    world.network.drop(
+      (parcel) =>
+        parcel.to === 0 && isReading(parcel) && (parcel.content as Forward).request.client === censored,
+    );
+    readTime(cluster, 0, 30 * SECOND);
+    expect(views(cluster)).toEqual([1, 1, 1]);
+  });
+
+  test("a replica that cannot propose has its reading proposed by a peer", () => {
+    const cluster = start("destiny");
+    cluster.world.setClockOffset(0, -HOUR_MILLIS);
+    cluster.world.network.drop(({ from, instance }) => from === 2 && instance === 2);
+    readTime(cluster, 0, 4 * SECOND);
+  });
+
+  test("a client's own coordinator sends the reply, and gets the proof without the broadcast", () => {
+    const cluster = start("destiny");
+    const { world } = cluster;
+    // The coordinator's clock is wrong, so the reading that ends the round is another replica's.
+    world.setClockOffset(0, -HOUR_MILLIS);
+    world.network.drop(({ from, to }) => to >= 3 && from !== 0);
+    let proofs = 0;
+    world.network.watch(({ to, content }) => {
+      if (to === 0 && content instanceof ExecProof) proofs += 1;
+    });
+    expect(readTime(cluster, 0, SECOND / 5).proven).toBe(true);
+    expect(proofs).toBe(2);
+  });
+});
+
+describe("scheduled commands", () => {
+  test("run once across a restart of all replicas and a state transfer, as does a deferred request", () => {
+    const parameters = { checkpointPeriod: 4, orderWindow: 8, disseminationWindow: 16 };
+    const cluster = start("dqpbft", { parameters, retryMicros: SECOND });
+    const { world } = cluster;
+    const all = [0, 1, 2, 3];
+    cluster.crash(3);
+    for (const self of all) world.setClockOffset(self, -self * HOUR_MILLIS - HOUR_MILLIS);
+    const client = cluster.addClient(0);
+    client.submit(diaryCommands(`at ${world.wallTime + 20_000} due`));
+    const waiting = cluster.addClient(1).submit(diaryCommands("before", "now a"));
+    for (let index = 0; index < 40; index += 1) client.submit(diaryCommands("filler"));
+    world.run(6 * SECOND);
+    for (const self of [0, 1, 2]) cluster.crash(self);
+    for (const self of all) cluster.restart(self);
+    world.run(6 * SECOND);
+    expect(statuses(cluster)[3]).toMatchObject({ transfers: 1, time: { deferred: 1, scheduled: 1 } });
+
+    for (const self of all) world.setClockOffset(self, 0);
+    world.run(20 * SECOND);
+    for (let index = 0; index < 8; index += 1) client.submit(diaryCommands("filler"));
+    world.run(2 * SECOND);
+    expect(waiting.results).toHaveLength(2);
+    for (const self of all)
+      expect(
+        cluster
+          .service(self)
+          .names.filter((name) => name !== "filler")
+          .sort(),
+      ).toEqual(["a", "before", "due"]);
+    expect(new Set(statuses(cluster).map(({ checkpoint }) => checkpoint.root)).size).toBe(1);
+  });
+
+  test("a command that keeps scheduling itself in the past does not hold up other commands", () => {
+    const cluster = start("destiny");
+    cluster.addClient(0).submit(diaryCommands("again"));
+    cluster.world.run(SECOND / 2);
+    readTime(cluster, 1);
+    expect(statuses(cluster)[0]?.time.scheduled).toBe(1);
+  });
+});
