@@ -7,20 +7,31 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LocalCluster, type LocalClusterOptions } from "@destiny/node/cluster/local-cluster";
 import { type ClusterPlan, initCluster } from "@destiny/node/configuration/init-cluster";
+import { createClientKey } from "@destiny/node/configuration/key-files";
 
-/** The client is a program that gets the path of the cluster's `client.json`. */
+interface Plan extends Pick<ClusterPlan, "replicas" | "service"> {
+  /** Makes the founding data from the id of the founder's key. */
+  readonly foundedBy?: (id: string) => ClusterPlan["founding"];
+}
+
+/** The client is a program that gets the paths of the cluster's `client.json` and of the founder's key. */
 export async function runCluster(
-  plan: Pick<ClusterPlan, "replicas" | "service">,
+  { foundedBy, ...plan }: Plan,
   options: LocalClusterOptions,
   client: URL,
 ): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "destiny-example-"));
   try {
-    const { directory } = await initCluster({ ...plan, directory: join(folder, "cluster") }, console.error);
+    const key = join(folder, "founder.key");
+    const founding = foundedBy?.(createClientKey(key));
+    const { directory } = await initCluster(
+      { ...plan, founding, directory: join(folder, "cluster") },
+      console.error,
+    );
     const cluster = new LocalCluster(directory, options);
     await cluster.start();
     try {
-      const running = spawn(process.execPath, [fileURLToPath(client), join(directory, "client.json")], {
+      const running = spawn(process.execPath, [fileURLToPath(client), join(directory, "client.json"), key], {
         stdio: "inherit",
       });
       [process.exitCode] = await once(running, "exit");

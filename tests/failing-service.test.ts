@@ -7,6 +7,7 @@ import { defineService } from "@destiny/core/service/define-service";
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ledger } from "../examples/ledger/service.ts";
+import { FOUNDER } from "./support/founder.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -14,21 +15,26 @@ let cluster: TestCluster;
 
 beforeAll(async () => {
   const program = fileURLToPath(new URL("../examples/dist/ledger/replica.js", import.meta.url));
-  cluster = await TestCluster.start({ replicas: 3, program, checkpointPeriod: 4 });
+  cluster = await TestCluster.start({
+    replicas: 3,
+    program,
+    founding: { issuer: FOUNDER.id },
+    checkpointPeriod: 4,
+  });
 });
 afterAll(() => cluster.close());
 
 test("a command that makes the service throw fails alike everywhere, changes nothing, and is over", async () => {
-  await using db = await connect(cluster.local.description);
+  await using db = await connect(cluster.local.description, { key: FOUNDER.key });
   const accounts = ledger(db);
-  await accounts.deposit({ to: "a", amount: 10 });
+  await accounts.issue({ to: db.id, amount: 10 });
   for (let i = 0; i < 8; i += 1) {
-    // The service credits first and throws then: what it did must be taken back.
-    const transfer = accounts.transfer({ from: "a", to: "b", amount: 11 });
-    await expect(transfer).rejects.toMatchObject({ code: "SERVICE_FAILED" });
-    await accounts.deposit({ to: "c", amount: 1 });
+    // The service adds to its total first and throws then: what it did must be taken back.
+    const tooMuch = accounts.issue({ to: db.id, amount: Number.MAX_SAFE_INTEGER });
+    await expect(tooMuch).rejects.toMatchObject({ code: "SERVICE_FAILED" });
+    await accounts.issue({ to: db.id, amount: 1 });
   }
-  expect(await accounts.balance({ of: "b" })).toBeNull();
+  expect(await accounts.balance({ of: db.id })).toBe(18);
   expect(await accounts.total()).toBe(18);
   const { checkpoint } = await cluster.converged();
   expect(checkpoint.digest).not.toBeNull();

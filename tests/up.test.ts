@@ -1,10 +1,11 @@
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
@@ -112,9 +113,12 @@ test("a replica that dies is told of, and the others go on; a temporary folder g
 
 test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", async () => {
   const dir = join(folder, "cluster");
-  const { command, cluster } = await up("--replicas", "3", "--dir", dir, "--program", ledger("service.js"));
+  const [key, founders] = [join(folder, "issuer.key"), join(folder, "founders.json")];
+  writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
+  const service = ["--program", ledger("service.js"), "--with", founders];
+  const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
   const run = promisify(execFile);
-  const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json")]);
+  const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
   expect(stdout).toContain("bob has 30");
   command.child.kill("SIGINT");
   await ctrlC(command);

@@ -14,6 +14,8 @@ const MANUAL = [
     "Quick start": "/quick-start",
     Concepts: "/concepts",
     "Writing a service": "/services",
+    "Caller, time and schemas": "/context",
+    "Testing a service": "/testing",
     Clients: "/clients",
     "The key-value store": "/key-value",
     Examples: "/repository/examples/",

@@ -1,24 +1,27 @@
-// A client of the accounts. Usage: client.js CLUSTER
+// Three clients of the accounts. Usage: client.js CLUSTER BANK_KEY
 import { connect, DestinyError } from "destiny";
 import { accounts } from "./service.ts";
 
-const [, , cluster = "cluster"] = process.argv;
-const db = await connect(cluster);
+const [, , cluster = "cluster", key = "bank.key"] = process.argv;
+const bank = await connect(cluster, { key });
+// These two get new keys, which end with this program. A real user keeps a key: `destiny key new FILE`.
+const [alice, bob] = [await connect(cluster), await connect(cluster)];
+const names = { [bank.id]: "the bank", [bob.id]: "bob" };
 try {
-  const bank = accounts(db);
-
-  await bank.transfer({ from: "bank", to: "alice", amount: 100 });
-  console.log("alice has", await bank.transfer({ from: "alice", to: "bob", amount: 30 }), "left");
+  await accounts(bank).transfer({ to: alice.id, amount: 100 });
+  console.log("alice has", await accounts(alice).transfer({ to: bob.id, amount: 30 }), "left");
   try {
-    await bank.transfer({ from: "alice", to: "bob", amount: 1000 });
+    await accounts(alice).transfer({ to: bob.id, amount: 1000 });
   } catch (error) {
     if (!(error instanceof DestinyError && error.code === "SERVICE_FAILED")) throw error;
     console.log(`a transfer of 1000 failed: ${error.message}`);
   }
 
-  for (const { amount, with: other } of await bank.history({ of: "alice", count: 10 })) {
-    console.log(amount > 0 ? `alice got ${amount} from ${other}` : `alice gave ${-amount} to ${other}`);
+  for (const { amount, with: id } of await accounts(alice).history({ of: alice.id, count: 10 })) {
+    console.log(
+      amount > 0 ? `alice got ${amount} from ${names[id]}` : `alice gave ${-amount} to ${names[id]}`,
+    );
   }
 } finally {
-  await db.close();
+  await Promise.all([bank.close(), alice.close(), bob.close()]);
 }

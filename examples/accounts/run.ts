@@ -4,4 +4,5 @@ import { runCluster } from "../run-cluster.ts";
 import { accounts } from "./service.ts";
 
 const service = fileURLToPath(new URL("service.js", import.meta.url));
-await runCluster({ replicas: 3, service: accounts }, { service }, new URL("client.js", import.meta.url));
+const plan = { replicas: 3, service: accounts, foundedBy: (bank: string) => ({ bank }) };
+await runCluster(plan, { service }, new URL("client.js", import.meta.url));

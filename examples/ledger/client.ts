@@ -1,25 +1,30 @@
-// A client that calls the ledger by its own names. Usage: client.js CLUSTER
+// Three clients that call the ledger by its own names. Usage: client.js CLUSTER ISSUER_KEY
 import { connect, DestinyError } from "destiny";
 import { ledger } from "./service.ts";
 
-const [, , cluster = "cluster"] = process.argv;
-const db = await connect(cluster);
+const [, , cluster = "cluster", key = "issuer.key"] = process.argv;
+const issuer = await connect(cluster, { key });
+// These two get new keys, which end with this program. A real user keeps a key: `destiny key new FILE`.
+const [alice, bob] = [await connect(cluster), await connect(cluster)];
 try {
-  const accounts = ledger(db);
+  await ledger(issuer).issue({ to: alice.id, amount: 100 });
+  console.log("alice has", await ledger(alice).transfer({ to: bob.id, amount: 30 }), "left");
 
-  await accounts.deposit({ to: "alice", amount: 100 });
-  console.log("alice has", await accounts.transfer({ from: "alice", to: "bob", amount: 30 }), "left");
+  await refused("alice sends 1000", ledger(alice).transfer({ to: bob.id, amount: 1000 }));
+  await refused("bob sends -70", ledger(bob).transfer({ to: alice.id, amount: -70 }));
+  await refused("bob creates money", ledger(bob).issue({ to: bob.id, amount: 1000 }));
 
-  try {
-    await accounts.transfer({ from: "alice", to: "bob", amount: 1000 });
-  } catch (error) {
-    if (!(error instanceof DestinyError && error.code === "SERVICE_FAILED")) throw error;
-    console.log(`a transfer of 1000 failed at every replica alike: ${error.message}`);
-  }
-
-  console.log("bob has", await accounts.balance({ of: "bob" }));
-  console.log("carol has", await accounts.balance({ of: "carol" }));
-  console.log("together", await accounts.total());
+  console.log("bob has", await ledger(bob).balance({ of: bob.id }));
+  console.log("together", await ledger(bob).total());
 } finally {
-  await db.close();
+  await Promise.all([issuer.close(), alice.close(), bob.close()]);
+}
+
+async function refused(what: string, call: Promise<unknown>): Promise<void> {
+  try {
+    await call;
+  } catch (error) {
+    if (!(error instanceof DestinyError)) throw error;
+    console.log(`${what}: ${error.code}, ${error.message}`);
+  }
 }

@@ -4,4 +4,5 @@ import { runCluster } from "../run-cluster.ts";
 import { ledger } from "./service.ts";
 
 const program = fileURLToPath(new URL("replica.js", import.meta.url));
-await runCluster({ replicas: 3, service: ledger }, { program }, new URL("client.js", import.meta.url));
+const plan = { replicas: 3, service: ledger, foundedBy: (issuer: string) => ({ issuer }) };
+await runCluster(plan, { program }, new URL("client.js", import.meta.url));

@@ -1,30 +1,39 @@
-// What is replicated: accounts, and transfers between them. State, arguments and results are plain data.
-import { defineService } from "destiny";
+// What is replicated: accounts, and transfers between them. An account belongs to a key, and only that key can spend from the account.
+import { command, defineService, query } from "destiny";
+import { z } from "zod";
+
+/** A public key, as `db.id` and `destiny key show` give it. */
+const id = z.string().regex(/^[0-9a-f]{64}$/);
+const payment = z.object({ to: id, amount: z.int().positive() });
 
 export const ledger = defineService({
   name: "ledger",
-  initial: () => ({ balances: {} as Record<string, number> }),
+  founding: z.object({ issuer: id }),
+  initial: ({ issuer }: { issuer: string }) => ({ issuer, total: 0, balances: {} as Record<string, number> }),
   commands: {
-    deposit({ balances }, { to, amount }: { to: string; amount: number }) {
-      return credit(balances, to, amount);
-    },
-    /** The balance that is left to the sender; the whole transfer happens or, if this throws, nothing of it. */
-    transfer({ balances }, { from, to, amount }: { from: string; to: string; amount: number }) {
+    /** Creates money. Only the issuer, whom the founding data names, may do so. */
+    issue: command(payment, (state, { to, amount }, { caller }) => {
+      if (caller !== state.issuer) throw new Error("only the issuer creates money");
+      state.total += amount;
+      if (!Number.isSafeInteger(state.total)) throw new Error("the ledger cannot count so much money");
+      return credit(state.balances, to, amount);
+    }),
+    /** Returns the balance that is left to the caller. The whole transfer happens or, if this throws, nothing of it. */
+    transfer: command(payment, ({ balances }, { to, amount }, { caller }) => {
+      credit(balances, caller, -amount);
       credit(balances, to, amount);
-      return credit(balances, from, -amount);
-    },
+      return balances[caller] ?? 0;
+    }),
   },
   queries: {
-    balance: ({ balances }, { of }: { of: string }) => balances[of],
-    total: ({ balances }) => Object.values(balances).reduce((sum, balance) => sum + balance, 0),
+    balance: query(z.object({ of: id }), ({ balances }, { of }) => balances[of] ?? 0),
+    total: ({ total }) => total,
   },
 });
 
 function credit(balances: Record<string, number>, account: string, amount: number): number {
-  // The types bind honest clients only: what the service relies on, it checks.
-  if (typeof account !== "string" || !Number.isSafeInteger(amount)) throw new Error("not an amount");
   const balance = (balances[account] ?? 0) + amount;
-  if (balance < 0) throw new Error(`${account} has too little`);
+  if (balance < 0) throw new Error("the balance is too low");
   balances[account] = balance;
   return balance;
 }

@@ -60,6 +60,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }\n');
   mkdirSync(join(folder, "node_modules"));
   symlinkSync(join(ROOT, "packages/destiny"), join(folder, "node_modules/destiny"));
+  symlinkSync(join(ROOT, "node_modules/zod"), join(folder, "node_modules/zod"));
   for (const { file, source } of BLOCKS) {
     mkdirSync(join(folder, file, ".."), { recursive: true });
     writeFileSync(join(folder, file), source);

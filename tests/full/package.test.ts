@@ -15,6 +15,8 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const MANUAL = "docs/quick-start.md";
 const README = "README.md";
 const HANG_MILLIS = 1_200_000;
+/** The version that the package has itself, so that npm installs one copy. */
+const ZOD = `zod@${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies.zod}`;
 const TYPESCRIPT = ["--import", "destiny/typescript"];
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-package-"));
@@ -53,9 +55,13 @@ async function runProgram(path: string, node: string): Promise<void> {
   const version = (await run(path, node, "--version")).trim();
   rmSync(join(path, "cluster"), { recursive: true, force: true });
   const destiny = join(path, "node_modules/.bin/destiny");
+  for (const key of ["alice.key", "bob.key"]) rmSync(join(path, key), { force: true });
+  const alice = (await run(path, node, destiny, "key", "new", "alice.key")).trim();
+  await run(path, node, destiny, "key", "new", "bob.key");
+  writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
   const up = new Program(path, [
     ...[node, destiny, "up"],
-    ...["--replicas", "3", "--dir", "cluster", "--program", "ledger.ts"],
+    ...["--replicas", "3", "--dir", "cluster", "--program", "ledger.ts", "--with", "balances.json"],
   ]);
   const isReady = (): boolean => {
     if (up.child.exitCode !== null) throw new Error(up.output);
@@ -80,7 +86,9 @@ beforeAll(async () => {
   await timed("npm pack", () => run(clone, "npm", "pack"));
   const tarball = readdirSync(clone).find((name) => name.endsWith(".tgz")) ?? "no tarball";
   writeProgram(installed, MANUAL);
-  await timed("npm install of the tarball", () => run(installed, "npm", "install", join(clone, tarball)));
+  await timed("npm install of the tarball", () =>
+    run(installed, "npm", "install", join(clone, tarball), ZOD),
+  );
 }, HANG_MILLIS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -105,6 +113,11 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
   expect(await loadTypeScriptServices(node)).toEqual(LOADED);
 });
 
+test("the manual's unit test of a service runs with the installed package", async () => {
+  writeFileSync(join(installed, "reminders.ts"), shown("docs/testing.md", "reminders.ts"));
+  expect(await run(installed, process.execPath, ...TYPESCRIPT, "reminders.ts")).toBe("");
+});
+
 test("npm pack without scripts fails, names the option to use, and makes no package", async () => {
   const destination = mkdtempSync(join(folder, "without-scripts-"));
   const packing = run(clone, "npm", "pack", "--ignore-scripts", "--pack-destination", destination);
@@ -116,7 +129,7 @@ const PAGE = `import { connect, verifyProof } from "destiny/browser";
 import ledger from "./ledger.ts";
 
 const db = await connect("/client.json", { gateways: "http://localhost:7102" });
-const { value, proof } = await ledger(db).transfer({ from: "alice", to: "bob", amount: 30 }).withProof();
+const { value, proof } = await ledger(db).transfer({ to: db.id, amount: 30 }).withProof();
 document.title = \`\${value.toFixed(2)}, \${await verifyProof(proof, "/client.json")}\`;
 `;
 
@@ -184,7 +197,7 @@ test(
     const path = join(folder, "from-git");
     writeProgram(path, README);
     const address = `git+${pathToFileURL(clone).href}`;
-    await timed("npm install of the git address", () => run(path, "npm", "install", address));
+    await timed("npm install of the git address", () => run(path, "npm", "install", address, ZOD));
     const filesOf = (home: string): readonly string[] =>
       readdirSync(join(home, "node_modules/destiny"), { recursive: true }).map(String).sort();
     expect(filesOf(path)).toEqual(filesOf(installed));

@@ -1,13 +1,10 @@
-import { randomBytes } from "node:crypto";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { readClientKey, writeClientKey } from "@destiny/node/configuration/key-files";
+import { createClientKey, readClientId } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
-const SEED_BYTES = 32;
 const EXAMPLES = `
 Examples:
   destiny key new alice.key >> clients.txt      makes a key, and adds its id to a list for init --clients
@@ -40,13 +37,15 @@ export function keyCommand(): Command {
 
 function makeKey(file: string, options: KeyOptions): void {
   if (isThere(file)) throw new UsageError(`${file} exists, and a key is never overwritten: name a new file`);
-  writeClientKey(file, randomBytes(SEED_BYTES).toString("hex"));
-  showKey(file, options);
+  printId(createClientKey(file), options);
 }
 
-function showKey(file: string, { json }: KeyOptions): void {
+function showKey(file: string, options: KeyOptions): void {
   if (!isThere(file)) throw new UsageError(`${file} is missing: make a key with destiny key new FILE`);
-  const id = Buffer.from(openEd25519().publicKeyFromSeed(readClientKey(file))).toString("hex");
+  printId(readClientId(file), options);
+}
+
+function printId(id: string, { json }: KeyOptions): void {
   if (json) printJson({ id });
   else printLine(id);
 }

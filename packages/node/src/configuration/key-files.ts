@@ -1,3 +1,5 @@
+import { randomBytes } from "node:crypto";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { checkSecretFile, toJsonText, writeNewFile } from "../files/secret-file.ts";
@@ -52,4 +54,15 @@ export function writeClientKey(path: string, seedHex: string): void {
 export function readClientKey(path: string): Uint8Array {
   checkSecretFile(path, REMEDY);
   return Uint8Array.from(Buffer.from(readJsonFile(path, clientKey, REMEDY).seed, "hex"));
+}
+
+/** Writes a new client key to a file that does not exist yet, and returns the key's id. */
+export function createClientKey(path: string): string {
+  writeClientKey(path, randomBytes(32).toString("hex"));
+  return readClientId(path);
+}
+
+/** The id of the client key in a file: its public key in hexadecimal. Throws as {@link readClientKey} does. */
+export function readClientId(path: string): string {
+  return Buffer.from(openEd25519().publicKeyFromSeed(readClientKey(path))).toString("hex");
 }

@@ -1,0 +1,106 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { connect, defineService } from "destiny";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Command, destiny } from "./support/command.ts";
+import { run } from "./support/shell.ts";
+import { until } from "./support/until.ts";
+
+// The README's ledger, with its keys and founding data, on a cluster that lists its clients.
+
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
+const at = (name: string): string => join(folder, name);
+const cluster = (...more: string[]): string[] => [
+  "--replicas",
+  "3",
+  "--dir",
+  at("cluster"),
+  "--program",
+  at("ledger.ts"),
+  ...more,
+];
+/** Lets a test send what the ledger's types forbid. */
+const untyped = defineService({
+  name: "ledger",
+  initial: () => ({}),
+  commands: { transfer: (_, args: object) => args },
+});
+
+let up: Command | undefined;
+let alice: string;
+
+beforeAll(async () => {
+  writeFileSync(at("package.json"), '{ "type": "module" }\n');
+  mkdirSync(at("node_modules"));
+  for (const name of ["destiny", "zod"])
+    symlinkSync(join(ROOT, "node_modules", name), at(`node_modules/${name}`));
+  const readme = readFileSync(join(ROOT, "README.md"), "utf8");
+  for (const [, source = "", name = ""] of readme.matchAll(/```ts\n(\/\/ (\w+\.ts).*?)```/gs))
+    writeFileSync(at(name), source);
+  const made = await Promise.all(["alice.key", "bob.key"].map((name) => destiny("key", "new", at(name))));
+  writeFileSync(at("clients.txt"), made.map(({ stdout }) => stdout).join(""));
+  alice = made[0]?.stdout.trim() ?? "";
+  writeFileSync(at("balances.json"), JSON.stringify({ [alice]: 100 }));
+  writeFileSync(at("other.json"), JSON.stringify({ [alice]: "100" }));
+});
+
+afterAll(async () => {
+  await up?.interrupt();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test("no cluster is made with founding data that the service refuses", async () => {
+  expect(await destiny("init", ...cluster("--with", at("other.json")))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`the founding data of the service "ledger": ${alice.slice(0, 60)}`),
+  });
+  expect(existsSync(at("cluster"))).toBe(false);
+});
+
+test("only the owner spends, only whole positive amounts, and only listed clients submit", async () => {
+  const started = new Command([
+    "up",
+    "--json",
+    ...cluster("--with", at("balances.json"), "--clients", at("clients.txt")),
+  ]);
+  up = started;
+  await until("the cluster is up", () => {
+    if (started.child.exitCode !== null) throw new Error(started.stderr);
+    return started.stdout.endsWith("}\n");
+  });
+  expect(await run(folder, process.execPath, "--import", "destiny/typescript", "client.ts")).toBe(
+    "alice has 70 left\n",
+  );
+
+  await using bob = await connect(at("cluster"), { key: at("bob.key") });
+  await expect(untyped(bob).transfer({ from: alice, to: bob.id, amount: 31 })).rejects.toThrow(
+    "the balance is too low",
+  );
+  for (const amount of ["1", -1, 0.5]) {
+    await expect(untyped(bob).transfer({ to: alice, amount })).rejects.toMatchObject({
+      code: "BAD_ARGUMENT",
+      message: expect.stringMatching(/^transfer: amount: /),
+    });
+  }
+  expect(await untyped(bob).transfer({ to: alice, amount: 30 })).toBe(0);
+
+  const asStranger = async (): Promise<unknown> => {
+    await using stranger = await connect(at("cluster"));
+    return await untyped(stranger).transfer({ to: alice, amount: 1 });
+  };
+  await expect(asStranger()).rejects.toMatchObject({ code: "NOT_ADMITTED" });
+  expect((await destiny("up", ...cluster("--with", at("other.json")))).stderr).toContain(
+    "was made with other founding data",
+  );
+});
