@@ -13,6 +13,7 @@ import { READMISSION_BUGS } from "./bugs/readmission.ts";
 import { REPLICA_BUGS } from "./bugs/replica.ts";
 import { SBFT_BUGS } from "./bugs/sbft.ts";
 import { STATE_TRANSFER_BUGS } from "./bugs/state-transfer.ts";
+import { TIME_BUGS } from "./bugs/time.ts";
 import { TRUST_BUGS } from "./bugs/trust.ts";
 import { VARIANT_BUGS } from "./bugs/variants.ts";
 import { VIEW_CHANGE_SAFETY_BUGS } from "./bugs/view-change.ts";
@@ -38,6 +39,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...COMPOSITION_BUGS,
   ...BLAME_BUGS,
   ...REPLICA_BUGS,
+  ...TIME_BUGS,
   ...STATE_TRANSFER_BUGS,
   ...VARIANT_BUGS,
 ];

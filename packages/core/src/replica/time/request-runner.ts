@@ -67,7 +67,8 @@ export class RequestRunner {
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
     if (isFirst && this.#proceed(request, results, entry, time?.isAvailable === true ? null : NO_TIME))
-      return end(entry, { request, results });
+      // The copy has no spare capacity. Results are kept with the reply for a long time.
+      return end(entry, { request, results: results.slice() });
     if (time?.deferred.hasRoom(request, results) === true) {
       time.defer(request, results, isFirst);
       return taken?.(request.client, request.timestamp);
