@@ -13,6 +13,7 @@ import { EventStreams } from "../gateway/event-streams.ts";
 import { gatewayEvents } from "../gateway/gateway-events.ts";
 import type { HostOptions } from "../gateway/host-check.ts";
 import { type GatewayLimits, HttpGateway } from "../gateway/http-gateway.ts";
+import { provableKey } from "../gateway/proof-access.ts";
 import { route, statusRoute } from "../gateway/routes.ts";
 import { takesEntityTags } from "../gateway/store/store-routes.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
@@ -229,7 +230,7 @@ function backendOf(parts: GatewayParts, client: Client, cluster: ClusterDescript
       live.answered(answer, received);
       return answer;
     },
-    prove: (key) => replica.prove(key),
+    prove: (key) => replica.prove(provableKey(configuration, key)),
     relays: new ClientRelays(cluster),
     service: factsOnDemand(service, client.id, genesis.parameters),
     events: gatewayEvents(client, cluster.cluster),

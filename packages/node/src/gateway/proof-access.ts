@@ -1,0 +1,15 @@
+import { quoted } from "@destiny/core/service/key-value/refusal";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { mayReadAll } from "../genesis/access-rules.ts";
+import { HttpError } from "./http-error.ts";
+
+/** The key, if the gateway may read all keys; else throws an {@link HttpError}. A proof holds the key's whole page, on which any other keys may be. */
+export function provableKey({ genesis, self }: ReplicaConfiguration, key: Uint8Array): Uint8Array {
+  if (mayReadAll(genesis, self.gatewayKey)) return key;
+  throw new HttpError(
+    403,
+    "access-denied",
+    `A proof of the key ${quoted(decodeUtf8(key))} would show other keys, and the access rules do not let this gateway read the prefix "".`,
+  );
+}
