@@ -14,6 +14,8 @@ export interface ThrowawayPlan {
   readonly parameters?: ClusterPlan["parameters"];
   readonly schemes?: ClusterPlan["schemes"];
   readonly runtimeOptions?: readonly string[] | undefined;
+  /** The service and the file of its module; the key-value store if absent. */
+  readonly service?: { readonly id: ClusterPlan["service"]; readonly module: string };
 }
 
 /** What work on a throwaway cluster gets. */
@@ -57,13 +59,22 @@ async function runIn<T>(
   { signal, progress }: { readonly signal: AbortSignal; readonly progress: Progress },
   work: (scene: ThrowawayScene) => Promise<T>,
 ): Promise<T> {
-  const { replicas, protocol, parameters, schemes, runtimeOptions } = plan;
+  const { replicas, protocol, parameters, schemes, runtimeOptions, service } = plan;
   progress.stage(`making keys for ${replicas} replicas`);
-  await initCluster({ directory, replicas, protocol, parameters, schemes }, note, signal);
+  await initCluster(
+    { directory, replicas, protocol, parameters, schemes, service: service?.id },
+    note,
+    signal,
+  );
   const ended = new AbortController();
   const lost = ({ id }: ReplicaProcess, exit: Exit): void =>
     ended.abort(new Failure(`replica ${id} was lost (${describeExit(exit)})`));
-  const cluster = new LocalCluster(directory, { runtimeOptions, onLost: lost, onSlow: progress.slow });
+  const cluster = new LocalCluster(directory, {
+    runtimeOptions,
+    service: service?.module,
+    onLost: lost,
+    onSlow: progress.slow,
+  });
   const either = AbortSignal.any([signal, ended.signal]);
   const stopStarting = (): void => void cluster.stop(either.reason);
   try {

@@ -64,6 +64,12 @@ export class EventLog implements DirectPart {
     return this.#deleted.count;
   }
 
+  /** An estimate of how many events the retention covers, if their sizes stay as they are. */
+  get capacity(): number {
+    const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expired.bytes];
+    return count === 0 ? this.#kept.count : Math.min(this.#kept.count, (this.#kept.bytes * count) / bytes);
+  }
+
   open(entries: Entries): void {
     this.#entries = entries;
     const marks = entries.get(MARKS_KEY);

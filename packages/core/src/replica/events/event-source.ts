@@ -90,10 +90,9 @@ export class EventSource implements ReadSource {
 
   /** The event up to which the next page should reach; above the count while a page would tell nothing. */
   #lastNeeded(filter: EventFilter, after: number): number {
-    const { count, expired } = this.#log;
+    const { count, capacity } = this.#log;
     // A reader whose filter passes nothing gets an empty page now and then, so that its position does not expire.
-    const span = expired > 0 ? Math.min(RECENT_KEYS, count - expired) : RECENT_KEYS;
-    if (count - after > span / 2) return count;
+    if (count - after > Math.min(RECENT_KEYS, capacity) / 2) return count;
     let number = after + 1;
     while (number <= count && this.#isKnownToFail(filter, number)) number += 1;
     return number;

@@ -1,0 +1,58 @@
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import { decodeReadReply, ReadRefusal, type ReadRequest } from "@destiny/core/wire/client-reads";
+import { bytes, digest } from "@destiny/testkit/wire/vectors";
+import { expect, test, vi } from "vitest";
+import { ClientReads, UNREAD_BYTES_MAX } from "./client-reads.ts";
+
+const REQUEST: ReadRequest = {
+  type: "read",
+  client: digest("client"),
+  id: 7,
+  topic: 1,
+  request: bytes(1, 1),
+  signature: bytes(64, 0),
+};
+const PAGE = { question: bytes(1, 1), answer: bytes(2, 2), certificate: bytes(3, 3) };
+
+function open(isSigned = true) {
+  const waiting = new Set<ClientRead>();
+  const outcomes: unknown[] = [];
+  const connection = {
+    backlogBytes: 0,
+    send: (frame: Uint8Array) => void outcomes.push(decodeReadReply(frame)?.outcome),
+  };
+  const link = { prove: vi.fn() };
+  const reads = new ClientReads({
+    isSigned: async () => isSigned,
+    open: (read) => void waiting.add(read),
+    cancel: (read) => void waiting.delete(read),
+  });
+  return { reads, waiting, outcomes, connection, link };
+}
+
+test("a request with a bad signature reaches no replica and proves no connection", async () => {
+  const { reads, waiting, outcomes, connection, link } = open(false);
+  await reads.receive(connection, REQUEST, link);
+  expect([waiting.size, outcomes, link.prove.mock.calls]).toEqual([0, [ReadRefusal.Malformed], []]);
+});
+
+test("a client that does not read its replies gets no further answers", async () => {
+  const { reads, waiting, outcomes, connection, link } = open();
+  for (const id of [1, 2]) await reads.receive(connection, { ...REQUEST, id }, link);
+  for (const read of waiting) {
+    read.reply(PAGE);
+    connection.backlogBytes = UNREAD_BYTES_MAX + 1;
+  }
+  expect(outcomes).toEqual([PAGE, ReadRefusal.Busy]);
+});
+
+test("a cancellation and the end of the connection free the replica, also during the check of the signature", async () => {
+  const { reads, waiting, connection, link } = open();
+  for (const id of [7, 7, 8]) await reads.receive(connection, { ...REQUEST, id }, link);
+  await reads.receive(connection, { ...REQUEST, type: "cancel" }, link);
+  expect(waiting.size).toBe(1);
+  const checking = reads.receive(connection, REQUEST, link);
+  reads.forget(connection);
+  await checking;
+  expect(waiting.size).toBe(0);
+});

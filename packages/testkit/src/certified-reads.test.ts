@@ -1,0 +1,287 @@
+import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
+import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import {
+  ALL_EVENTS,
+  decodeEventPage,
+  decodeEventQuestion,
+  type EventQuestion,
+  encodeEventQuestion,
+  encodeEventRequest,
+} from "@destiny/core/replica/events/event-questions";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { Invocation } from "@destiny/core/service/invocation";
+import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
+import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/messages";
+import { ReadAsk, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
+import type { Parcel } from "@destiny/simulator/network/network";
+import { expect, test } from "vitest";
+import { commandOf, Ledger } from "./cluster.ts";
+
+const MILLI = 1_000;
+const SECOND = 1_000_000;
+
+/** Emits each command as an event, also one that then throws. */
+class Emitter extends Ledger {
+  readonly banned = new Set<Digest>();
+
+  override apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    invocation?.emit({ type: "noted", key: NOTHING, data: operation });
+    return super.apply(operation);
+  }
+
+  mayReadEvents(client: Digest): boolean {
+    return !this.banned.has(client);
+  }
+}
+
+type Outcomes = (CertifiedRead | ReadRefusal)[];
+const kindOf = ({ content }: Parcel): number => (content as Message).kind;
+
+class Scene {
+  readonly simulation: Simulation<Emitter>;
+  readonly world;
+  readonly client;
+  readonly sent: Parcel[] = [];
+
+  constructor(name = "destiny", options: Partial<SimulationOptions<Emitter>> = {}) {
+    const protocol = present(findProtocol(name), "a protocol");
+    const n = protocol.faults(3).f > 0 ? 3 : 4;
+    this.simulation = new Simulation({
+      protocol,
+      n,
+      seed: 1,
+      service: () => new Emitter(),
+      retryMicros: SECOND,
+      ...options,
+    });
+    this.world = this.simulation.world;
+    this.client = this.simulation.addClient(0);
+    this.world.network.watch((parcel) => void this.sent.push(parcel));
+  }
+
+  emit(...commands: string[]): void {
+    const submission = this.client.submit(commands.map(commandOf));
+    for (let step = 0; step < 500 && !submission.results; step += 1) this.world.run(20 * MILLI);
+    this.world.run(20 * MILLI);
+  }
+
+  /** Returns the list to which the reply is added. */
+  read(replica: ReplicaId, after: number | null, fields: Partial<ClientRead> = {}): Outcomes {
+    const outcomes: Outcomes = [];
+    const request = encodeEventRequest({ filter: ALL_EVENTS, after });
+    const read = {
+      client: this.client.key,
+      topic: ReadTopic.Events,
+      request,
+      reply: outcomes.push.bind(outcomes),
+      ...fields,
+    };
+    this.world.host(replica).act((driven) => driven.reads?.open(read));
+    return outcomes;
+  }
+
+  readNow(replica: ReplicaId, after: number): unknown {
+    const outcomes = this.read(replica, after);
+    this.world.run(100 * MILLI);
+    return this.told(outcomes);
+  }
+
+  /** The data of the events in a certified page, another certified question, or the refusal. */
+  told([outcome, second]: Outcomes): unknown {
+    expect(second).toBeUndefined();
+    if (typeof outcome !== "object") return outcome;
+    const { question, answer, certificate: aggregate } = outcome;
+    const claim = {
+      type: "read",
+      subject: subjectOf(ReadTopic.Events, question, digestOf),
+      answer: digestOf(answer),
+    } as const;
+    expect(this.world.trust.holds({ type: "certificate", claim, aggregate })).toBe(true);
+    const asked = decodeEventQuestion(question);
+    return asked.type === "page" ? decodeEventPage(answer).map(({ data }) => decodeUtf8(data)) : asked;
+  }
+
+  inject(from: ReplicaId, to: ReplicaId, message: Message): void {
+    this.world.host(to).act((driven) => driven.receive(from, ROOT, message));
+  }
+
+  ask(from: ReplicaId, to: ReplicaId, question: EventQuestion): void {
+    this.inject(from, to, new ReadAsk({ topic: ReadTopic.Events, question: encodeEventQuestion(question) }));
+  }
+
+  count(kind: number): number {
+    return this.sent.filter((parcel) => kindOf(parcel) === kind).length;
+  }
+}
+
+const page = (after: number, last: number): EventQuestion => ({
+  type: "page",
+  filter: ALL_EVENTS,
+  after,
+  last,
+});
+const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `${index + 1}`);
+
+test.each(CATALOGUE.map(({ name }) => name))("%s certifies events, but none of a failed command", (name) => {
+  const scene = new Scene(name);
+  const waiting = scene.read(1, 0);
+  scene.emit("a", "throw", "b");
+  scene.world.run(100 * MILLI);
+  expect(scene.told(waiting)).toEqual(["a", "b"]);
+  expect(scene.readNow(2, 1)).toEqual(["b"]);
+  expect(scene.world.reports).toEqual([]);
+});
+
+test("reads write no slot and no record, and leave no timer behind", () => {
+  const scene = new Scene();
+  scene.emit("a");
+  scene.world.settle(60 * SECOND);
+  const progress = () =>
+    scene.world.hosts.map(({ self, disk }) => [
+      scene.simulation.replica(self).status().executed,
+      disk.durablePosition,
+    ]);
+  const before = progress();
+  expect(scene.count(MessageKind.ReadAsk)).toBe(0);
+  const [answered, idle] = [scene.read(0, 0), scene.read(0, 1)];
+  expect(scene.world.settle(60 * SECOND)).toBe(true);
+  expect([scene.told(answered), scene.told(idle)]).toEqual([["a"], ReadRefusal.Nothing]);
+  expect(progress()).toEqual(before);
+  expect(scene.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0]);
+});
+
+test("many readers cost one certificate, whether they wait or come later", () => {
+  const scene = new Scene();
+  const waiting = Array.from({ length: 100 }, () => scene.read(0, 0));
+  scene.emit("a");
+  expect(scene.readNow(0, 0)).toEqual(["a"]);
+  expect(waiting.map((outcomes) => scene.told(outcomes))).toEqual(waiting.map(() => ["a"]));
+  expect(scene.count(MessageKind.ReadAsk)).toBe(2);
+});
+
+test("a peer that is behind signs as soon as it has executed, without being asked again", () => {
+  const scene = new Scene();
+  scene.world.network.drop((parcel) => kindOf(parcel) === MessageKind.ReadAsk);
+  scene.ask(2, 1, page(0, 1));
+  scene.world.run(100 * MILLI);
+  expect(scene.count(MessageKind.ReadShare)).toBe(0);
+  scene.emit("a");
+  expect(scene.count(MessageKind.ReadShare)).toBe(1);
+});
+
+test("a lost question is repeated, and a replica without peers gives up", () => {
+  const scene = new Scene();
+  scene.emit("a", "b");
+  const loss = scene.world.network.drop((parcel) => kindOf(parcel) === MessageKind.ReadAsk);
+  const hopeless = scene.read(0, 0);
+  scene.world.run(3 * SECOND);
+  expect(scene.told(hopeless)).toBe(ReadRefusal.Unavailable);
+  const delayed = scene.read(0, 1);
+  scene.world.run(100 * MILLI);
+  loss.lift();
+  scene.world.run(300 * MILLI);
+  expect(scene.told(delayed)).toEqual(["b"]);
+});
+
+test.each(["bad-share", "wrong-result"])(
+  "a peer's %s is counted, and the other peer's share serves",
+  (reason) => {
+    const scene = new Scene();
+    scene.emit("a");
+    const held = scene.world.network.hold((parcel) => kindOf(parcel) === MessageKind.ReadShare);
+    const outcomes = scene.read(0, 0);
+    scene.world.run(50 * MILLI);
+    const genuine = scene.sent.find((parcel) => kindOf(parcel) === MessageKind.ReadShare && parcel.from === 1)
+      ?.content as ReadShare;
+    const forged =
+      reason === "bad-share"
+        ? { share: genuine.share.map((byte) => byte ^ 1) }
+        : { answer: digestOf(NOTHING) };
+    scene.inject(1, 0, new ReadShare({ ...genuine, ...forged }));
+    scene.world.run(50 * MILLI);
+    expect(outcomes).toEqual([]);
+    held.lift();
+    scene.world.run(50 * MILLI);
+    expect(scene.told(outcomes)).toEqual(["a"]);
+    expect(scene.world.reports).toEqual([{ by: 0, peer: 1, reason }]);
+  },
+);
+
+test("a lying replica gets no share for events that do not exist, or for an expiry that has not happened", () => {
+  const scene = new Scene("destiny", { parameters: { eventsKept: 8 } });
+  scene.emit(...numbered(20));
+  for (const question of [page(19, 21), page(0, 20), { type: "expired", last: 13 } as const])
+    scene.ask(2, 1, question);
+  scene.inject(2, 1, new ReadAsk({ topic: ReadTopic.Events, question: Uint8Array.of(9) }));
+  scene.inject(2, 1, new ReadAsk({ topic: 99, question: NOTHING }));
+  expect(scene.world.settle(60 * SECOND)).toBe(true);
+  expect(scene.count(MessageKind.ReadShare)).toBe(0);
+  expect(scene.world.reports).toEqual([{ by: 1, peer: 2, reason: "bad-value" }]);
+  expect(scene.readNow(1, 0)).toEqual({ type: "expired", last: 12 });
+});
+
+test("a peer that floods gets a bounded number of shares, and other peers are served", () => {
+  const scene = new Scene();
+  scene.emit(...numbered(50));
+  for (let last = 1; last <= 50; last += 1)
+    for (let after = 0; after < last; after += 1) scene.ask(2, 1, page(after, last));
+  scene.world.network.drop((parcel) => parcel.from === 2);
+  expect(scene.readNow(0, 49)).toEqual(["50"]);
+  scene.world.run(5 * SECOND);
+  expect(
+    scene.sent.filter((parcel) => kindOf(parcel) === MessageKind.ReadShare && parcel.to === 2),
+  ).toHaveLength(48 + 128);
+});
+
+test("a client with many requests waits for its budget while another client is served, and has a limit", () => {
+  const scene = new Scene();
+  scene.emit(...numbered(60));
+  const greedy = Array.from({ length: 60 }, (_, after) => scene.read(0, after));
+  const other = scene.read(0, null, { client: digestOf(NOTHING) });
+  scene.world.run(40 * MILLI);
+  expect(scene.told(other)).toEqual({ type: "facts", last: 60 });
+  expect(greedy.flat().length).toBeLessThan(20);
+  scene.world.run(2 * SECOND);
+  expect(greedy.flat().filter((outcome) => typeof outcome === "object")).toHaveLength(60);
+  expect(Array.from({ length: 1_025 }, () => scene.read(0, 60)).flat()).toEqual([ReadRefusal.Busy]);
+});
+
+test("only admitted and allowed clients read, also if the permission ends while they wait", () => {
+  const listed = new Scene("destiny", { clientPolicy: { type: "list", clients: new Set() } });
+  expect(listed.read(0, 0)).toEqual([ReadRefusal.Forbidden]);
+  const scene = new Scene();
+  const waiting = scene.read(0, 0);
+  scene.simulation.service(0).banned.add(scene.client.key);
+  expect(scene.read(0, 0)).toEqual([ReadRefusal.Forbidden]);
+  scene.emit("a");
+  expect(waiting).toEqual([ReadRefusal.Forbidden]);
+  expect(scene.read(1, 0, { request: Uint8Array.of(1) })).toEqual([ReadRefusal.Malformed]);
+});
+
+test.each([{ featureLevel: 2 }, { treeFrom: undefined }])("a cluster with %o has no events", (parameters) => {
+  expect(new Scene("destiny", { parameters }).read(0, 0)).toEqual([ReadRefusal.Unsupported]);
+});
+
+test.each(["restart", "state transfer"])("a replica serves and signs the events after a %s", (how) => {
+  const scene = new Scene("destiny", {
+    parameters: { checkpointPeriod: 4, orderWindow: 16, eventsKept: 24 },
+  });
+  const commands = numbered(40);
+  for (const host of scene.world.hosts) host.disk.historySlotsMax = 0;
+  for (const command of commands) {
+    if (command === "2" && how !== "restart") scene.simulation.crash(2);
+    scene.emit(command);
+  }
+  if (how === "restart") scene.simulation.crash(2);
+  scene.simulation.restart(2);
+  scene.world.run(10 * SECOND);
+  expect(scene.simulation.replica(2).status().transfers > 0).toBe(how !== "restart");
+  scene.simulation.crash(1);
+  expect(scene.readNow(2, 16)).toEqual(commands.slice(16));
+  expect(scene.readNow(2, 0)).toEqual({ type: "expired", last: 16 });
+});

@@ -1,0 +1,127 @@
+import { CertifiedReader } from "@destiny/client/certified-reader";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import type { Link } from "@destiny/client/link-pool";
+import { ProofVerifier } from "@destiny/client/proof-verifier";
+import type { LinkUser } from "@destiny/client/replica-link";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { EventLog } from "@destiny/core/replica/events/event-log";
+import { EventSource } from "@destiny/core/replica/events/event-source";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import type { Service } from "@destiny/core/service/service";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
+import {
+  type CertifiedRead,
+  decodeReadMessage,
+  ReadRefusal,
+  type ReadReply,
+  type ReadRequest,
+} from "@destiny/core/wire/client-reads";
+import { subjectOf } from "@destiny/core/wire/read-messages";
+import { readStatement } from "@destiny/core/wire/statement";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { modelShare } from "@destiny/crypto/certificates/model";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { ScriptedCluster } from "./scripted-cluster.ts";
+
+/** What a replica replies to a request; null while it lets the request wait. */
+export type ReadScript = (request: ReadRequest) => ReadReply["outcome"] | null;
+
+interface Waiting {
+  readonly replica: ReplicaId;
+  readonly user: LinkUser;
+  readonly request: ReadRequest;
+}
+
+let clusters = 0;
+
+/** Three replicas in memory that serve one real event log, each by its own script. */
+export class ScriptedEvents {
+  readonly description: ClusterDescription;
+  readonly scripts: ReadScript[] = [];
+  readonly waiting = new Set<Waiting>();
+  /** The replica that each request went to. */
+  readonly asked: ReplicaId[] = [];
+  openLinks = 0;
+  readonly #cluster = new ScriptedCluster(3);
+  readonly #log: EventLog;
+  readonly #source: EventSource;
+
+  constructor(eventsKept = 1_000, service: Pick<Service, "mayReadEvents"> = {}) {
+    clusters += 1;
+    // Streams share pages by the description, so each cluster needs its own.
+    this.description = { ...this.#cluster.description([]), pipeline: clusters };
+    this.#log = new EventLog({ eventsKept });
+    this.#log.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
+    this.#source = new EventSource(this.#log, { id: { name: "scripted", version: "1" }, ...service });
+  }
+
+  /** The script of a correct replica. */
+  readonly honest: ReadScript = ({ client, request }) => {
+    if (!this.#source.allows(client, request)) return ReadRefusal.Forbidden;
+    const question = this.#source.resolve(request);
+    return question && this.certify(question);
+  };
+
+  /** The true answer to a question, with a valid certificate. */
+  certify(question: Uint8Array): CertifiedRead {
+    const { scheme, preamble } = this.#cluster;
+    const answer = this.#source.answer(question) as Uint8Array;
+    const statement = readStatement(
+      preamble,
+      subjectOf(ReadTopic.Events, question, digestOf),
+      digestOf(answer),
+    );
+    const shares = [0, 1].map((signer) => ({ signer, share: modelShare(scheme.secret(signer), statement) }));
+    return {
+      question,
+      answer,
+      certificate: present(scheme.combineSync(statement, shares).certificate, "good shares"),
+    };
+  }
+
+  /** Emits events whose data is `{ "numbers": [their number] }`. */
+  emit(count: number, key = ""): void {
+    for (let i = 0; i < count; i += 1) {
+      const data = encodeUtf8(JSON.stringify({ numbers: [this.#log.count + 1] }));
+      this.#log.append({ type: "counted", key: encodeUtf8(key), data });
+    }
+    for (const waiting of this.waiting) this.#serve(waiting);
+  }
+
+  /** A reader that asks replica 0 first. */
+  reader(seed?: Uint8Array): CertifiedReader {
+    const proofs = new ProofVerifier(this.#cluster.scheme, this.#cluster.preamble);
+    const links = { open: (replica: ReplicaId, user: LinkUser) => this.#open(replica, user) };
+    return new CertifiedReader({ cluster: this.description, seed, links, proofs, first: 0 });
+  }
+
+  #open(replica: ReplicaId, user: LinkUser): Link {
+    this.openLinks += 1;
+    const close = (): void => {
+      this.openLinks -= 1;
+    };
+    return { up: true, send: (frame) => this.#receive(replica, user, frame), close };
+  }
+
+  #receive(replica: ReplicaId, user: LinkUser, frame: Uint8Array): void {
+    const request = decodeReadMessage(frame);
+    for (const each of this.waiting)
+      if (each.user === user && each.request.id === request.id) this.waiting.delete(each);
+    if (request.type === "cancel") return;
+    const waiting = { replica, user, request };
+    this.asked.push(replica);
+    this.waiting.add(waiting);
+    this.#serve(waiting);
+  }
+
+  #serve(waiting: Waiting): void {
+    const { replica, user, request } = waiting;
+    const outcome = (this.scripts[replica] ?? this.honest)(request);
+    if (outcome === null) return;
+    this.waiting.delete(waiting);
+    setTimeout(() => user.events.read?.(replica, { client: request.client, id: request.id, outcome }), 1);
+  }
+}
