@@ -14,9 +14,10 @@ const FORMATS = {
 
 /** The paragraphs of the page. */
 export async function limitsPage() {
+  const { DEFAULT_RETENTION, defaultParameters } = await load("core/parameters");
   // These modules compute their figures, so the figures are taken from the running code.
   const computed = {
-    "core/parameters": (await load("core/parameters")).defaultParameters(3),
+    "core/parameters": { ...DEFAULT_RETENTION, ...defaultParameters(3) },
     "core/service/key-value": await load("core/service/key-value"),
   };
   const template = readFileSync(new URL("limits.template", import.meta.url), "utf8");

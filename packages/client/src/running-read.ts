@@ -4,7 +4,7 @@ import { type CertifiedRead, ReadRefusal, type ReadReply } from "@destiny/core/w
 import { ReadRefusedError } from "./errors.ts";
 
 /** After each such period without an answer, one more replica is asked. No replica is asked twice in one period. */
-export const WIDEN_MILLIS = 500;
+const WIDEN_MILLIS = 500;
 /** Periods after which a replica counts as silent: twice the time for which a correct replica lets a read wait. */
 const SILENT_PERIODS = 20;
 const LASTING: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];

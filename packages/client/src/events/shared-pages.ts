@@ -5,7 +5,7 @@ import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
 import { SharedWork, type Waiter } from "./shared-work.ts";
 
 /** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
-export const PACE_MILLIS = 25;
+const PACE_MILLIS = 25;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 

@@ -17,9 +17,9 @@ import {
 } from "./event-questions.ts";
 
 /** Events that one page covers, whether they pass its filter or not. */
-export const PAGE_EVENTS_MAX = 1_024;
+const PAGE_EVENTS_MAX = 1_024;
 /** Size of the events that one page covers. A larger event has a page of its own. */
-export const PAGE_EVENT_BYTES_MAX = 524_288;
+const PAGE_EVENT_BYTES_MAX = 524_288;
 /** Events that are read from the tree for one unit of work. */
 const EVENTS_PER_UNIT = 64;
 

@@ -10,7 +10,7 @@ import type { ReadSignerOptions } from "./read-signer.ts";
 import type { ReadSource } from "./read-source.ts";
 
 /** Memory for certified answers that other readers may ask for. */
-export const CACHE_BYTES_MAX = 16_777_216;
+const CACHE_BYTES_MAX = 16_777_216;
 /** Estimated memory of a cached answer beside its bytes. */
 const ENTRY_BYTES = 2_048;
 const ASK_AGAIN_TICKS = 4;

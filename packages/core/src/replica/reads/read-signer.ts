@@ -12,7 +12,7 @@ import type { ReadSource } from "./read-source.ts";
 /** Twice what a correct peer spends on its own readers. */
 const PEER_UNITS_PER_TICK = 192;
 /** Questions of one peer that wait for execution or for the peer's budget. The peer repeats the ones that are dropped. */
-export const HELD_PER_PEER_MAX = 128;
+const HELD_PER_PEER_MAX = 128;
 const HELD_TICKS_MAX = 40;
 const SHARES_KEPT = 1_024;
 

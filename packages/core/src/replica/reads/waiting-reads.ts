@@ -8,9 +8,9 @@ import type { ReadCollector } from "./read-collector.ts";
 import type { ReadSource } from "./read-source.ts";
 
 /** Reads that may wait at one replica. */
-export const WAITING_MAX = 16_384;
+const WAITING_MAX = 16_384;
 /** Reads of one key that may wait at one replica. */
-export const WAITING_PER_CLIENT_MAX = 1_024;
+const WAITING_PER_CLIENT_MAX = 1_024;
 /** A read waits for five seconds. The client then asks again. */
 const WAIT_TICKS = 100;
 const UNITS_PER_TICK = 96;
