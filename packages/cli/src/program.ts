@@ -23,6 +23,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   lock: async () => (await import("./commands/lock.ts")).lockCommand(),
   call: async () => (await import("./commands/call.ts")).callCommand(),
   events: async () => (await import("./commands/events.ts")).eventsCommand(),
+  verify: async () => (await import("./commands/verify.ts")).verifyCommand(),
   status: async () => (await import("./commands/status.ts")).statusCommand(),
   follow: async () => (await import("./commands/follow.ts")).followCommand(),
   audit: async () => (await import("./commands/audit.ts")).auditCommand(),

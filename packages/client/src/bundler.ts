@@ -1,5 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { Client } from "./client.ts";
@@ -21,6 +22,16 @@ const GRACE_MILLIS = 50;
 const BUNDLES_MAX = 8;
 const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
+/** Lets the caller ask for the receipt of an operation until the operation is sent. */
+export interface ReceiptWish {
+  /** If true, the operation is sent as a call for a receipt, and in a request of its own: a receipt shows all results of its request. */
+  readonly isWanted: boolean;
+  /** If set, the operation is rejected with this error instead of being sent. */
+  readonly refusal: Error | undefined;
+  /** Set by the bundler. */
+  isSent: boolean;
+}
+
 /** Options of one operation. */
 export interface ExecuteOptions {
   /** Time in milliseconds from now by which the promise resolves or rejects. */
@@ -32,6 +43,7 @@ export interface ExecuteOptions {
    * may still execute.
    */
   readonly signal?: AbortSignal;
+  readonly receipt?: ReceiptWish | undefined;
 }
 
 /** Options of a {@link Bundler}. */
@@ -44,6 +56,7 @@ export interface BundlerOptions {
 }
 
 interface Waiting extends Sized {
+  readonly receipt: ReceiptWish | undefined;
   readonly since: number;
   settled: boolean;
   readonly deadline: number;
@@ -81,7 +94,7 @@ export class Bundler {
 
   /** Executes one operation, encoded by `encodeOperation`. Rejects like `Client.submit`. */
   execute(operation: Uint8Array, options: ExecuteOptions): Promise<Executed> {
-    const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal } = options;
+    const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal, receipt } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const since = runningMillis();
@@ -99,6 +112,7 @@ export class Bundler {
       };
       const waiting: Waiting = {
         ...each,
+        receipt,
         settled: false,
         resolve: (executed) => settle(() => resolve(executed)),
         reject: (reason) => settle(() => reject(reason)),
@@ -128,6 +142,11 @@ export class Bundler {
   #next(): void {
     while (this.#underWay.size < BUNDLES_MAX && this.#waiting.size > 0) {
       const bundle = this.#nextBundle();
+      const refusal = bundle[0]?.receipt?.refusal;
+      if (refusal !== undefined) {
+        bundle[0]?.reject(refusal);
+        continue;
+      }
       if (this.#underWay.size > 0 && !this.#window.fits([...this.#underWay, bundle])) return;
       for (const each of bundle) this.#waiting.delete(each);
       this.#underWay.add(bundle);
@@ -137,13 +156,14 @@ export class Bundler {
 
   /**
    * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
-   * size, fit in one reply.
+   * size, fit in one reply. A call for a receipt is a bundle of its own.
    */
   #nextBundle(): readonly Waiting[] {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
     const bundle: Waiting[] = [];
     for (const each of this.#waiting) {
+      if (each.receipt?.isWanted === true) return bundle.length > 0 ? bundle : [each];
       bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
       resultBytes += each.resultBytes;
       const full =
@@ -166,7 +186,7 @@ export class Bundler {
     this.#sent = after;
     try {
       const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
-      const operations = bundle.map(({ operation }) => operation);
+      const operations = bundle.map(bytesToSend);
       const reply = await this.#client.submit(operations, { deadlineMillis: Math.max(1, left) });
       this.#window.observe(
         bundle,
@@ -217,4 +237,11 @@ export class Bundler {
       each.reject(isQuery(each) ? new OverloadedError(REPLY_LOST) : new DeadlineError(REPLY_LOST, true));
     }
   }
+}
+
+/** The operation as it goes into a request. From now on a wish for a receipt comes too late. */
+function bytesToSend({ operation, receipt }: Waiting): Uint8Array {
+  if (receipt === undefined) return operation;
+  receipt.isSent = true;
+  return receipt.isWanted ? encodeOperation(OperationKind.Receipt, operation) : operation;
 }

@@ -3,7 +3,7 @@ import { Shape } from "@destiny/core/kernel/json-shape";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { PATH_MAX } from "@destiny/core/wire/merkle";
 import { toDigest } from "@destiny/core/wire/reader";
-import { decodeOutcome, encodeOutcome, type Outcome, type ProvenReply } from "@destiny/core/wire/reply";
+import { decodeOutcome, encodeOutcome, OUTCOME_BYTES_MAX, type Outcome, type ProvenReply } from "@destiny/core/wire/reply";
 import { fromHex, toHex } from "./hex.ts";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 
@@ -49,7 +49,7 @@ export function replyFromJson(json: unknown): VerifiedReply {
 }
 
 function readOutcomes(shape: Shape): Outcome[] {
-  const results = shape.hexesUpTo("results", LIMITS.resultBytesMax + 1, LIMITS.requestCommandsMax);
+  const results = shape.hexesUpTo("results", OUTCOME_BYTES_MAX, LIMITS.requestCommandsMax);
   return results.map((result) => decodeOutcome(fromHex(result)));
 }
 

@@ -3,6 +3,7 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
+  isStamped,
   type PlainReply,
   type ProvenReply,
   type Refusal,
@@ -208,6 +209,8 @@ export class Session {
   }
 
   #onPlain(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
+    // A receipt needs the proof, which the replicas make again when the request is repeated.
+    if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
     const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
     if (equal >= this.#options.faults.oneCorrect) this.#accept(submission, reply, null, now);
   }

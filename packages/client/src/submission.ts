@@ -1,4 +1,5 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { OperationKind } from "@destiny/core/service/operation";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import type { RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
@@ -22,7 +23,7 @@ export class Submission {
   proofsUnderWay = 0;
   readonly #refusals = new Map<ReplicaId, RefusalCode>();
   readonly #plain = new Map<ReplicaId, Digest>();
-  readonly #proofsFrom = new Set<ReplicaId>();
+  readonly #proofsFrom = new Map<ReplicaId, number>();
 
   constructor(ticket: number, operations: readonly Uint8Array[], deadline: Micros) {
     this.ticket = ticket;
@@ -63,11 +64,13 @@ export class Submission {
   }
 
   /**
-   * Returns true only for the first proof from each replica, which bounds the work that forged proofs cause.
+   * Returns true only for the first proof from each replica, which bounds the work that forged proofs cause. A call for a
+   * receipt takes two, because a correct replica may pass on a collector's forgery before it makes a proof itself.
    */
   admitProof(from: ReplicaId): boolean {
-    if (this.#proofsFrom.has(from)) return false;
-    this.#proofsFrom.add(from);
+    const count = this.#proofsFrom.get(from) ?? 0;
+    if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt))) return false;
+    this.#proofsFrom.set(from, count + 1);
     return true;
   }
 

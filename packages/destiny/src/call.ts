@@ -1,4 +1,6 @@
+import type { Receipt } from "@destiny/client/receipt";
 import type { Proof } from "./proof.ts";
+import { ReceiptOrder } from "./receipt.ts";
 
 /** What a call gave, with the proof that it is what the cluster answered. */
 export interface Proven<T> {
@@ -20,15 +22,25 @@ type Reason = any;
 export class Call<T> implements Promise<T> {
   readonly [Symbol.toStringTag] = "Call";
   readonly #answer: Promise<Answer<T>>;
+  readonly #order: ReceiptOrder;
 
-  constructor(answer: Promise<Answer<T>>) {
+  constructor(answer: Promise<Answer<T>>, order: ReceiptOrder = new ReceiptOrder(undefined)) {
     this.#answer = answer;
+    this.#order = order;
   }
 
-  /** The value together with its proof. Rejects with the code `NO_PROOF` if the cluster's protocol makes none. */
+  /** The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. */
   async withProof(): Promise<Proven<T>> {
     const answer = await this.#answer;
     return { value: answer.value, proof: answer.prove() };
+  }
+
+  /**
+   * The receipt of this call, also if the service refuses the call: plain data that `verifyReceipt` checks. Call this before any `await`,
+   * as a call that has been sent cannot get a receipt.
+   */
+  withReceipt(): Promise<Receipt> {
+    return this.#order.receipt(this.#answer);
   }
 
   // biome-ignore lint/suspicious/noThenProperty: a call is a promise, and has what a promise has.

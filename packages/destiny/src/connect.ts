@@ -4,7 +4,9 @@ import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { toDestinyError } from "./errors.ts";
 import { openConnection } from "./open-connection.ts";
-import { type AnyProof, proofHolds } from "./proof.ts";
+import { type AnyProof, proofHolds } from "@destiny/client/proof";
+import type { VerifiedReceipt } from "@destiny/client/receipt";
+import { openReceipt } from "./receipt.ts";
 
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
@@ -28,6 +30,14 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
  */
 export async function verifyProof(proof: AnyProof, source?: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
+}
+
+/**
+ * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
+ * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
+ */
+export async function verifyReceipt(receipt: unknown, source?: ClusterSource): Promise<VerifiedReceipt> {
+  return openReceipt(receipt, await describeCluster(source));
 }
 
 async function readKey(key: ConnectOptions["key"]): Promise<Uint8Array | undefined> {

@@ -60,7 +60,11 @@ export type ErrorCode =
   | "UNSUPPORTED"
   /** The value is not text: read it with `getBytes`. */
   | "NOT_TEXT"
-  /** The cluster's protocol makes no proofs. The command has executed. */
+  /** `withReceipt()` came after the call was sent, or the cluster cannot issue a receipt. The message says whether the call has executed. */
+  | "NO_RECEIPT"
+  /** `verifyReceipt` was given a changed receipt, a receipt of another cluster, or no receipt. */
+  | "BAD_RECEIPT"
+  /** The reply has no proof, as in a cluster with plain replies. After `withProof()` the command has executed. */
   | "NO_PROOF";
 
 /** Everything that a call rejects with. The message says what to do; `cause` has the particulars. */

@@ -1,3 +1,5 @@
+export type { Receipt, VerifiedReceipt } from "@destiny/client/receipt";
+export type { ReceiptOutcome } from "@destiny/client/receipt-contents";
 export type { Json } from "@destiny/core/service/canonical-json";
 export { command, query } from "@destiny/core/service/checked-function";
 export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";
@@ -7,7 +9,7 @@ export type { ServiceDescription } from "@destiny/core/service/service-descripti
 export type { StandardSchema } from "@destiny/core/service/standard-schema";
 export type { Call, Proven } from "./call.ts";
 export type { ClusterSource } from "./cluster.ts";
-export { type ConnectOptions, connect, verifyProof } from "./connect.ts";
+export { type ConnectOptions, connect, verifyProof, verifyReceipt } from "./connect.ts";
 export type { Connection } from "./connection.ts";
 export { type Calls, defineService, type Service } from "./define-service.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";

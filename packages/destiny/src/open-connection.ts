@@ -45,10 +45,12 @@ export async function openConnection(
         cluster: surroundings.cluster.cluster,
         stream: (asked) => new EventStream(client.reader, asked),
       },
-      execute: ({ bytes, resultBytesMax }, call) =>
+      issuer: { id: toHex(surroundings.cluster.cluster), proves: surroundings.cluster.replyScheme.kind !== "plain" },
+      execute: ({ bytes, resultBytesMax }, call, receipt) =>
         bundler
           .execute(bytes, {
             deadlineMillis: call.timeoutMillis ?? timeoutMillis,
+            receipt,
             ...(resultBytesMax !== undefined && { resultBytesMax }),
             ...(call.signal !== undefined && { signal: call.signal }),
           })

@@ -1,9 +1,11 @@
+import type { ReceiptWish } from "@destiny/client/bundler";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { type Answered, call } from "@destiny/client/service-client";
 import type { Executed } from "@destiny/client/verified-reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
 import { type Encoding, type Proof, proofOf } from "./proof.ts";
+import { type ReceiptIssuer, ReceiptOrder } from "./receipt.ts";
 
 /** Of one call. */
 export interface CallOptions {
@@ -34,7 +36,8 @@ export interface Transport {
   /** The client's public key in hexadecimal. */
   readonly id: string;
   readonly events?: EventAccess;
-  execute(operation: Operation, options: CallOptions): Promise<Executed>;
+  readonly issuer?: ReceiptIssuer;
+  execute(operation: Operation, options: CallOptions, receipt?: ReceiptWish): Promise<Executed>;
   close(): Promise<void>;
 }
 
@@ -53,12 +56,13 @@ export function execute<T>(
   reading: Reading<T>,
   options: CallOptions = {},
 ): Call<T> {
-  const attempt = (each: CallOptions): Promise<Answer<T>> => answer(transport, prepare, reading, each);
-  return new Call(reading.around?.(attempt, options) ?? attempt(options));
+  const order = new ReceiptOrder(transport.issuer);
+  const attempt = (each: CallOptions): Promise<Answer<T>> => answer({ transport, order }, prepare, reading, each);
+  return new Call(reading.around?.(attempt, options) ?? attempt(options), order);
 }
 
 async function answer<T>(
-  transport: Transport,
+  { transport, order }: { readonly transport: Transport; readonly order: ReceiptOrder },
   prepare: () => Operation,
   { encoding, decode }: Reading<T>,
   options: CallOptions,
@@ -67,7 +71,7 @@ async function answer<T>(
   let executed: Executed;
   try {
     operation = checked(prepare);
-    executed = await transport.execute(operation, options);
+    executed = await transport.execute(operation, options, order);
   } catch (error) {
     // The signal's reason may be the error of another call, whose flag says nothing about this call.
     throw error === options?.signal?.reason
@@ -82,11 +86,14 @@ async function answer<T>(
       throw toErrorAfterReply(error);
     }
   };
+  const own = { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
+  if (order.isWanted) order.answered = { operation: operation.bytes, reply: own };
   try {
-    const own = { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
     const answered: Answered<T> = await call({ submit: async () => own }, operation.bytes, decode, {});
     return { value: answered.value, prove };
   } catch (error) {
+    // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
+    if (own.outcomes[0]?.ok === true) order.answered = undefined;
     throw toErrorAfterReply(error);
   }
 }

@@ -6,7 +6,7 @@ export const COMMAND_GROUPS = {
   "Run a cluster:": ["up", "demo", "init", "key", "start", "roll-back", "compact", "build-native"],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
-  "Look at it:": ["status", "inspect", "follow", "audit"],
+  "Look at it:": ["status", "inspect", "verify", "follow", "audit"],
   "Measure and test:": ["bench", "load", "check", "sim"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],
 } as const;

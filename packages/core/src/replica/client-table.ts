@@ -4,6 +4,7 @@ import type { PagedState } from "../service/service.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { PATH_MAX } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
+import { OUTCOME_BYTES_MAX } from "../wire/reply.ts";
 import { Writer } from "../wire/writer.ts";
 import { chooseEviction } from "./client-eviction.ts";
 import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, resultBytes } from "./kept-replies.ts";
@@ -332,6 +333,6 @@ function readReply(input: Reader): KeptReply {
   for (let i = 0; i < length; i += 1) path.push(input.digest());
   const resultCount = input.count(LIMITS.requestCommandsMax, 4);
   const results: Uint8Array[] = [];
-  for (let i = 0; i < resultCount; i += 1) results.push(input.bytes(LIMITS.resultBytesMax + 1));
+  for (let i = 0; i < resultCount; i += 1) results.push(input.bytes(OUTCOME_BYTES_MAX));
   return { path, results, ...place, ...leaf };
 }

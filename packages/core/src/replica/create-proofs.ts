@@ -1,5 +1,8 @@
 import type { BatchObserver, Orderer, OrderingProtocol } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
+import type { Hash } from "../wire/value.ts";
+import type { ReplyStyle } from "./executor.ts";
+import { LateProofs } from "./late-proofs.ts";
 import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "./execution-proofs.ts";
 import type { RequestHandler } from "./request-handler.ts";
 
@@ -7,6 +10,8 @@ import type { RequestHandler } from "./request-handler.ts";
 interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "port" | "jobs" | "window"> {
   readonly ordering: OrderingProtocol;
   readonly parameters: Parameters;
+  readonly replies: ReplyStyle;
+  readonly hash: Hash;
   readonly observer?: BatchObserver | undefined;
   readonly orderer: Pick<Orderer, "executed">;
 }
@@ -14,6 +19,7 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
 /** Connects a replica's proofs of execution with its orderer, and with the handler that answers its clients. */
 export function createProofs(parts: ProofParts, handler: () => RequestHandler): ExecutionProofs {
   const { self, faults, port, jobs, window, ordering, parameters, observer, orderer } = parts;
+  const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => handler().onProven(proof, waiting);
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
@@ -23,6 +29,7 @@ export function createProofs(parts: ProofParts, handler: () => RequestHandler): 
       handler().onProven(proof, answered);
       handler().passOn(proof, answered);
     },
-    relay: (proof, waiting) => handler().onProven(proof, waiting),
+    relay,
+    late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,
   });
 }

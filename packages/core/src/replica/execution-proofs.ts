@@ -10,6 +10,7 @@ import type { Parameters } from "../parameters.ts";
 import type { ExecutionClaim } from "../wire/claim.ts";
 import { ExecProof, ExecSig } from "../wire/messages.ts";
 import type { Answered, Execution } from "./executor.ts";
+import type { LateProofs } from "./late-proofs.ts";
 
 export interface ExecutionProofsOptions {
   readonly self: ReplicaId;
@@ -26,6 +27,8 @@ export interface ExecutionProofsOptions {
   readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
   /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
   readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
+  /** Gets the shares of peers too. */
+  readonly late?: LateProofs | undefined;
 }
 
 /** The most entries that one slot of this ordering can have. */
@@ -45,6 +48,7 @@ class Entry {
   share: Uint8Array | null = null;
   /** A proof combined locally is verified; a proof received from a peer is not. */
   proof: ExecProof | null = null;
+  isCombinedHere = false;
   /** Proofs that came before we executed, by sender. */
   early: Map<ReplicaId, ExecProof> | null = null;
   /** The answered requests whose clients get a peer's proof from this replica. */
@@ -90,6 +94,17 @@ export class ExecutionProofs {
     return this.#entries.get(seq * ENTRIES + entry)?.proof ?? null;
   }
 
+  /** Makes proofs again for receipts. */
+  get late(): LateProofs | undefined {
+    return this.#options.late;
+  }
+
+  /** The proof of an entry if this replica has combined it, and therefore verified it. */
+  verifiedProof(seq: SequenceNumber, index: number): ExecProof | null {
+    const entry = this.#entries.get(seq * ENTRIES + index);
+    return entry?.isCombinedHere === true ? entry.proof : null;
+  }
+
   /** `waiting` are the answered requests whose clients may be connected to this replica and not to the collector. */
   onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NOBODY): void {
     const entry = this.#claim(delivery.seq, delivery.entry);
@@ -111,6 +126,7 @@ export class ExecutionProofs {
   onExecSig(from: ReplicaId, message: ExecSig): void {
     const { port } = this.#options;
     if (this.#isOutside(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
+    this.late?.onExecSig(from, message);
     const entry = this.#open(from, message);
     if (entry === null) return;
     const again = !entry.shares.add(from, message.root, message.share);
@@ -201,6 +217,7 @@ export class ExecutionProofs {
       if (entry.proof !== null) return;
       if (result.aggregate === null) return this.#combine(entry, seq, index);
       const proof = new ExecProof({ seq, entry: index, root, aggregate: result.aggregate });
+      entry.isCombinedHere = true;
       this.#settle(entry, proof);
       port.broadcast(proof);
       this.#options.proven(proof, answered);

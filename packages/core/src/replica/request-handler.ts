@@ -5,7 +5,7 @@ import type { Orderer } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { Forward } from "../wire/forward.ts";
 import type { ExecProof } from "../wire/messages.ts";
-import { type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
+import { isStamped, type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
@@ -133,9 +133,10 @@ export class RequestHandler {
     return ours && outcome === "taken";
   }
 
-  /** Resets the peers' forwarding quotas at the start of a status period. */
+  /** Resets the peers' forwarding quotas and the budget of late proofs at the start of a status period. */
   renew(): void {
     this.#forwardedBytes.clear();
+    this.#options.proofs.late?.renew();
   }
 
   /** Requests for the next batch. */
@@ -320,8 +321,10 @@ export class RequestHandler {
     const kept = clients.reply(request.client, request.timestamp);
     if (kept === undefined) return this.#refuse(request, this.#fateOf(request));
     if (kept.request !== request.digest) return this.#refuse(request, RefusalCode.TimestampUsed);
-    const proof = proofs.proof(kept.seq, kept.entry);
+    const isReceipt = kept.results.some(isStamped);
+    const proof = isReceipt ? proofs.verifiedProof(kept.seq, kept.entry) : proofs.proof(kept.seq, kept.entry);
     if (proof !== null) reply(proven(request.client, kept, proof));
+    else if (isReceipt) proofs.late?.ask(request.client, kept);
     // A proof received from a peer is unverified, so a plain reply is sent too: f + 1 of those also suffice.
     reply(plain(request.client, kept));
   }

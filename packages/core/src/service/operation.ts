@@ -4,6 +4,8 @@ export const OperationKind = {
   Command: 0,
   /** `Service.query`, ordered like any command, so that what it reads is linearizable. */
   Query: 1,
+  /** A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt. From feature level 3 on. */
+  Receipt: 4,
 } as const;
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind];
 

@@ -1,6 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
+import { LIMITS } from "./limits.ts";
 import { Leaf, merkleRoot, rootFromPath } from "./merkle.ts";
-import { DecodeError } from "./reader.ts";
+import { DecodeError, Reader } from "./reader.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
@@ -8,14 +9,23 @@ import { Writer } from "./writer.ts";
 /** What a replica tells a client. */
 export type Reply = ProvenReply | PlainReply | Refusal;
 
+/** What the replicas add to the outcome of a call for a receipt, so that the proof of execution covers what was asked, and when. */
+export interface Stamp {
+  /** The digest of the command or query, with its kind. */
+  readonly operation: Digest;
+  /** The agreed time, in milliseconds since 1970. */
+  readonly time: number;
+}
+
 /** One command's result: what the service returned, or why there is nothing. */
 export type Outcome =
-  | { readonly ok: true; readonly result: Uint8Array }
+  | { readonly ok: true; readonly result: Uint8Array; readonly stamp?: Stamp | undefined }
   | {
       readonly ok: false;
       readonly code: OutcomeCode;
       /** The text of the error that the service threw, if there is one. */
       readonly text?: string | undefined;
+      readonly stamp?: Stamp | undefined;
     };
 
 /** Why a command has no result. The same at every replica. */
@@ -103,9 +113,27 @@ export interface Refusal {
 
 const OK = 0;
 const FAILED = 1;
+/** A stamp and then another outcome. A service's bytes always follow one of the other tags, so no service can make a stamp. */
+const STAMPED = 2;
+const STAMP_BYTES = 1 + 32 + 6;
+
+/** The size of the largest encoded outcome. */
+export const OUTCOME_BYTES_MAX: number = STAMP_BYTES + 1 + LIMITS.resultBytesMax;
+
+/** Whether an encoded outcome is that of a call for a receipt. */
+export function isStamped(bytes: Uint8Array): boolean {
+  return bytes[0] === STAMPED && bytes.length > STAMP_BYTES;
+}
 
 /** The bytes that are hashed and sent for a command's outcome. */
 export function encodeOutcome(outcome: Outcome): Uint8Array {
+  const bytes = encodeUnstamped(outcome);
+  if (outcome.stamp === undefined) return bytes;
+  const { operation, time } = outcome.stamp;
+  return new Writer(STAMP_BYTES + bytes.length).u8(STAMPED).digest(operation).u48(time).raw(bytes).finish();
+}
+
+function encodeUnstamped(outcome: Outcome): Uint8Array {
   if (!outcome.ok) return Uint8Array.of(FAILED, outcome.code, ...encodeUtf8(outcome.text ?? ""));
   const bytes = new Uint8Array(outcome.result.length + 1);
   bytes[0] = OK;
@@ -115,6 +143,13 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
 
 /** The outcome in these bytes, which a proof or enough replicas vouched for. */
 export function decodeOutcome(bytes: Uint8Array): Outcome {
+  if (!isStamped(bytes)) return decodeUnstamped(bytes);
+  const input = new Reader(bytes.subarray(1));
+  const stamp = { operation: input.digest(), time: input.u48() };
+  return { ...decodeUnstamped(bytes.subarray(STAMP_BYTES)), stamp };
+}
+
+function decodeUnstamped(bytes: Uint8Array): Outcome {
   if (bytes[0] === OK) return { ok: true, result: bytes.subarray(1) };
   const code = (bytes[1] ?? OutcomeCode.Malformed) as OutcomeCode;
   const text = textIn(bytes.subarray(2));

@@ -3,7 +3,9 @@ import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
 import { openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
-import { type AnyProof, proofHolds } from "../proof.ts";
+import { type AnyProof, proofHolds } from "@destiny/client/proof";
+import type { VerifiedReceipt } from "@destiny/client/receipt";
+import { openReceipt } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 
 /** Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing else. */
@@ -30,7 +32,7 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
   if (cluster.replyScheme.kind === "plain") {
     throw new DestinyError(
       "NO_PROOF",
-      "this cluster's protocol answers without certificates, so that a page would have to trust its gateway: connect from Node",
+      "this cluster answers without certificates, so that a page would have to trust its gateway: connect from Node, or create a cluster without --replies plain",
     );
   }
   const links = new GatewayLinks(addressesOf(gateways));
@@ -43,6 +45,14 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
  */
 export async function verifyProof(proof: AnyProof, source: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
+}
+
+/**
+ * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
+ * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
+ */
+export async function verifyReceipt(receipt: unknown, source: ClusterSource): Promise<VerifiedReceipt> {
+  return openReceipt(receipt, await describeCluster(source));
 }
 
 async function describeCluster(source: ClusterSource): ReturnType<typeof fetchCluster> {

@@ -1,3 +1,5 @@
+export type { Receipt, VerifiedReceipt } from "@destiny/client/receipt";
+export type { ReceiptOutcome } from "@destiny/client/receipt-contents";
 export type { Json } from "@destiny/core/service/canonical-json";
 export { command, query } from "@destiny/core/service/checked-function";
 export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";
@@ -13,4 +15,4 @@ export type { EmittedEvent, EventOptions } from "../events.ts";
 export type { AnyProof, Proof } from "../proof.ts";
 export type * from "../store/index.ts";
 export type { CallOptions } from "../transport.ts";
-export { type ClusterSource, type ConnectOptions, connect, verifyProof } from "./connect.ts";
+export { type ClusterSource, type ConnectOptions, connect, verifyProof, verifyReceipt } from "./connect.ts";

@@ -22,6 +22,19 @@ export function readText(path: string, remedy: string, mebibytesMax: number = ME
   );
 }
 
+/** The text that a stream such as standard input delivers. Throws as {@link readText}, and calls the stream by `name`. */
+export async function readInput(input: AsyncIterable<Uint8Array>, name: string): Promise<string> {
+  const parts: Uint8Array[] = [];
+  let total = 0;
+  for await (const part of input) {
+    total += part.length;
+    if (total > MEBIBYTES_MAX * MEBIBYTE)
+      throw new ConfigurationError(`${name} has more than ${MEBIBYTES_MAX} MiB: check that it is the right input`);
+    parts.push(part);
+  }
+  return decodeText(Buffer.concat(parts), name);
+}
+
 /** Whether the path exists. Throws {@link ConfigurationError} if the path cannot be examined. */
 export function isThere(path: string): boolean {
   try {

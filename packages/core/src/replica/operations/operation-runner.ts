@@ -56,9 +56,17 @@ export class OperationRunner {
   /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
   runOne(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
     this.#invocation?.begin(occasion, index);
-    // A kind of operation that wraps another belongs here. If it needs the time, it looks at `occasion.time` before it
-    // calls `#call` with the inner operation: null means "return null", and a text is the reason for failing.
-    return this.#call(operation);
+    const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
+    return isForReceipt ? this.#callForReceipt(operation.subarray(1), occasion) : this.#call(operation);
+  }
+
+  /** Runs a command or a query once there is a time, and stamps its outcome. An outcome without a stamp means that nothing has run. */
+  #callForReceipt(operation: Uint8Array, { time }: Occasion): Outcome | null {
+    if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
+    if (time === null) return null;
+    if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
+    const outcome = this.#call(operation);
+    return outcome && { ...outcome, stamp: { operation: this.#options.hash(operation), time } };
   }
 
   /** Passes a command or a query to the service. */

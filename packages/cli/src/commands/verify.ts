@@ -1,0 +1,78 @@
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { type AnyProof, proofHolds } from "@destiny/client/proof";
+import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/receipt";
+import { parseJson } from "@destiny/system/files/read-json";
+import { readInput, readText } from "@destiny/system/files/read-text";
+import { Command } from "commander";
+import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
+import { EXIT, Failure, UsageError } from "../output/failure.ts";
+import { describeProof, describeReceipt, factsOfProof, printable } from "../output/verdict.ts";
+import { jsonOption } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny verify receipt.json --connect client.json
+  destiny get greeting --proof --dir cluster | destiny verify - --dir cluster
+
+The file holds the JSON of call.withReceipt(), of a proof from call.withProof(), or of destiny get --proof. No replica is asked:
+only the cluster's client.json is trusted. Exit status 0 if the file is valid, also for the receipt of a refused call; 1 if it is not
+valid; 2 if the file or the cluster's description cannot be read.`;
+
+interface VerifyOptions extends Pick<ClientOptions, "dir" | "connect"> {
+  readonly json?: true;
+}
+
+type Verdict =
+  | { readonly valid: true; readonly facts: object; readonly words: string }
+  | { readonly valid: false; readonly reason: string };
+
+/** `destiny verify`: what a receipt or a proof shows, offline. */
+export function verifyCommand(): Command {
+  const command = new Command("verify")
+    .description("check a receipt or a proof offline, and say what it proves")
+    .argument("[file]", "the receipt or the proof; - or none for standard input")
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES);
+  return withClusterOptions(command).action(verify);
+}
+
+async function verify(file: string | undefined, options: VerifyOptions): Promise<void> {
+  const cluster = findCluster(options);
+  const json = await read(file);
+  const verdict = await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
+  if (options.json) {
+    const printed = verdict.valid ? { valid: true, ...verdict.facts } : verdict;
+    process.stdout.write(`${printable(printed, 2)}\n`);
+    if (!verdict.valid) process.exitCode = EXIT.failed;
+  } else if (verdict.valid) {
+    // Not `printLine`, which would rewrite the names of commands in the caller's text.
+    process.stdout.write(`${verdict.words}\n`);
+  } else throw new Failure(`not valid: ${verdict.reason}`);
+}
+
+async function read(file: string | undefined): Promise<unknown> {
+  if (file !== undefined && file !== "-") return parseJson(readText(file, "name the file of a receipt"), file);
+  if (file === undefined && process.stdin.isTTY)
+    throw new UsageError("which receipt? Name its file, or send it to standard input");
+  return parseJson(await readInput(process.stdin, "standard input"), "standard input");
+}
+
+async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+  try {
+    const receipt = await checkReceipt(json, cluster);
+    return { valid: true, facts: { type: "receipt", ...receipt }, words: describeReceipt(receipt, cluster) };
+  } catch (error) {
+    if (error instanceof InvalidReceiptError) return { valid: false, reason: error.message };
+    throw error;
+  }
+}
+
+async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+  // `withProof()` gives the proof beside a copy of the value, which is not checked and not shown.
+  const inner: unknown = Object(json).proof;
+  const proof = ("reply" in Object(inner) ? inner : json) as AnyProof;
+  if (!(await proofHolds(proof, cluster)))
+    return { valid: false, reason: "this is no receipt, and no unchanged proof of this cluster" };
+  const facts = factsOfProof(proof);
+  return { valid: true, facts: { type: "proof", ...facts }, words: describeProof(facts, cluster) };
+}

@@ -1,0 +1,69 @@
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { toHex } from "@destiny/client/hex";
+import type { AnyProof } from "@destiny/client/proof";
+import type { VerifiedReceipt } from "@destiny/client/receipt";
+import type { ReceiptOutcome } from "@destiny/client/receipt-contents";
+import { formatPairs } from "./print.ts";
+
+/** Characters that a terminal obeys, or that hide or reorder text, and that `JSON.stringify` leaves as they are. */
+const UNSAFE = /[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** What a valid proof of a result shows. */
+export interface ProofFacts {
+  readonly caller: unknown;
+  readonly seq: unknown;
+  readonly result: unknown;
+}
+
+/** A value as JSON in which every control character is escaped. */
+export function printable(value: unknown, indent = 0): string {
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.stringify(value, undefined, indent).replaceAll(UNSAFE, (found) => found.split("").map(escaped).join(""));
+}
+
+/** A valid receipt in words. */
+export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescription): string {
+  const { caller, kind, name, args, outcome, time, seq } = receipt;
+  const asked = name === "" ? `a ${kind} in the service's own format` : `the ${kind} ${printable(name)}`;
+  const rows = formatPairs([
+    ["who", `the key ${caller}`],
+    ["what", args === null ? asked : `${asked} with ${printable(args)}`],
+    ["when", `${new Date(time).toISOString()} by the replicas' agreed time, in slot ${seq}`],
+    ["outcome", describeOutcome(outcome)],
+    ["cluster", receipt.cluster],
+  ]);
+  return `The receipt is valid. ${signers(cluster)}\n${rows}`;
+}
+
+/** The certified parts of a proof that `proofHolds` has accepted. */
+export function factsOfProof(proof: AnyProof): ProofFacts {
+  const fields: Record<string, unknown> = { ...proof };
+  const { client: caller, seq, results } = Object(fields["reply"] ?? fields);
+  if (!("reply" in fields)) return { caller, seq, result: { hex: results } };
+  const { value = null, valueBase64 } = fields;
+  const isBase64 = !("encoding" in fields) && valueBase64 !== undefined;
+  return { caller, seq, result: isBase64 ? { base64: valueBase64 } : value };
+}
+
+/** A valid proof in words. */
+export function describeProof({ caller, seq, result }: ProofFacts, cluster: ClusterDescription): string {
+  const rows = formatPairs([
+    ["who", `the key ${caller}`],
+    ["what", "not proven: a proof does not say what was asked, or for which key. A receipt does"],
+    ["when", `in slot ${seq}`],
+    ["outcome", `the result was ${printable(result)}`],
+    ["cluster", toHex(cluster.cluster)],
+  ]);
+  return `The proof is valid. ${signers(cluster)}\n${rows}`;
+}
+
+function describeOutcome(outcome: ReceiptOutcome): string {
+  if (outcome.ok && outcome.tooLarge) return "executed, and its result was too large to return";
+  if (outcome.ok) return `executed, and returned ${printable(outcome.value)}`;
+  const said = outcome.message === "" ? "" : `: ${printable(outcome.message)}`;
+  return `refused, and changed nothing (${outcome.code})${said}`;
+}
+
+function signers({ faults }: ClusterDescription): string {
+  return `At least ${faults.oneCorrect} of the ${faults.n} replicas certify this:`;
+}

@@ -1,0 +1,99 @@
+import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { describeOperation, describeResult } from "@destiny/core/service/key-value/describe";
+import { readRefusal } from "@destiny/core/service/key-value/refusal";
+import { OperationKind } from "@destiny/core/service/operation";
+import { DecodeError } from "@destiny/core/wire/reader";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { toHex } from "./hex.ts";
+
+// Saved receipts are compared with what this file derives from their bytes. A change to that needs a new format of receipts.
+
+/** What came of a call. */
+export type ReceiptOutcome =
+  | {
+      readonly ok: true;
+      /** What the call returned: null for nothing, `{ hex }` for bytes that are no text. */
+      readonly value: Json;
+      /** The call has executed, but its result was above the limit, so `value` is null. */
+      readonly tooLarge?: true;
+    }
+  | {
+      /** The call was refused and has changed nothing. */
+      readonly ok: false;
+      /** The `code` of the error with which the call rejects. */
+      readonly code: string;
+      /** What the service said; empty if it said nothing. */
+      readonly message: string;
+    };
+
+/** A call and its outcome as plain data. */
+export interface DescribedCall {
+  readonly kind: "command" | "query";
+  /** The name of the command or query. Empty for a service that takes bytes in a format of its own. */
+  readonly name: string;
+  /** The argument: null for none, `{ hex }` for bytes in a service's own format. */
+  readonly args: Json;
+  readonly outcome: ReceiptOutcome;
+}
+
+interface Reading extends Pick<DescribedCall, "name" | "args"> {
+  readonly isOfStore: boolean;
+  value(result: Uint8Array): Json;
+}
+
+/** Describes a call of a defined service, of the key-value store, or of any other service. No operation of the store is JSON. */
+export function describeCall(operation: Uint8Array, outcome: Outcome): DescribedCall {
+  const body = operation.subarray(1);
+  const reading = orElse(
+    () => ofService(body),
+    () => orElse(() => ofStore(body), () => ofBytes(body)),
+  );
+  const kind = operation[0] === OperationKind.Query ? "query" : "command";
+  return { kind, name: reading.name, args: reading.args, outcome: describeOutcome(outcome, reading) };
+}
+
+function ofService(body: Uint8Array): Reading {
+  const call = decodeJson(body);
+  if (!Array.isArray(call) || typeof call[0] !== "string" || call.length > 2)
+    throw new DecodeError("no call of a defined service");
+  return { name: call[0], args: call[1] ?? null, isOfStore: false, value: decodeJson };
+}
+
+function ofStore(body: Uint8Array): Reading {
+  const { name, args } = describeOperation(body);
+  // The round trip drops members that are undefined, as saving the receipt would.
+  const plain = (data: Json): Json => JSON.parse(JSON.stringify(data));
+  return { name, args: plain(args), isOfStore: true, value: (result) => plain(describeResult(body, result)) };
+}
+
+function ofBytes(body: Uint8Array): Reading {
+  return { name: "", args: asHex(body), isOfStore: false, value: asHex };
+}
+
+function describeOutcome(outcome: Outcome, { value, isOfStore }: Reading): ReceiptOutcome {
+  if (outcome.ok) {
+    const { result } = outcome;
+    return { ok: true, value: orElse(() => value(result), () => asHex(result)) };
+  }
+  if (outcome.code === OutcomeCode.ResultTooLarge) return { ok: true, value: null, tooLarge: true };
+  const message = outcome.text ?? "";
+  const refusal = isOfStore ? readRefusal(message) : null;
+  if (refusal !== null) return { ok: false, code: refusal.code, message: refusal.reason };
+  if (outcome.code === OutcomeCode.Malformed) return { ok: false, code: "UNKNOWN_OPERATION", message };
+  const code = outcome.code === OutcomeCode.InvalidArguments ? "BAD_ARGUMENT" : "SERVICE_FAILED";
+  return { ok: false, code, message };
+}
+
+function asHex(bytes: Uint8Array): Json {
+  return { hex: toHex(bytes) };
+}
+
+/** What `read` returns, or what `otherwise` returns if the bytes are not of that format. */
+function orElse<T>(read: () => T, otherwise: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof DecodeError) return otherwise();
+    throw error;
+  }
+}

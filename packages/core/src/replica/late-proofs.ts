@@ -1,0 +1,119 @@
+import type { Jobs } from "../effects/jobs.ts";
+import type { Port } from "../effects/port.ts";
+import { ShareCollection } from "../effects/share-collection.ts";
+import { BoundedMap } from "../kernel/bounded-map.ts";
+import type { FaultModel } from "../kernel/fault-model.ts";
+import type { Digest, ReplicaId } from "../kernel/ids.ts";
+import { present } from "../kernel/invariant.ts";
+import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import type { ExecutionClaim } from "../wire/claim.ts";
+import { rootFromPath } from "../wire/merkle.ts";
+import { ExecProof, ExecSig } from "../wire/messages.ts";
+import { requestLeaf } from "../wire/reply.ts";
+import type { Hash } from "../wire/value.ts";
+import type { Answered } from "./executor.ts";
+import type { KeptReply } from "./kept-replies.ts";
+
+/** Repeated requests for a receipt that one replica serves in a status period, and entries that it remembers for them. */
+export const LATE_PROOFS_MAX = 256;
+
+export interface LateProofsOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly hash: Hash;
+  /** Has these requests answered with the proof. */
+  readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
+}
+
+/** An entry whose proof this replica combines again. */
+interface Asked {
+  readonly claim: ExecutionClaim;
+  readonly shares: ShareCollection;
+  /** By client and timestamp. */
+  readonly waiting: Map<string, Answered>;
+  own: ExecSig | null;
+  proof: ExecProof | null;
+}
+
+/**
+ * Makes the proof of an entry again for a client that repeats its request for a receipt. Equal plain replies give that client no receipt,
+ * and the first proof may be forgotten, or forged by its collector. The client asks all replicas. Each one computes the root from the
+ * reply that it keeps, and sends its share to all, so the correct replica that was asked first gets enough shares.
+ */
+export class LateProofs {
+  readonly #options: LateProofsOptions;
+  readonly #asked = new BoundedMap<string, Asked>(LATE_PROOFS_MAX);
+  #budget = LATE_PROOFS_MAX;
+  #isUsed = false;
+
+  constructor(options: LateProofsOptions) {
+    this.#options = options;
+  }
+
+  /** Resets the budget at the start of a status period. */
+  renew(): void {
+    this.#budget = LATE_PROOFS_MAX;
+  }
+
+  ask(client: Digest, kept: KeptReply): void {
+    if (this.#budget === 0) return;
+
+    this.#budget -= 1;
+    const { timestamp } = kept;
+    const asked = this.#asked.get(nameOf(kept)) ?? this.#begin(client, kept);
+    const request = { client, timestamp, reply: null };
+    // A peer that is asked later than this replica has dropped the earlier share.
+    if (asked.own !== null) this.#options.port.broadcast(asked.own);
+    if (asked.proof === null) asked.waiting.set(`${client}${timestamp}`, request);
+    else this.#options.answer(asked.proof, [request]);
+  }
+
+  onExecSig(from: ReplicaId, message: ExecSig): void {
+    const asked = this.#isUsed ? this.#asked.get(nameOf(message)) : undefined;
+    if (asked?.shares.add(from, message.root, message.share) === true) this.#combine(asked);
+  }
+
+  #begin(client: Digest, kept: KeptReply): Asked {
+    const { self, hash, jobs, port } = this.#options;
+    const { seq, entry, timestamp, results, path } = kept;
+    const leaf = requestLeaf({ client, timestamp }, results, hash);
+    const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
+    const claim = { type: "execution", seq, entry, root } as const;
+    const asked: Asked = { claim, shares: new ShareCollection(), waiting: new Map(), own: null, proof: null };
+    this.#asked.set(nameOf(kept), asked);
+    this.#isUsed = true;
+    jobs.certify(claim, (result) => {
+      if (result.type !== "certified") return;
+      asked.own = new ExecSig({ seq, entry, root, share: result.share });
+      port.broadcast(asked.own);
+      this.onExecSig(self, asked.own);
+    });
+    return asked;
+  }
+
+  #combine(asked: Asked): void {
+    const { faults, jobs, port, answer } = this.#options;
+    const { claim, shares, waiting } = asked;
+    if (asked.proof !== null || shares.combining) return;
+    const supporting = shares.supporting(claim.root, faults.oneCorrect);
+    if (supporting.length < faults.oneCorrect) return;
+
+    shares.combining = true;
+    jobs.combine(claim, supporting, (result) => {
+      shares.combining = false;
+      if (result.type !== "combined") return;
+      shares.condemn(result.culprits);
+      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
+      if (result.aggregate === null) return this.#combine(asked);
+      asked.proof = new ExecProof({ ...claim, aggregate: result.aggregate });
+      answer(asked.proof, [...waiting.values()]);
+      waiting.clear();
+    });
+  }
+}
+
+function nameOf({ seq, entry }: { readonly seq: number; readonly entry: number }): string {
+  return `${seq} ${entry}`;
+}

@@ -1,0 +1,81 @@
+import type { ReceiptWish } from "@destiny/client/bundler";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import {
+  checkReceipt,
+  InvalidReceiptError,
+  type Receipt,
+  toReceipt,
+  type VerifiedReceipt,
+} from "@destiny/client/receipt";
+import type { VerifiedReply } from "@destiny/client/verified-reply";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import { DestinyError } from "./errors.ts";
+
+const NEEDS_PROOFS =
+  "this cluster answers without certificates, so it issues no receipts: create a cluster without --replies plain. Nothing was sent";
+const NEEDS_LEVEL = "receipts need a cluster of feature level 3, which version 0.3.0 creates";
+const TOO_LATE =
+  "withReceipt() came after the call was sent: call it before any await, as in await db.put(key, value).withReceipt()";
+
+/** The cluster that a call goes to. */
+export interface ReceiptIssuer {
+  /** The cluster's identity in hexadecimal. */
+  readonly id: string;
+  /** Whether its replies have certificates. */
+  readonly proves: boolean;
+}
+
+/** Whether a call is to have a receipt, and the reply from which the receipt is made. */
+export class ReceiptOrder implements ReceiptWish {
+  isWanted = false;
+  isSent = false;
+  refusal: Error | undefined = undefined;
+  /** The operation and its reply, once the call has its outcome. */
+  answered: { readonly operation: Uint8Array; readonly reply: VerifiedReply } | undefined = undefined;
+  /** Undefined if the transport makes no receipts. */
+  readonly #cluster: ReceiptIssuer | undefined;
+
+  constructor(cluster: ReceiptIssuer | undefined) {
+    this.#cluster = cluster;
+  }
+
+  /** The receipt of the call that settles with `answer`. */
+  async receipt(answer: Promise<unknown>): Promise<Receipt> {
+    if (this.isSent && !this.isWanted) throw await tooLate(answer);
+    this.isWanted = true;
+    if (this.#cluster?.proves === false) this.refusal = new DestinyError("NO_PROOF", NEEDS_PROOFS);
+    await answer.catch((error: unknown) => {
+      if (this.answered === undefined) throw error;
+    });
+    const { operation, reply } = this.answered ?? {};
+    const outcome = reply?.outcomes[0];
+    if (this.#cluster && operation && reply && outcome?.stamp) return toReceipt(this.#cluster.id, operation, reply);
+    if (outcome?.ok !== false)
+      throw new DestinyError("NO_RECEIPT", "this connection makes no receipts", { mayHaveExecuted: true });
+    const reason = outcome.code === OutcomeCode.Malformed ? NEEDS_LEVEL : outcome.text;
+    throw new DestinyError("NO_RECEIPT", `${reason}. The call has not executed`);
+  }
+}
+
+/** Waits for the end of the call, in order to say whether the call has executed. */
+async function tooLate(answer: Promise<unknown>): Promise<DestinyError> {
+  try {
+    await answer;
+    const message = `${TOO_LATE}. The call has executed, without a receipt`;
+    return new DestinyError("NO_RECEIPT", message, { mayHaveExecuted: true });
+  } catch (cause) {
+    const mayHaveExecuted = !(cause instanceof DestinyError) || cause.mayHaveExecuted;
+    const fate = mayHaveExecuted ? "may have executed" : "has changed nothing";
+    return new DestinyError("NO_RECEIPT", `${TOO_LATE}. The call has failed, and ${fate}`, { cause, mayHaveExecuted });
+  }
+}
+
+/** What a receipt proves. Rejects with a {@link DestinyError} that names what is wrong with the receipt. */
+export async function openReceipt(receipt: unknown, cluster: ClusterDescription): Promise<VerifiedReceipt> {
+  try {
+    return await checkReceipt(receipt, cluster);
+  } catch (error) {
+    if (!(error instanceof InvalidReceiptError)) throw error;
+    throw new DestinyError("BAD_RECEIPT", error.message, { cause: error });
+  }
+}
