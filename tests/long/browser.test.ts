@@ -56,32 +56,41 @@ async function inPage(site: string, gateways: readonly string[], program: string
 }
 
 const WRITE_READ_VERIFY = `
-  const { connect, verifyProof } = destiny;
+  const { connect, verifyProof, verifyReceipt } = destiny;
   const db = await connect("/client.json", { gateways });
   const existed = await db.put("greeting", "hello 🌍");
   const { value, proof } = await db.get("greeting").withProof();
   const other = await db.put("greeting", "something else").withProof();
+  const receipt = JSON.parse(JSON.stringify(await db.delete("greeting").withReceipt()));
   await db.close();
   const results = proof.reply.results.map((result) => result.replace(/.$/, (digit) => (digit === "0" ? "1" : "0")));
   return {
     existed,
     value,
     holds: await verifyProof(JSON.parse(JSON.stringify(proof)), "/client.json"),
+    receipt: await verifyReceipt(receipt, "/client.json").then(({ caller, name, args }) => [caller === db.id, name, args]),
+    otherReceipt: await verifyReceipt({ ...receipt, name: "get" }, "/client.json").catch(({ code }) => code),
     otherValue: await verifyProof({ ...proof, value: "hello" }, "/client.json"),
     otherResult: await verifyProof({ ...proof, encoding: "bytes", value: results[0].slice(4), reply: { ...proof.reply, results } }, "/client.json"),
     otherCertificate: await verifyProof({ ...proof, reply: { ...proof.reply, proof: other.proof.reply.proof } }, "/client.json"),
   };`;
 
-test.each(["list", "threshold", "multisig"] as const)(
-  "a page writes, reads, verifies a proof and notices forged ones (%s)",
-  async (replies) => {
-    const cluster = await TestCluster.start({ replicas: 3, origins: ["*"], schemes: { replies } });
+test.each([
+  ["dqpbft", "list", 4],
+  ["destiny", "threshold", 3],
+  ["destiny", "multisig", 3],
+] as const)(
+  "a page writes, reads, verifies a proof and a receipt, and notices forged ones (%s, %s)",
+  async (protocol, replies, replicas) => {
+    const cluster = await TestCluster.start({ protocol, replicas, origins: ["*"], schemes: { replies } });
     try {
       const [gateway = ""] = gatewaysOf(cluster);
       expect(await inPage(await openSite(cluster), [gateway], WRITE_READ_VERIFY)).toEqual({
         existed: false,
         value: "hello 🌍",
         holds: true,
+        receipt: [true, "delete", { key: "greeting" }],
+        otherReceipt: "BAD_RECEIPT",
         otherValue: false,
         otherResult: false,
         otherCertificate: false,

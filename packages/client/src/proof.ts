@@ -1,9 +1,3 @@
-import type { ClusterDescription } from "./cluster-description.ts";
-import { toHex } from "./hex.ts";
-import { replyFromJson, replyToJson } from "./reply-json.ts";
-import type { VerifiedReply } from "./verified-reply.ts";
-import { verifyEntry } from "./verify-entry.ts";
-import { verifyReply } from "./verify-reply.ts";
 import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { decodeJson, encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { decodeExisted, decodeValue } from "@destiny/core/service/key-value";
@@ -11,6 +5,12 @@ import { storeResultToJson } from "@destiny/core/service/key-value/describe";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
+import type { ClusterDescription } from "./cluster-description.ts";
+import { toHex } from "./hex.ts";
+import { replyFromJson, replyToJson } from "./reply-json.ts";
+import type { VerifiedReply } from "./verified-reply.ts";
+import { verifyEntry } from "./verify-entry.ts";
+import { verifyReply } from "./verify-reply.ts";
 
 /** How a result is encoded: four ways for the key-value store, `json` for a service of one's own. */
 export type Encoding = "existed" | "text" | "bytes" | "store" | "json";

@@ -46,7 +46,11 @@ export function describeCall(operation: Uint8Array, outcome: Outcome): Described
   const body = operation.subarray(1);
   const reading = orElse(
     () => ofService(body),
-    () => orElse(() => ofStore(body), () => ofBytes(body)),
+    () =>
+      orElse(
+        () => ofStore(body),
+        () => ofBytes(body),
+      ),
   );
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
   return { kind, name: reading.name, args: reading.args, outcome: describeOutcome(outcome, reading) };
@@ -73,7 +77,13 @@ function ofBytes(body: Uint8Array): Reading {
 function describeOutcome(outcome: Outcome, { value, isOfStore }: Reading): ReceiptOutcome {
   if (outcome.ok) {
     const { result } = outcome;
-    return { ok: true, value: orElse(() => value(result), () => asHex(result)) };
+    return {
+      ok: true,
+      value: orElse(
+        () => value(result),
+        () => asHex(result),
+      ),
+    };
   }
   if (outcome.code === OutcomeCode.ResultTooLarge) return { ok: true, value: null, tooLarge: true };
   const message = outcome.text ?? "";

@@ -88,7 +88,9 @@ function readReply(cluster: string, operation: Uint8Array, reply: VerifiedReply)
   if (outcome?.stamp === undefined || reply.outcomes.length !== 1)
     throw new InvalidReceiptError('the receipt\'s "reply" does not answer one call for a receipt');
   if (outcome.stamp.operation !== digestOf(operation))
-    throw new InvalidReceiptError('the receipt\'s "operation" is not the one that the replicas have certified');
+    throw new InvalidReceiptError(
+      'the receipt\'s "operation" is not the one that the replicas have certified',
+    );
   const { time } = outcome.stamp;
   return { cluster, caller: toHex(reply.client), ...describeCall(operation, outcome), time, seq: reply.seq };
 }
@@ -98,7 +100,9 @@ function compare(given: Record<string, unknown>, proven: Record<string, unknown>
   const unknown = Object.keys(given).find((field) => !Object.hasOwn(proven, field));
   if (unknown !== undefined) {
     const shown = unknown.slice(0, SHOWN_MAX).replaceAll(/[^\x20-\x7e]/g, "?");
-    throw new InvalidReceiptError(`the receipt has a field "${shown}", which the replicas have not certified`);
+    throw new InvalidReceiptError(
+      `the receipt has a field "${shown}", which the replicas have not certified`,
+    );
   }
   const changed = Object.keys(proven).find((field) => !isSame(given[field], proven[field]));
   if (changed !== undefined)

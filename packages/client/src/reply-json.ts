@@ -3,7 +3,13 @@ import { Shape } from "@destiny/core/kernel/json-shape";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { PATH_MAX } from "@destiny/core/wire/merkle";
 import { toDigest } from "@destiny/core/wire/reader";
-import { decodeOutcome, encodeOutcome, OUTCOME_BYTES_MAX, type Outcome, type ProvenReply } from "@destiny/core/wire/reply";
+import {
+  decodeOutcome,
+  encodeOutcome,
+  OUTCOME_BYTES_MAX,
+  type Outcome,
+  type ProvenReply,
+} from "@destiny/core/wire/reply";
 import { fromHex, toHex } from "./hex.ts";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 

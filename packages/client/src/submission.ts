@@ -69,7 +69,8 @@ export class Submission {
    */
   admitProof(from: ReplicaId): boolean {
     const count = this.#proofsFrom.get(from) ?? 0;
-    if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt))) return false;
+    if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt)))
+      return false;
     this.#proofsFrom.set(from, count + 1);
     return true;
   }

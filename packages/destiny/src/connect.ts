@@ -1,11 +1,11 @@
 import { fileURLToPath } from "node:url";
+import { type AnyProof, proofHolds } from "@destiny/client/proof";
+import type { VerifiedReceipt } from "@destiny/client/receipt";
 import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { toDestinyError } from "./errors.ts";
 import { openConnection } from "./open-connection.ts";
-import { type AnyProof, proofHolds } from "@destiny/client/proof";
-import type { VerifiedReceipt } from "@destiny/client/receipt";
 import { openReceipt } from "./receipt.ts";
 
 /** What `connect` may be told. All have defaults. */

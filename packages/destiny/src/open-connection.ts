@@ -45,7 +45,10 @@ export async function openConnection(
         cluster: surroundings.cluster.cluster,
         stream: (asked) => new EventStream(client.reader, asked),
       },
-      issuer: { id: toHex(surroundings.cluster.cluster), proves: surroundings.cluster.replyScheme.kind !== "plain" },
+      issuer: {
+        id: toHex(surroundings.cluster.cluster),
+        proves: surroundings.cluster.replyScheme.kind !== "plain",
+      },
       execute: ({ bytes, resultBytesMax }, call, receipt) =>
         bundler
           .execute(bytes, {

@@ -49,7 +49,8 @@ export class ReceiptOrder implements ReceiptWish {
     });
     const { operation, reply } = this.answered ?? {};
     const outcome = reply?.outcomes[0];
-    if (this.#cluster && operation && reply && outcome?.stamp) return toReceipt(this.#cluster.id, operation, reply);
+    if (this.#cluster && operation && reply && outcome?.stamp)
+      return toReceipt(this.#cluster.id, operation, reply);
     if (outcome?.ok !== false)
       throw new DestinyError("NO_RECEIPT", "this connection makes no receipts", { mayHaveExecuted: true });
     const reason = outcome.code === OutcomeCode.Malformed ? NEEDS_LEVEL : outcome.text;
@@ -66,7 +67,10 @@ async function tooLate(answer: Promise<unknown>): Promise<DestinyError> {
   } catch (cause) {
     const mayHaveExecuted = !(cause instanceof DestinyError) || cause.mayHaveExecuted;
     const fate = mayHaveExecuted ? "may have executed" : "has changed nothing";
-    return new DestinyError("NO_RECEIPT", `${TOO_LATE}. The call has failed, and ${fate}`, { cause, mayHaveExecuted });
+    return new DestinyError("NO_RECEIPT", `${TOO_LATE}. The call has failed, and ${fate}`, {
+      cause,
+      mayHaveExecuted,
+    });
   }
 }
 

@@ -57,7 +57,8 @@ export function execute<T>(
   options: CallOptions = {},
 ): Call<T> {
   const order = new ReceiptOrder(transport.issuer);
-  const attempt = (each: CallOptions): Promise<Answer<T>> => answer({ transport, order }, prepare, reading, each);
+  const attempt = (each: CallOptions): Promise<Answer<T>> =>
+    answer({ transport, order }, prepare, reading, each);
   return new Call(reading.around?.(attempt, options) ?? attempt(options), order);
 }
 

@@ -51,7 +51,8 @@ async function verify(file: string | undefined, options: VerifyOptions): Promise
 }
 
 async function read(file: string | undefined): Promise<unknown> {
-  if (file !== undefined && file !== "-") return parseJson(readText(file, "name the file of a receipt"), file);
+  if (file !== undefined && file !== "-")
+    return parseJson(readText(file, "name the file of a receipt"), file);
   if (file === undefined && process.stdin.isTTY)
     throw new UsageError("which receipt? Name its file, or send it to standard input");
   return parseJson(await readInput(process.stdin, "standard input"), "standard input");

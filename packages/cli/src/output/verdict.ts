@@ -18,7 +18,9 @@ export interface ProofFacts {
 /** A value as JSON in which every control character is escaped. */
 export function printable(value: unknown, indent = 0): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return JSON.stringify(value, undefined, indent).replaceAll(UNSAFE, (found) => found.split("").map(escaped).join(""));
+  return JSON.stringify(value, undefined, indent).replaceAll(UNSAFE, (found) =>
+    found.split("").map(escaped).join(""),
+  );
 }
 
 /** A valid receipt in words. */

@@ -1,9 +1,9 @@
 import type { BatchObserver, Orderer, OrderingProtocol } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Hash } from "../wire/value.ts";
+import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "./execution-proofs.ts";
 import type { ReplyStyle } from "./executor.ts";
 import { LateProofs } from "./late-proofs.ts";
-import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "./execution-proofs.ts";
 import type { RequestHandler } from "./request-handler.ts";
 
 /** The parts of a replica that its proofs of execution need. */

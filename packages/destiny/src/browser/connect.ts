@@ -1,10 +1,10 @@
+import { type AnyProof, proofHolds } from "@destiny/client/proof";
+import type { VerifiedReceipt } from "@destiny/client/receipt";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
 import { openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
-import { type AnyProof, proofHolds } from "@destiny/client/proof";
-import type { VerifiedReceipt } from "@destiny/client/receipt";
 import { openReceipt } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 

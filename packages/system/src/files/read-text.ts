@@ -29,7 +29,9 @@ export async function readInput(input: AsyncIterable<Uint8Array>, name: string):
   for await (const part of input) {
     total += part.length;
     if (total > MEBIBYTES_MAX * MEBIBYTE)
-      throw new ConfigurationError(`${name} has more than ${MEBIBYTES_MAX} MiB: check that it is the right input`);
+      throw new ConfigurationError(
+        `${name} has more than ${MEBIBYTES_MAX} MiB: check that it is the right input`,
+      );
     parts.push(part);
   }
   return decodeText(Buffer.concat(parts), name);

@@ -1,0 +1,48 @@
+import { LATE_PROOFS_MAX } from "@destiny/core/replica/late-proofs";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { MessageKind } from "@destiny/core/wire/messages";
+import type { Reply } from "@destiny/core/wire/reply";
+import { expect, test } from "vitest";
+import { Cluster, commandOf } from "./cluster.ts";
+
+const N = 4;
+
+/** A cluster that has executed a call for a receipt whose reply was lost. From now on its client gets proven replies only. */
+function afterLostReply(name: string) {
+  const cluster = Cluster.of(name, { n: N, seed: 1, parameters: { replies: "proven", checkpointPeriod: 4 } });
+  const { network } = cluster.simulation.world;
+  const client = cluster.simulation.addClient(1);
+  const lost = network.drop(({ to }) => to >= N);
+  const submission = client.submit([encodeOperation(OperationKind.Receipt, commandOf("alpha"))]);
+  cluster.settle();
+  expect(cluster.executed(0)).toEqual(["alpha"]);
+  lost.lift();
+  network.drop(({ to, content }) => to >= N && (content as Reply).type === "plain");
+  return { cluster, client, submission };
+}
+
+test.each(["dqpbft", "destiny"])(
+  "%s: a receipt is proven again after its first proof is forgotten",
+  (name) => {
+    const { cluster, client, submission } = afterLostReply(name);
+    for (let i = 0; i < 16; i += 1) cluster.submit(2, `command ${i}`);
+    cluster.settle();
+    cluster.crash(1);
+    for (const replica of [0, 2, 3]) client.ask(replica);
+    cluster.settle();
+    expect(submission.proven).toBe(true);
+    expect(cluster.reports).toEqual([]);
+  },
+);
+
+test("repeated requests for a receipt make a replica send only so many shares in a status period", () => {
+  const { cluster, client } = afterLostReply("dqpbft");
+  for (let i = 0; i < 16; i += 1) cluster.submit(2, `command ${i}`);
+  cluster.settle();
+  const before = cluster.count(MessageKind.ExecSig);
+  for (let i = 0; i < LATE_PROOFS_MAX + 10; i += 1) {
+    client.ask(0);
+    cluster.settle();
+  }
+  expect(cluster.count(MessageKind.ExecSig) - before).toBe(LATE_PROOFS_MAX * (N - 1));
+});
