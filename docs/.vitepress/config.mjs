@@ -17,6 +17,7 @@ const MANUAL = [
     "Caller, time and schemas": "/context",
     "Testing a service": "/testing",
     Clients: "/clients",
+    Receipts: "/receipts",
     Events: "/events",
     "The key-value store": "/key-value",
     Examples: "/repository/examples/",
