@@ -2,6 +2,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
 import { Command } from "../support/command.ts";
+import { NOTES_FILE } from "../support/notes-service.ts";
 import { pause, until } from "../support/until.ts";
 
 interface Up {
@@ -16,14 +17,18 @@ let browser: Browser;
 let command: Command;
 let cluster: Up;
 
-beforeAll(async () => {
-  browser = await openBrowser();
-  command = new Command(["up", "--json", "--replicas", "3"]);
+async function up(...more: readonly string[]): Promise<void> {
+  command = new Command(["up", "--json", "--replicas", "3", ...more]);
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);
     return command.stdout.endsWith("}\n");
   });
   cluster = JSON.parse(command.stdout) as Up;
+}
+
+beforeAll(async () => {
+  browser = await openBrowser();
+  await up();
 });
 afterAll(async () => {
   await browser?.close();
@@ -133,4 +138,36 @@ test("a gateway serves the page to browsers, and its help to programs as ever", 
   await page.getByText("Proven").waitFor(PATIENCE);
   expect(await page.getByRole("button", { name: /^Kill/ }).count()).toBe(0);
   expect(complaints).toEqual([]);
+});
+
+test("the pages of a service name it, call it by a form, and show its events, with users' text as text", async () => {
+  await command.interrupt();
+  await up("--program", NOTES_FILE);
+  const { page } = await open(cluster.page);
+  const gateway = await open(`${cluster.replicas[1]?.http}`);
+  const text = "<img src=x>";
+  for (const each of [page, gateway.page]) {
+    await each.getByRole("heading", { name: "Call notes version 3" }).waitFor(PATIENCE);
+    await each.getByText("Events appear here").waitFor(PATIENCE);
+    await each.getByLabel("text").fill(text);
+    await each.getByLabel("stars").fill("2");
+  }
+  await page.getByRole("button", { name: "Call" }).click();
+  expect(await page.getByLabel("Result").textContent(PATIENCE)).toContain('"count": 1');
+  await gateway.page.getByRole("button", { name: "Call" }).click();
+  expect(await gateway.page.getByRole("alert").textContent(PATIENCE)).toBe(`${text} is there already`);
+  for (const each of [page, gateway.page]) {
+    const events = each.getByRole("list", { name: "Events" }).getByRole("listitem");
+    expect(await events.textContent(PATIENCE)).toBe(`added {"stars":2,"text":"${text}"}`);
+    expect(await each.locator("main img").count()).toBe(0);
+  }
+
+  await page.getByRole("button", { name: "Kill replica 0" }).click();
+  await says(page, "Replica 0 was killed");
+  await page.getByRole("button", { name: "Write JSON" }).click();
+  await page.getByLabel("Argument").fill('{"text":"after the kill","stars":1}');
+  await page.getByRole("button", { name: "Call" }).click();
+  await page.getByRole("list", { name: "Events" }).getByText("after the kill").waitFor(PATIENCE);
+  const refused = await fetch(`${new URL(cluster.page).origin}/call/all`, { method: "POST" });
+  expect(refused.status, "a call needs the page's key").toBe(403);
 });

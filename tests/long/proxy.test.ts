@@ -76,10 +76,24 @@ test("keys pass the manual's nginx unchanged, under its prefix", async () => {
 test("conditions, foreign pages and rebound names are refused behind nginx", async () => {
   const put = async (headers: Record<string, string>): Promise<number | undefined> =>
     (await ask("/destiny/kv/refused", { method: "PUT", headers }, "1")).status;
-  expect(await put({ "If-None-Match": "*" })).toBe(400);
+  expect(await put({ "If-Match": "*" })).toBe(412);
   expect(await put({ origin: "https://other.example" })).toBe(403);
   expect(await put({ host: "other.example", origin: "https://other.example" })).toBe(421);
   expect((await ask("/destiny/kv/refused")).status).toBe(404);
+});
+
+test("server-sent events pass nginx as they come", async () => {
+  const { port, certificate } = nginx;
+  const tls = { ca: readFileSync(certificate), servername: NAME };
+  const sent = request({ host: "127.0.0.1", port, path: "/destiny/watch?key=watched", agent: false, ...tls });
+  const [response] = (await once(sent.end(), "response")) as [IncomingMessage];
+  await ask("/destiny/kv/watched", { method: "PUT" }, "the change");
+  let text = "";
+  for await (const chunk of response) {
+    text += String(chunk);
+    if (text.includes("the change")) break;
+  }
+  expect(text).toMatch(/\nid: \d+\ndata: \{"type":"put","key":"watched"/);
 });
 
 test("outside the trusted network, nginx asks for a password", async () => {
