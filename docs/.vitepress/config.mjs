@@ -20,6 +20,7 @@ const MANUAL = [
     Receipts: "/receipts",
     Events: "/events",
     "The key-value store": "/key-value",
+    "HTTP and the command line": "/http",
     Examples: "/repository/examples/",
   }),
   group("Operate", {

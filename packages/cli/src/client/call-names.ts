@@ -14,7 +14,7 @@ export async function explainUnknownCall(name: string, options: ClientOptions): 
   const unknown = `has no command or query ${JSON.stringify(name)}`;
   if (service === null) return `the service ${unknown}, or does not take this argument`;
   if (service.kind === "store")
-    return "the cluster runs the key-value store: use destiny put, destiny get and destiny txn";
+    return "the cluster runs the key-value store: use the commands put, get and txn";
   if (service.kind === "bytes") return "only a service that defineService made can be called by name";
   const names = service.functions.map((each) => each.name);
   if (names.includes(name)) return `${name} does not take this argument`;

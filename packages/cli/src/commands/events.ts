@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
-import { useConnection } from "../cluster/use-connection.ts";
+import { hasCode, useConnection } from "../cluster/use-connection.ts";
+import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { writeJson } from "../output/user-text.ts";
 import { countOption } from "./options.ts";
@@ -39,5 +40,8 @@ function events(options: EventsOptions): Promise<void> {
       left -= 1;
       if (left === 0) break;
     }
+  }).catch((error: unknown) => {
+    if (!hasCode(error, "UNKNOWN_OPERATION")) throw error;
+    throw new UsageError("this cluster's events are not JSON. For the key-value store, use destiny watch");
   });
 }
