@@ -27,6 +27,7 @@ function status(executed: number): NodeStatus & { ready: boolean } {
       checkpoint: { seq: 64, root: "\u00ff".repeat(32) },
       clients: 3,
       queuedBytes: 0,
+      time: { agreed: 0, deferred: 2, scheduled: 0, clocksDisagree: true },
       lag: 2,
       peers: [{ peer: 2, executed: 69, stable: 64 }],
       transfer: { seq: 128, pagesDone: 3, pages: 10 },

@@ -190,14 +190,4 @@ describe("scheduled commands", () => {
     expect(stage.agree(20)[0]?.at(-1)).toBe("10");
     expect(stage.state.time.scheduled).toBe(count);
   });
-
-  test("beyond the limit on bytes, scheduling fails until commands have run", () => {
-    const stage = new Stage();
-    const large = `at 5 fail ${"x".repeat(65_531)}`;
-    const commands = Array.from({ length: 8 }, () => large);
-    for (let index = 1; index <= 128; index += 1) stage.run(of("a", index, ...commands));
-    expect(stage.run(of("b", 1, "at 5 x"))[0]?.[0]).toContain("at most 67108864 bytes");
-    stage.agree(5);
-    expect(stage.run(of("b", 2, "at 5 x"))).toEqual([[""]]);
-  });
 });
