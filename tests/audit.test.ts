@@ -6,7 +6,7 @@ import { EditableService } from "./support/editable-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
-const STAMP = "return (state.value = Math.random());";
+const STAMP = "return (state.value = Date.now() + Math.random());";
 
 test("a follower keeps the history across a killed replica and its own kill, and the audit tells right from wrong", async () => {
   using service = new EditableService(STAMP);

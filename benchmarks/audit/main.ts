@@ -1,5 +1,6 @@
 // Measures how fast an audit executes what a cluster has executed. Usage: npm run bench:audit -- --help
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { type ThrowawayScene, withThrowawayCluster } from "@destiny/cli/cluster/throwaway-cluster";
@@ -64,6 +65,8 @@ async function loadAndFollow(
   const shape = { clients, generators, bundle, payloadBytes: payload, keys };
   const load = await LoadRun.open({ cluster: cluster.description, name: "bench", ...shape }, signal);
   const follower = run(process.execPath, args, { signal });
+  // The follower's first line says that it has started.
+  await Promise.race([once(follower.child.stderr ?? follower.child, "data"), follower]);
   progress.stage(`measuring for ${duration} s after ${warmup} s of warm-up`);
   const window = { warmupSeconds: warmup, durationSeconds: duration, intervalSeconds: 1 };
   const plan = { ...window, onAbort: "abandon", use: ClusterUse.of(cluster) } as const;

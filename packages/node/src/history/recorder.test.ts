@@ -111,3 +111,23 @@ test("a slot waits for its end and for the root of an earlier checkpoint, and a 
   recorder.onFinished(10);
   expect([[...log.slots.keys()], log.skipped]).toEqual([[1, 2, 10], [9]]);
 });
+
+test("a replica that has fetched the state records a hole, and then the same slots as the others", () => {
+  const logs = Array.from({ length: 4 }, () => new Log());
+  const cluster = Cluster.of("prime", {
+    ...{ n: 4, seed: 1, retryMicros: SECOND },
+    parameters: { checkpointPeriod: 4, orderWindow: 16, statusPeriod: SECOND },
+    history: (self) => new Recorder(present(logs[self], "a log")),
+  });
+  cluster.crash(2);
+  for (let i = 0; i < 50; i += 1) {
+    if (i === 40) cluster.restart(2);
+    cluster.submit(0, `${i}`);
+    cluster.run(i < 40 ? SECOND / 10 : SECOND);
+  }
+  const [whole, late] = [present(logs[0], "a log"), present(logs[2], "a log")];
+  expect(late.skipped).toHaveLength(1);
+  const after = [...whole.slots].filter(([slot]) => slot > (late.skipped[0] ?? 0));
+  expect(after.length).toBeGreaterThan(0);
+  expect([...late.slots]).toEqual(after);
+});
