@@ -103,4 +103,5 @@ test("only the owner spends, only whole positive amounts, and only listed client
   expect((await destiny("up", ...cluster("--with", at("other.json")))).stderr).toContain(
     "was made with other founding data",
   );
+  expect((await started.interrupt()).stderr).not.toContain("no checkpoint covers");
 });

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { connect } from "@destiny/client/client";
-import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { findProtocol } from "@destiny/core/catalogue";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
@@ -26,6 +25,7 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
+import { admittedKey } from "../up/admitted-key.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
@@ -203,7 +203,7 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
   try {
     await startAll(cluster, progress);
     progress.stage("waiting for a first command");
-    await firstCommand(cluster.description).catch((error: unknown) => explainSilence(cluster, error));
+    await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
     progress.clear();
     page = await PageServer.open(cluster, switches);
     if (options.json) printJson({ ...describe(cluster), page: page.url });
@@ -284,8 +284,8 @@ function tableOf({ directory, genesis, processes, description }: LocalCluster, p
 const QUESTION = encodeOperation(OperationKind.Query, new Uint8Array(0));
 
 /** Has a first command executed, one that changes nothing. Rejects with an error of the client library. */
-async function firstCommand(cluster: ClusterDescription): Promise<void> {
-  const client = await connect({ cluster, log: note });
+async function firstCommand(cluster: LocalCluster): Promise<void> {
+  const client = await connect({ cluster: cluster.description, ...admittedKey(cluster), log: note });
   try {
     await client.submit(QUESTION);
   } finally {

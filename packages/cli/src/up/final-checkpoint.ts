@@ -5,6 +5,7 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { admittedKey } from "./admitted-key.ts";
 
 /** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */
 const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
@@ -39,7 +40,7 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   let client: Client | undefined;
   try {
     const target = Math.max(...(await statusesOf(cluster)).map(({ executed }) => executed));
-    client = await connect({ cluster: cluster.description, awaitReplicas: false });
+    client = await connect({ cluster: cluster.description, ...admittedKey(cluster), awaitReplicas: false });
     for (;;) {
       const statuses = await statusesOf(cluster);
       if (statuses.every(({ stable }) => stable >= target)) return true;

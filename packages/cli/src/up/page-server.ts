@@ -180,6 +180,13 @@ export class PageServer {
 
   /** Opens the clients when somebody first needs them. */
   async #connect(): Promise<PageClients> {
+    if (this.#cluster.genesis.admission.type === "list") {
+      throw new HttpError(
+        403,
+        "not-admitted",
+        "This cluster lists its clients, and the page's own clients are not among them.",
+      );
+    }
     this.#clients ??= PageClients.open(this.#cluster.description);
     try {
       return await this.#clients;

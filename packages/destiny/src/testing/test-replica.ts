@@ -3,10 +3,12 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
 import type { ScheduledCommand } from "@destiny/core/replica/operations/running-invocation";
+import { Schedule } from "@destiny/core/replica/time/schedule";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
+import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -27,11 +29,11 @@ export interface Ran {
 export class TestReplica {
   readonly events: ServiceEvent[] = [];
   readonly #runner: OperationRunner;
-  /** In the order in which they will run. */
-  readonly #waiting: ScheduledCommand[] = [];
+  readonly #schedule = new Schedule(entriesInMemory());
   readonly #names = new Map<Digest, string>();
   #now: number;
   #operations = 0;
+  #scheduled = 0;
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(service: Service, founding: Json | undefined, now: number) {
@@ -47,7 +49,10 @@ export class TestReplica {
       explainsFailures: true,
       hash: digestOf,
       events: { append: (event) => this.events.push(event) },
-      schedule: { refusal: () => null, add: (scheduled) => this.#add(scheduled) },
+      schedule: {
+        refusal: (count, bytes) => this.#schedule.refusal(count, bytes),
+        add: (scheduled) => this.#add(scheduled),
+      },
     });
   }
 
@@ -66,13 +71,13 @@ export class TestReplica {
   advanceTo(end: number): Ran[] {
     const ran: Ran[] = [];
     withDeterminismGuard(() => {
-      for (let next = this.#waiting[0]; next !== undefined && next.at <= end; next = this.#waiting[0]) {
+      while (this.#schedule.due <= end) {
         if (ran.length === RUNS_MAX) {
           throw new Error(
             `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay?`,
           );
         }
-        this.#waiting.shift();
+        const next = this.#schedule.take();
         this.#now = Math.max(this.#now, next.at);
         const operation = encodeOperation(OperationKind.Command, next.command);
         ran.push({ scheduled: next, outcome: this.#run(operation, next.caller, true) });
@@ -91,7 +96,21 @@ export class TestReplica {
   }
 
   #add(scheduled: ScheduledCommand): void {
-    const place = this.#waiting.findLastIndex(({ at }) => at <= scheduled.at) + 1;
-    this.#waiting.splice(place, 0, scheduled);
+    this.#scheduled += 1;
+    this.#schedule.add(scheduled, this.#scheduled);
   }
+}
+
+function entriesInMemory(): Entries {
+  const entries = new Map<string, { key: Uint8Array; value: Uint8Array }>();
+  return {
+    get: (key) => entries.get(key.join())?.value,
+    put(key, value) {
+      const existed = entries.has(key.join());
+      entries.set(key.join(), { key: key.slice(), value: value.slice() });
+      return existed;
+    },
+    delete: (key) => entries.delete(key.join()),
+    entries: () => entries.values(),
+  };
 }

@@ -1,0 +1,10 @@
+import { join } from "node:path";
+import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+
+/** The key with which `destiny up` submits its own commands: `client.key` if the genesis lists the clients, and otherwise none, for a new one. */
+export function admittedKey({ genesis, directory }: LocalCluster): { readonly seed?: Uint8Array } {
+  if (genesis.admission.type === "anyone") return {};
+  return { seed: readClientKey(join(directory, CLUSTER_FILES.clientKey)) };
+}
