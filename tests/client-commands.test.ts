@@ -1,6 +1,7 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
+import { verifyReceipt } from "destiny";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Command, destiny, type Ran } from "./support/command.ts";
 import notes, { NOTES_FILE } from "./support/notes-service.ts";
@@ -25,11 +26,16 @@ describe("a service of one's own", () => {
     const file = join(cluster.local.directory, "note.json");
     writeFileSync(file, '\ufeff{"text":"a\\u001b[2J","stars":1}\r\n', "utf16le");
     expect(JSON.parse((await run("call", "add", `@${file}`)).stdout)).toMatchObject({ count: 1 });
-    expect(JSON.parse((await run("call", "all", "--json")).stdout)).toEqual({ result: ["a\u001b[2J"] });
+    const receipt = join(cluster.local.directory, "receipt.json");
+    const proven = () => verifyReceipt(JSON.parse(readFileSync(receipt, "utf8")), cluster.local.directory);
+    const all = await run("call", "all", "--json", "--receipt", receipt);
+    expect(JSON.parse(all.stdout)).toEqual({ result: ["a\u001b[2J"] });
+    expect(await proven()).toMatchObject({ name: "all", outcome: { ok: true } });
 
-    const refused = await run("call", "add", `@${file}`, "--json");
+    const refused = await run("call", "add", `@${file}`, "--json", "--receipt", receipt);
     expect(refused).toMatchObject({ code: 1, stderr: "destiny: a\\u001b[2J is there already\n" });
     expect(JSON.parse(refused.stdout).error.code).toBe("SERVICE_FAILED");
+    expect(await proven()).toMatchObject({ name: "add", outcome: { ok: false } });
     expect(await run("call", "add", '{"text":"b"}')).toMatchObject({ code: 2, stderr: naming("stars") });
     expect(await run("call", "ad")).toMatchObject({ code: 2, stderr: naming("There are: add, all") });
   });

@@ -4,6 +4,7 @@ import { Command } from "commander";
 import { type Call, type Connection, DestinyError } from "destiny";
 import { explainUnknownCall } from "../client/call-names.ts";
 import { jsonOf } from "../client/json-input.ts";
+import { ReceiptFile } from "../client/receipt-file.ts";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { hasCode, useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
@@ -15,11 +16,13 @@ Examples:
   destiny call transfer '{"to":"bob","amount":5}' --dir cluster --key alice.key
   destiny call balance '"bob"' --dir cluster
   destiny call import @accounts.json --dir cluster
+  destiny call close '{"lot":7}' --receipt receipt.json --dir cluster
 
 The result is printed as JSON. The service sees the client's key as the caller. Exit status 1 if the service throws an error, and 2 if
 the name is unknown or the argument does not fit its schema. --json prints {"result":...} or {"error":{"code":...,"message":...}}.`;
 
 interface CallOptions extends ClientOptions {
+  readonly receipt?: string;
   readonly json?: true;
 }
 
@@ -29,6 +32,7 @@ export function callCommand(): Command {
     .description("call a command or query of the cluster's own service")
     .argument("<name>", "the command or query")
     .argument("[json]", "its argument: JSON, @FILE for a file's JSON, or - for that of standard input")
+    .option("--receipt <file>", "write a receipt to this file, also if the service refuses the call")
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);
   return withClientOptions(command).action(call);
@@ -36,10 +40,11 @@ export function callCommand(): Command {
 
 async function call(name: string, json: string | undefined, options: CallOptions): Promise<void> {
   const words = json === undefined ? [name] : [name, await jsonOf(json)];
+  const file = options.receipt === undefined ? null : new ReceiptFile(options.receipt);
   const send = (db: Connection, kind: OperationKind): Promise<Json> => {
     const prepare = () => ({ bytes: encodeOperation(kind, encodeJson(words)) });
     const sent: Call<Json> = db.execute(prepare, { encoding: "json", decode: decodeJson });
-    return sent;
+    return file === null ? sent : file.keep(sent);
   };
   try {
     // Only the service knows which names are queries. A command that the service does not know changes nothing.

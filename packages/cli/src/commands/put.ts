@@ -2,7 +2,6 @@ import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import { Command, Option } from "commander";
 import type { Conditions } from "destiny";
-import { readInput } from "../client/json-input.ts";
 import { type ClientOptions, useStore, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
@@ -46,7 +45,7 @@ export function putCommand(): Command {
 }
 
 async function put(key: string, value: string, options: PutOptions): Promise<void> {
-  const bytes = value === "-" ? await readInput(VALUE_BYTES_MAX) : textOf(value);
+  const bytes = value === "-" ? await readInput() : textOf(value);
   if (conditionsOf(options) !== null || options.lease !== undefined) return putIf(key, bytes, options);
   const { value: replaced, reply } = await useStore(options, (store) => store.put(key, bytes));
   if (options.json) printJson({ key, replaced, seq: reply.seq });
@@ -75,6 +74,18 @@ async function putIf(key: string, value: string | Uint8Array, options: PutOption
   else if (succeeded) printLine(replaced ? "replaced" : "created");
   else note("destiny: the condition does not hold, and nothing has changed");
   if (!succeeded) process.exitCode = 1;
+}
+
+/** Stops reading where no value is as long. */
+async function readInput(): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of process.stdin) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > VALUE_BYTES_MAX) break;
+  }
+  return Uint8Array.from(Buffer.concat(chunks));
 }
 
 /** The runtime gives this letter for bytes that are not UTF-8: they would be lost. */

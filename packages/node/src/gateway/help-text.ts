@@ -5,8 +5,7 @@ const KEYS = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 26
   DELETE /kv/KEY    removes it                                             204, or 404 if there was none
   GET    /proof/KEY the value after the last checkpoint, proven            200, or 503 if there is none yet
 `;
-const STATUS = `  GET    /openapi.json  these routes as OpenAPI 3.1
-  GET    /status    how this replica is, as JSON
+const STATUS = `  GET    /status    how this replica is, as JSON
   GET    /metrics   for Prometheus
   GET    /livez     whether the process runs                               200
   GET    /readyz    whether the replica can serve                          200, or 503 with the reasons
@@ -24,7 +23,7 @@ const MORE_OF_STORE = `  GET    /kv/KEY?revisions                   the value wi
 /kv/KEY gives an ETag, and obeys If-Match and If-None-Match: 412 if the condition fails.
 
 `;
-const ERRORS = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":"...","message":"..."}}.
+const ERRORS = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":...,"message":...}}.
 504 with the code "unknown-outcome" means that the command may have executed: look before you repeat it.
 `;
 
@@ -32,6 +31,7 @@ const ERRORS = `Answers carry Destiny-Seq, the command's place in the common ord
 export function helpText(service: ServiceFacts): string {
   const what = service.kind === "store" ? "a replicated key-value store" : nameOf(service);
   return `Destiny: ${what}. This is one replica's gateway; all replicas give the same answers.
+GET /openapi.json describes the routes for data as OpenAPI 3.1.
 
 ${service.kind === "store" ? storeRoutes(service) : serviceRoutes(service)}
 The gateway verifies every answer, but you trust this one replica to pass it on. Use the client library to verify
