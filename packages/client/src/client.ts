@@ -3,6 +3,7 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { CertifiedReader } from "./certified-reader.ts";
@@ -15,7 +16,7 @@ import {
   type SubmitOptions,
   withDefaults,
 } from "./connect-options.ts";
-import { ConnectError } from "./errors.ts";
+import { ConnectError, describeRefusal, UnlistedError } from "./errors.ts";
 import { type Link, LinkPool } from "./link-pool.ts";
 import { drawNearest, findNearer, seedFor } from "./nearest.ts";
 import { openProofVerifier, type ProofVerifier } from "./proof-verifier.ts";
@@ -128,7 +129,7 @@ export class Client {
   #timer: NodeJS.Timeout | undefined;
   #seeking: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
-  #onReached: (() => void) | undefined;
+  #onReached: ((error?: Error) => void) | undefined;
   #closing: Promise<void> | undefined;
   readonly #closed = new AbortController();
 
@@ -219,9 +220,10 @@ export class Client {
     return new Promise((resolve, reject) => {
       const { connectMillis } = this.#parts.options;
       const late = new Countdown(connectMillis, () => reject(new ConnectError(this.#unreachable())));
-      this.#onReached = () => {
+      this.#onReached = (error) => {
         late.stop();
-        resolve();
+        if (error === undefined) resolve();
+        else reject(error);
       };
     });
   }
@@ -287,6 +289,7 @@ export class Client {
       down: (replica, reason) => {
         this.#troubles.set(replica, reason.message);
         this.#session.linkDown(replica, now());
+        this.#checkListed();
       },
       message: (replica, reply) => this.#session.receive(replica, reply, now()),
     };
@@ -299,6 +302,13 @@ export class Client {
     let up = 0;
     for (const link of this.#links.values()) if (link.up) up += 1;
     if (up >= needed) this.#onReached?.();
+  }
+
+  /** Rejects {@link Client.reached} when a correct replica must be among those that refuse the key. A relay passes on only the text. */
+  #checkListed(): void {
+    const unlisted = describeRefusal(RefusalCode.NotAdmitted);
+    const refusals = [...this.#troubles.values()].filter((reason) => reason === unlisted);
+    if (refusals.length >= this.#parts.cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
   }
 
   #unreachable(): string {

@@ -51,6 +51,13 @@ export class ConnectError extends Error {
   override readonly name = "ConnectError";
 }
 
+/** f + 1 replicas have refused the connection, because the genesis does not list the client's key. */
+export class UnlistedError extends ConnectError {
+  constructor() {
+    super(describeRefusal(RefusalCode.NotAdmitted));
+  }
+}
+
 /** A replica gave no proof of an entry, or one that does not hold. */
 export class UnprovenError extends Error {
   override readonly name = "UnprovenError";

@@ -9,6 +9,7 @@ import {
   ReadRefusedError,
   RefusedError,
   SupersededError,
+  UnlistedError,
 } from "@destiny/client/errors";
 import { OperationFailedError } from "@destiny/client/service-client";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -118,6 +119,7 @@ function describe(error: unknown): Described | undefined {
       : ["TIMEOUT", ". It was not sent: try again"];
   }
   if (error instanceof RefusedError) return describeRefused(error);
+  if (error instanceof UnlistedError) return describeRefused({ code: RefusalCode.NotAdmitted });
   if (error instanceof ReadRefusedError) return [READ_CODES.get(error.code) ?? "REFUSED", ""];
   if (error instanceof OperationFailedError) return describeFailed(error);
   return OTHERS.find(([type]) => error instanceof type)?.[1];
@@ -131,7 +133,7 @@ function describeFailed({ code }: OperationFailedError): Described {
 }
 
 /** `Malformed`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */
-function describeRefused({ code }: RefusedError): Described {
+function describeRefused({ code }: Pick<RefusedError, "code">): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
   if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];
   return [
