@@ -15,6 +15,9 @@ const VARIABLES = {
   DESTINY_DEBUG: "If it is set, a command that fails also prints the error's stack.",
   DESTINY_DIR:
     "The cluster's folder: the default of `--dir` for commands that use a running cluster, and for `connect()` without `DESTINY_CONNECT`.",
+  DESTINY_LOCK_KEY: "Set by `destiny lock` for its command: the key that holds the lock.",
+  DESTINY_LOCK_TOKEN:
+    "Set by `destiny lock` for its command: the fencing token, which is higher for each later holder.",
   DESTINY_PORT_RANGE:
     "The range in which free ports are chosen for a cluster on one machine, such as `20000-20099`.",
 };
