@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { withThrowawayCluster } from "@destiny/cli/cluster/throwaway-cluster";
 import { whole } from "@destiny/cli/commands/options";
-import { printLine } from "@destiny/cli/output/print";
+import { note, printLine } from "@destiny/cli/output/print";
 import { Progress } from "@destiny/cli/output/progress";
 import { Command } from "commander";
 import { type Connection, connect } from "destiny";
@@ -89,7 +89,10 @@ async function main(options: Options): Promise<void> {
     const count = Math.min(options.connections, subscribers);
     const all: Connection[] = [];
     try {
-      while (all.length <= count) all.push(await connect(cluster.directory));
+      note(`opening ${count} connections`);
+      while (all.length <= count)
+        all.push(await connect(cluster.directory, { coordinator: all.length % replicas }));
+      note(`publishing for ${options.warmup + options.duration} s`);
       const [publisher, ...readers] = all as [Connection, ...Connection[]];
       const delays = new Delays(options);
       const streams = Array.from({ length: subscribers }, (_, at) =>

@@ -27,8 +27,14 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
 
 const EVENT_OPTIONS: Record<keyof EventOptions, true> = { after: true, signal: true };
 
+interface Decoded {
+  readonly cursor: string;
+  /** Makes the data for one stream, whose consumer may change it. */
+  readonly copy: () => Json;
+}
+
 /** Streams share the events of a page, so each event is decoded once. */
-const decoded = new WeakMap<NumberedEvent, { readonly data: Json; readonly cursor: string }>();
+const decoded = new WeakMap<NumberedEvent, Decoded>();
 
 /** The events of the service with this name, or with null of whichever service runs. Throws a {@link DestinyError} for invalid arguments. */
 export function serviceEvents(
@@ -39,8 +45,8 @@ export function serviceEvents(
   const { after, signal } = checkArguments(service, options);
   const log = logOf(transport);
   const present = (event: NumberedEvent): EmittedEvent => {
-    const { data, cursor } = decoded.get(event) ?? decode(event, log);
-    return { type: event.type, data: copyOf(data), cursor };
+    const { copy, cursor } = decoded.get(event) ?? decode(event, log);
+    return { type: event.type, data: copy(), cursor };
   };
   try {
     const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
@@ -94,25 +100,28 @@ function checkArguments(service: unknown, options: EventOptions): EventOptions {
   return options;
 }
 
-function decode(event: NumberedEvent, log: EventAccess): { readonly data: Json; readonly cursor: string } {
-  const read = unlessMalformed(() => ({ data: decodeJson(event.data), cursor: cursorOf(log, event.number) }));
-  if (read === null)
-    throw new DestinyError(
-      "UNKNOWN_OPERATION",
-      `the data of an event of the type ${JSON.stringify(event.type)} is not JSON`,
-    );
+function decode(event: NumberedEvent, log: EventAccess): Decoded {
+  const copy = unlessMalformed(() => copierOf(decodeJson(event.data)));
+  if (copy === null) {
+    const type = JSON.stringify(event.type);
+    throw new DestinyError("UNKNOWN_OPERATION", `the data of an event of the type ${type} is not JSON`);
+  }
+  const read = { copy, cursor: cursorOf(log, event.number) };
   decoded.set(event, read);
   return read;
 }
 
-/** Each stream gets data of its own, which its consumer may change. `decodeJson` has refused the key `__proto__`. */
-function copyOf(value: Json): Json {
-  if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(copyOf);
-  const copy: Record<string, Json> = { ...(value as Record<string, Json>) };
-  for (const key in copy) {
-    const member = copy[key];
-    if (typeof member === "object" && member !== null) copy[key] = copyOf(member);
-  }
-  return copy;
+/** Examines a value once, so that each of many deep copies is cheap. `decodeJson` has refused the key `__proto__`. */
+function copierOf(value: Json): () => Json {
+  if (typeof value !== "object" || value === null) return () => value;
+  const nested = Object.entries(value)
+    .filter(([, member]) => typeof member === "object" && member !== null)
+    .map(([key, member]) => ({ key, copy: copierOf(member) }));
+  const shallow = Array.isArray(value) ? () => value.slice() : () => ({ ...value });
+  if (nested.length === 0) return shallow;
+  return () => {
+    const own = shallow() as Record<string, Json>;
+    for (const { key, copy } of nested) own[key] = copy();
+    return own;
+  };
 }

@@ -5,7 +5,9 @@ import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
 import { SharedWork, type Waiter } from "./shared-work.ts";
 
 /** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
-const PACE_MILLIS = 25;
+const PACE_MILLIS = 50;
+/** After a page of so many events or bytes the stream is probably behind, and asks for the next page at once. */
+const LARGE_PAGE = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 
@@ -59,7 +61,7 @@ export class SharedPages {
   /** A kept page that covers the event `after` + 1. */
   find(filter: NamedFilter, after: number): EventPage | undefined {
     const covers = ({ filter: name, page }: Kept) =>
-      name === filter.name && page.after <= after && after < page.last;
+      after < page.last && page.after <= after && name === filter.name;
     return this.#kept.find(covers)?.page;
   }
 
@@ -72,7 +74,8 @@ export class SharedPages {
   ): () => void {
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
       const before = this.#kept.find((kept) => kept.filter === filter.name && kept.page.last === after);
-      const early = before === undefined ? 0 : before.askedAt + PACE_MILLIS - performance.now();
+      const early =
+        before === undefined || isLarge(before.page) ? 0 : before.askedAt + PACE_MILLIS - performance.now();
       if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
       const askedAt = performance.now();
       const page = await readEventPage(reader, { filter, after }, signal);
@@ -89,4 +92,8 @@ export class SharedPages {
       this.#keptBytes -= this.#kept.pop()?.page.bytes ?? 0;
     }
   }
+}
+
+function isLarge({ after, last, bytes }: EventPage): boolean {
+  return last - after >= LARGE_PAGE.events || bytes >= LARGE_PAGE.bytes;
 }
