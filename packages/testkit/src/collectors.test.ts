@@ -101,3 +101,20 @@ test("a query is ordered like a command and changes nothing", () => {
   expect(submission.results).toHaveLength(1);
   for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(["alpha"]);
 });
+
+test.each([
+  ["mirbft", "proven", true],
+  ["single-sbft", "proven", true],
+  ["single-sbft", undefined, false],
+] as const)(
+  "%s, replies %s: whether a replica that holds a request passes another collector's proof on: %s",
+  (name, replies, isAnswered) => {
+    const cluster = Cluster.of(name, { n: 4, seed: 1, parameters: { replies } });
+    // The client hears only the replica that it asked first, which does not propose its request.
+    cluster.simulation.world.network.drop(({ from, to }) => to >= 4 && from !== 2);
+    const submission = cluster.simulation.addClient(0, 2).submit([commandOf("alpha")]);
+    cluster.settle();
+    expect(cluster.executed(2)).toEqual(["alpha"]);
+    expect(submission.proven).toBe(isAnswered);
+  },
+);

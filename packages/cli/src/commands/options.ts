@@ -53,7 +53,7 @@ export function protocolOption(): Option {
 export function repliesOption(usual = "proven"): Option {
   return new Option(
     "--replies <style>",
-    `proven: one reply with a proof, which receipts and browsers need; plain: f + 1 equal replies (default: ${usual})`,
+    `proven: one reply with a proof, which receipts and browsers need; plain: equal replies of several replicas (default: ${usual})`,
   ).choices(["proven", "plain"]);
 }
 
