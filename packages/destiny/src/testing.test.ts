@@ -57,6 +57,12 @@ test("scheduled commands run once, in order, at their time and for their caller"
   expect(await tested.as("bob").rings()).toEqual([3, "bob", 2100]);
 });
 
+test("a command that is scheduled for a time that has passed runs in the next millisecond", async () => {
+  const tested = testService(timer, FOUNDED);
+  await tested.as("alice").set({ label: "past", after: -500 });
+  expect([tested.advance(0), tested.advance(1)]).toEqual([[], [{ command: "ring", at: 1001 }]]);
+});
+
 test("a failed command leaves no state, event or scheduled command, and gives a client's error", async () => {
   const tested = testService(timer, FOUNDED);
   await expect(tested.as("bob").set({ label: "a", after: 1 })).rejects.toMatchObject({

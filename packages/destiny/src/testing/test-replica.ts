@@ -78,7 +78,7 @@ export class TestReplica {
           );
         }
         const next = this.#schedule.take();
-        this.#now = Math.max(this.#now, next.at);
+        this.#now = next.at;
         const operation = encodeOperation(OperationKind.Command, next.command);
         ran.push({ scheduled: next, outcome: this.#run(operation, next.caller, true) });
       }
@@ -97,7 +97,8 @@ export class TestReplica {
 
   #add(scheduled: ScheduledCommand): void {
     this.#scheduled += 1;
-    this.#schedule.add(scheduled, this.#scheduled);
+    // As at a replica, a time that has passed becomes the next millisecond.
+    this.#schedule.add({ ...scheduled, at: Math.max(scheduled.at, this.#now + 1) }, this.#scheduled);
   }
 }
 
