@@ -20,6 +20,8 @@ export function simpler(decision: Decision): readonly Decision[] {
       return shorter(decision.downMicros).map((downMicros) => ({ ...decision, downMicros }));
     case "subsystem-lost":
       return simplerLoss(decision);
+    case "reader":
+      return decision.at === 0 ? [] : [{ ...decision, at: 0 }];
     case "byzantine":
     case "rogue":
       return decision.from === 0 ? [] : [{ ...decision, from: 0 }];

@@ -3,7 +3,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
+import { majorities } from "../oracles/arithmetic.ts";
 import { drawPlan } from "../plan/draw.ts";
+import { withApplications } from "../plan/draw-applications.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
 
@@ -15,6 +17,8 @@ export interface Subject {
   readonly slow?: number;
   /** How clients are answered; as in the protocol's paper if absent. */
   readonly replies?: ReplyStyle | undefined;
+  /** Whether plans also have clocks, readers of events, transactions and leases; they have none if absent. */
+  readonly applications?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
@@ -30,11 +34,18 @@ export interface NamedSubject {
   readonly n: number;
   readonly slow: number;
   readonly replies?: ReplyStyle | undefined;
+  readonly applications?: boolean | undefined;
 }
 
 /** What a name stands for: the protocol as it is, with everything that may go wrong. */
-export function subjectOf({ protocol, n, slow, replies }: NamedSubject): Subject {
-  return { protocol: present(findProtocol(protocol), "a protocol of this name"), n, slow, replies };
+export function subjectOf({ protocol, n, slow, replies, applications }: NamedSubject): Subject {
+  return {
+    protocol: present(findProtocol(protocol), "a protocol of this name"),
+    n,
+    slow,
+    replies,
+    applications,
+  };
 }
 
 /** What a seed came to. The plan comes along only where something was found. */
@@ -59,6 +70,7 @@ export function planOf(subject: Subject, seed: number): Plan {
     clientBehaviours,
     permanent,
   });
+  if (subject.applications === true) return withApplications(plan, majorities(kind, n, slow).faulty);
   return replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
 }
 

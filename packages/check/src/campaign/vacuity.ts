@@ -1,4 +1,5 @@
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
+import type { Tally } from "../run/tally.ts";
 import type { CampaignResult } from "./campaign.ts";
 
 /** Below so many seeds chance alone may leave something out. */
@@ -21,6 +22,28 @@ const FAULTS = [
   ...CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`),
 ];
 
+/** The same for plans with applications. */
+const APPLICATION_COUNTS = [
+  "time rounds",
+  "deferred requests",
+  "scheduled commands run",
+  "expired leases",
+  "transactions",
+  "failed comparisons",
+  "event pages",
+  "rejected pages",
+  "expired cursors",
+];
+const APPLICATION_FAULTS = ["wrong clock", "lying clock", "forged reading", "lying event source"];
+
+/** What runs with applications ought to have seen and have not. */
+export function missingInApplications({ counts, faults }: Tally): readonly string[] {
+  return [
+    ...APPLICATION_COUNTS.filter((name) => (counts[name] ?? 0) === 0),
+    ...APPLICATION_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
+  ];
+}
+
 /** What a campaign ought to have seen and has not. */
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
@@ -31,5 +54,6 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   return [
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
+    ...(tally.get("runs with applications") > 0 ? missingInApplications(tally) : []),
   ];
 }

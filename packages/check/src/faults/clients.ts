@@ -1,10 +1,15 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import { decodeResult } from "@destiny/core/service/key-value/results";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { decodeOutcome } from "@destiny/core/wire/reply";
 import { CLIENT_BEHAVIOURS } from "../byzantine-clients/catalogue.ts";
 import type { Harness } from "../harness/harness.ts";
-import type { ByzantineClientDecision, Decision } from "../plan/decisions.ts";
-import { encodeKeyed } from "../plan/operations.ts";
+import type { SessionClient } from "../harness/session-client.ts";
+import type { ByzantineClientDecision, Decision, KeyedOperation } from "../plan/decisions.ts";
+import { encodeKeyed, isKeyed } from "../plan/operations.ts";
+import { encodeStoreOperation, type StoreOperation } from "../plan/store-operations.ts";
 import type { Tally } from "../run/tally.ts";
 
 /** Lets Byzantine clients take part, each from the time that its decision says. */
@@ -42,7 +47,22 @@ export function applyWorkload(harness: Harness, decisions: readonly Decision[]):
   for (const decision of decisions) {
     if (decision.kind !== "command") continue;
     const client = harness.clients[decision.client];
-    const operations = decision.operations.map(encodeKeyed);
-    harness.world.engine.after(decision.at, () => void client?.submit(operations));
+    if (client === undefined) continue;
+    const encode = (operation: KeyedOperation | StoreOperation): Uint8Array =>
+      operation.type === "store" ? encodeStoreOperation(operation, leaseOf(client)) : encodeKeyed(operation);
+    harness.world.engine.after(decision.at, () => client.submit(decision.operations.map(encode)));
   }
+}
+
+/** The newest lease of which a client has had an answer. Without one, the client tries the cluster's first lease, which may be another client's. */
+function leaseOf({ calls }: SessionClient): number {
+  const leases = calls
+    .filter((call) => !isKeyed(call.operations))
+    .flatMap(({ answer }) => answer?.results ?? [])
+    .map((bytes) => {
+      const outcome = decodeOutcome(bytes);
+      const result = outcome.ok ? unlessMalformed(() => decodeResult(outcome.result)) : null;
+      return result?.type === "lease" ? result.lease : 0;
+    });
+  return Math.max(1, ...leases);
 }

@@ -14,6 +14,7 @@ import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import { defaultParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   Replica,
   type ReplicaOptions,
@@ -40,7 +41,8 @@ import { createClient } from "./create-client.ts";
 import { type Observer, tellAll } from "./observer.ts";
 import type { SessionClient } from "./session-client.ts";
 import { Markers, watchedOrdering } from "./watched-ordering.ts";
-import { watchedReplica } from "./watched-replica.ts";
+import { type WatchedReplica, watchedReplica } from "./watched-replica.ts";
+import { WatchedStore } from "./watched-store.ts";
 
 const PAGES = 4;
 
@@ -74,6 +76,8 @@ export class Harness {
   readonly strangers: Set<ReplicaId> = new Set();
   /** By replica: how many trusted subsystems it has lost. */
   readonly #lost = new Map<ReplicaId, number>();
+  /** What the clocks of faulty replicas show in the place of their machines' clocks. */
+  readonly lyingClocks: Map<ReplicaId, () => number> = new Map();
   /** Clients that do as they like. */
   readonly byzantineClients: ByzantineClient[] = [];
   /** Whether each client has a coordinator of its own, and only that one's batches count. */
@@ -181,9 +185,17 @@ export class Harness {
 
   /** By replica: the keys that hosts ask with to be admitted again; none where trusted subsystems are not relied on. */
   get hostKeys(): readonly Digest[] {
-    const { trust } = this.world;
-    const identities = trust.identities?.(0, this.world.host(0).subsystem);
-    return this.#readmits ? (identities?.genesis ?? []).map(({ hostKey }) => hostKey) : [];
+    return this.#readmits ? this.allHostKeys : [];
+  }
+
+  /** By replica: the keys that sign readings of clocks; none unless the plan has applications. */
+  get clockKeys(): readonly Digest[] {
+    return this.plan.applications === true ? this.allHostKeys : [];
+  }
+
+  get allHostKeys(): readonly Digest[] {
+    const identities = this.world.trust.identities?.(0, this.world.host(0).subsystem);
+    return (identities?.genesis ?? []).map(({ hostKey }) => hostKey);
   }
 
   /** Whether trusted subsystems can be admitted again: where they are relied on. */
@@ -204,6 +216,13 @@ export class Harness {
     const attacker = new ByzantineClient(this.world, this.#nextKey(coordinator));
     this.byzantineClients.push(attacker);
     return attacker;
+  }
+
+  /** Gives a client's certified read to a replica. A replica that is down never replies. */
+  read(self: ReplicaId, read: ClientRead): void {
+    this.world
+      .host(self)
+      .act((driven) => (driven as WatchedReplica).own(() => this.replica(self).reads.open(read)));
   }
 
   /** Whose address it is, among the clients; undefined if nobody's. */
@@ -248,14 +267,17 @@ export class Harness {
     const ordering = watchedOrdering(this.#protocol.ordering, this.#markers, this.#told, (orderer) => {
       this.partitioned = orderer.routing.partitioned;
     });
-    const service = new KeyValue({ pageCount: PAGES });
+    const service = new WatchedStore({ pageCount: PAGES });
     const replica = new Replica({ ...this.#common(self, outbox, identities), service, ordering });
     this.#services.set(self, service);
     this.#replicas.set(self, replica);
     const inner = this.#tellingRestore(self, replica);
     return watchedReplica(inner, {
       stepping: (cause) => this.#told.stepping(self, cause),
-      stepped: () => this.#told.stepped(self),
+      stepped: () => {
+        for (const command of service.noted.splice(0)) this.#told.ranLeaseCommand(self, command);
+        this.#told.stepped(self);
+      },
       threw: (error) => this.#onThrow(self, error),
     });
   }
@@ -284,7 +306,14 @@ export class Harness {
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
     const { replies } = this.#protocol;
     const known = this.#readmits ? { identities } : {};
-    return { self, faults, parameters, clientPolicy, outbox, hash: digestOf, replies, ...known };
+    const time = { hostKeys: this.clockKeys, clock: () => this.#readClock(self) };
+    return { self, faults, parameters, clientPolicy, outbox, hash: digestOf, replies, ...known, ...time };
+  }
+
+  #readClock(self: ReplicaId): number {
+    const millis = this.lyingClocks.get(self)?.() ?? this.world.clockOf(self);
+    this.#told.readClock(self, millis);
+    return millis;
   }
 
   #tellingRestore(self: ReplicaId, replica: Replica): Driven {

@@ -5,6 +5,7 @@ import type { AssignRequest, Message } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
+import type { LeaseCommand } from "./watched-store.ts";
 
 /** What an event of a replica is about: a peer's message, a job that is done, its start, or something of its own, a timer say. */
 export type Cause =
@@ -47,6 +48,9 @@ export interface Observer {
   /** It has executed a slot of the global order to its end, and takes a checkpoint there. */
   checkpointed?(replica: ReplicaId, seq: SequenceNumber): void;
   replied?(replica: ReplicaId, reply: Reply): void;
+  readClock?(replica: ReplicaId, millis: number): void;
+  /** Told at the end of the event in which the replica's service ran the command, which is before anything is durable. */
+  ranLeaseCommand?(replica: ReplicaId, command: LeaseCommand): void;
   /** An event of a replica begins. */
   stepping?(replica: ReplicaId, cause: Cause): void;
   /** An event of a replica is over, but for its effects. */
@@ -56,7 +60,7 @@ export interface Observer {
 const EVENTS = [
   ...["sent", "signed", "asked", "left", "started", "crashed", "paused", "resumed", "wiped"],
   ...["resumedFrom", "transferred", "delivered", "assigned", "checkpointed", "replied"],
-  ...["stepping", "stepped"],
+  ...["readClock", "ranLeaseCommand", "stepping", "stepped"],
 ] as (keyof Observer)[];
 
 /** Tells several observers, in their order. Only those that listen to an event are called for it. */

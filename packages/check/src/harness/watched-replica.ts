@@ -11,8 +11,11 @@ export interface Watcher {
   readonly threw: (error: unknown) => void;
 }
 
+/** A replica that is watched. `own` makes a call as one more of its events. */
+export type WatchedReplica = Driven & { readonly own: (call: () => void) => void };
+
 /** The same replica, whose events are told and whose exceptions are caught. */
-export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watcher): Driven {
+export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watcher): WatchedReplica {
   const caught = <Result>(call: () => Result): Result | null => {
     try {
       return call();
@@ -28,6 +31,7 @@ export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watc
     stepped();
   };
   return {
+    own: (call) => event(OWN, call),
     checks: (...about) => caught(() => inner.checks(...about)),
     receive: (from, instance, message) =>
       event({ type: "message", from, instance, message }, () => inner.receive(from, instance, message)),

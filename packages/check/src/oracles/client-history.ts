@@ -3,7 +3,7 @@ import type { Harness } from "../harness/harness.ts";
 import type { ClientCall } from "../harness/session-client.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
-import { readOperation, Tag } from "../plan/operations.ts";
+import { isKeyed, readOperation, Tag } from "../plan/operations.ts";
 import { evictsClients } from "../plan/plan.ts";
 import { viewOf } from "./read-bytes.ts";
 import { type ModelAnswer, type SequentialModel, sameResults } from "./sequential-model.ts";
@@ -21,6 +21,7 @@ interface Placed {
  * S4, S11 and S12, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
  * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
  * then a search that knows nothing of it. Byzantine clients have keys of their own, and no part in this.
+ * Transactions have keys of their own too, and S18 checks their order.
  */
 export function checkClients(harness: Harness, model: SequentialModel): void {
   const placed: Placed[] = [];
@@ -31,7 +32,7 @@ export function checkClients(harness: Harness, model: SequentialModel): void {
       demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.
-      if (executed !== undefined)
+      if (executed !== undefined && isKeyed(call.operations))
         placed.push({ position: executed.position, operations: operationsOf(name, call) });
     }
   }

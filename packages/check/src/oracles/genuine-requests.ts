@@ -12,7 +12,7 @@ export interface GenuineRequestsOptions {
   readonly clientAt: (address: number) => Digest | undefined;
   /** Whether the client's own key has signed it. */
   readonly isSigned: (message: Request | AssignRequest) => boolean;
-  /** By replica: hosts ask in their own names to be admitted again. */
+  /** By replica: hosts ask in their own names to be admitted again, and sign readings of their clocks. */
   readonly hostKeys: readonly Digest[];
 }
 

@@ -76,7 +76,7 @@ test("S4: a request executes once, however often it is ordered", () => {
   model.grow({ type: "batch", ...first });
   model.grow({ type: "batch", ...other, seq: 2 });
   expect(model.executed).toBe(1);
-  expect(model.store.values.get("k1")).toEqual(Uint8Array.of(7, 0, 0, 0));
+  expect(model.store.values.get("k1")?.value).toEqual(Uint8Array.of(7, 0, 0, 0));
 });
 
 test("S11: a reply must be what one machine would answer, at the place where it did", () => {

@@ -9,6 +9,7 @@ import type { Harness } from "../harness/harness.ts";
 import type { Observer } from "../harness/observer.ts";
 import { rottenIn } from "../plan/decisions.ts";
 import { Amplification } from "./amplification.ts";
+import { type ApplicationOracles, setUpApplicationOracles } from "./application-oracles.ts";
 import { Certificates } from "./certificates.ts";
 import { CheckpointRoots } from "./checkpoint-roots.ts";
 import { CollectedProofs } from "./collected-proofs.ts";
@@ -34,6 +35,8 @@ export interface Oracles {
   readonly views: Views;
   readonly amplification: Amplification;
   readonly members: Memberships;
+  /** Null unless the plan has applications. */
+  readonly applications: ApplicationOracles | null;
 }
 
 export function setUpOracles(harness: Harness): Oracles {
@@ -44,15 +47,8 @@ export function setUpOracles(harness: Harness): Oracles {
   const partitioned = (): boolean => harness.partitioned;
   const genuine = genuineOf(harness);
   const members = membershipsOf(harness);
-  const model = new SequentialModel({
-    n,
-    faulty,
-    partitioned,
-    isGenuine: (request) => genuine.has(request),
-    isRequested: (reassignment) => genuine.hasReassignment(reassignment),
-    clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
-    members,
-  });
+  const model = modelOf(harness, genuine, members);
+  const applications = harness.plan.applications === true ? setUpApplicationOracles(harness, model) : null;
   const votes = new VoteLedger(n, quorum, members, faults.kind === "hybrid");
   const certified = { n, faulty, votes, quorum, vouched, stable };
   const collected = new CollectedProofs({ ...certified, fast });
@@ -75,6 +71,7 @@ export function setUpOracles(harness: Harness): Oracles {
     votes,
     order,
     log,
+    ...(applications?.observers ?? []),
     model,
     views,
     new CheckpointRoots(faulty),
@@ -87,7 +84,21 @@ export function setUpOracles(harness: Harness): Oracles {
     amplification,
     new Memory({ n, faulty, parameters, ordering, holdings: (replica) => harness.holdings(replica) }),
   ];
-  return { log, model, votes, views, amplification, members, observers };
+  return { log, model, votes, views, amplification, members, applications, observers };
+}
+
+function modelOf(harness: Harness, genuine: GenuineRequests, members: Memberships): SequentialModel {
+  const { faults, faulty, parameters, majorities } = harness;
+  return new SequentialModel({
+    n: faults.n,
+    faulty,
+    partitioned: () => harness.partitioned,
+    isGenuine: (request) => genuine.has(request),
+    isRequested: (reassignment) => genuine.hasReassignment(reassignment),
+    clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
+    members,
+    time: { hostKeys: harness.clockKeys, readingsNeeded: majorities.faulty + 1 },
+  });
 }
 
 function expectedOrder(
@@ -116,7 +127,7 @@ function genuineOf(harness: Harness): GenuineRequests {
     n: harness.faults.n,
     clientAt: (address) => harness.clientAt(address),
     isSigned: (message) => isSigned(harness, message),
-    hostKeys: harness.hostKeys,
+    hostKeys: harness.allHostKeys,
   });
 }
 

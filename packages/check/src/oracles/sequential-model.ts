@@ -5,9 +5,10 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Observer } from "../harness/observer.ts";
-import { readOperation, Tag } from "../plan/operations.ts";
 import type { LogEntry } from "./global-log.ts";
 import type { AdmissionRequest, Memberships } from "./memberships.ts";
+import { MALFORMED, ModelStore } from "./model-store.ts";
+import { type ModelRun, ModelTime, type ModelTimeOptions } from "./model-time.ts";
 import { u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 
@@ -29,7 +30,10 @@ export interface ModelAnswer {
   readonly position: number;
   readonly seq: number;
   readonly entry: number;
+  readonly operations: readonly Uint8Array[];
   readonly results: readonly Uint8Array[];
+  /** For each operation, how many operations ran before it. */
+  readonly places: readonly number[];
 }
 
 export interface SequentialModelOptions {
@@ -43,6 +47,8 @@ export interface SequentialModelOptions {
   readonly members?: Memberships;
   /** Clients beyond this number are evicted; none are if absent. */
   readonly clientsMax?: number | undefined;
+  /** No request is a reading of a clock if absent. */
+  readonly time?: ModelTimeOptions;
 }
 
 /**
@@ -51,6 +57,7 @@ export interface SequentialModelOptions {
  */
 export class SequentialModel implements Observer {
   readonly store: ModelStore = new ModelStore();
+  readonly time: ModelTime;
   readonly #options: SequentialModelOptions;
   readonly #clients = new Map<Digest, ModelClient>();
   readonly #answers = new Map<string, ModelAnswer>();
@@ -60,6 +67,7 @@ export class SequentialModel implements Observer {
 
   constructor(options: SequentialModelOptions) {
     this.#options = options;
+    this.time = new ModelTime(this.store, options.time ?? { hostKeys: [], readingsNeeded: 1 });
   }
 
   get executed(): number {
@@ -76,7 +84,10 @@ export class SequentialModel implements Observer {
 
   grow(entry: LogEntry): void {
     if (entry.type === "assign") this.#assign(entry);
-    else for (const request of requestsOf(entry.value, digestOf)) this.#request(entry, request);
+    else {
+      for (const request of requestsOf(entry.value, digestOf)) this.#request(entry, request);
+      for (const run of this.time.endEntry()) this.#end(entry, run);
+    }
     this.#evict();
   }
 
@@ -132,28 +143,42 @@ export class SequentialModel implements Observer {
     client.coordinator = entry.coordinator;
   }
 
-  #request({ seq, entry, coordinator }: LogEntry & { type: "batch" }, request: Request): void {
+  #request(batch: LogEntry & { type: "batch" }, request: Request): void {
     if (request.valid !== true) return;
+    if (this.time.isReading(request)) {
+      this.#demandGenuine(batch, request);
+      return this.time.read(request);
+    }
     const client = this.#client(request.client);
-    const { timestamp } = request;
-    if (timestamp <= client.last || !this.#isInRange(timestamp)) return;
-    const host = this.#options.members?.hostOf(request.client) ?? null;
+    const last = Math.max(client.last, this.time.lastDeferred(request.client));
+    if (request.timestamp <= last || !this.#isInRange(request.timestamp)) return;
+    const { members, partitioned } = this.#options;
+    const host = members?.hostOf(request.client) ?? null;
     const admission = host === null ? null : readAdmission(request);
     // Any coordinator may propose an admission.
-    if (admission === null && this.#options.partitioned() && client.coordinator !== coordinator) return;
+    if (admission === null && partitioned() && client.coordinator !== batch.coordinator) return;
+    this.#demandGenuine(batch, request);
+    if (host === null || admission === null) return this.#end(batch, this.time.run(request));
+    const result = members?.execute(host, admission, batch.seq) === true ? ADMITTED : MALFORMED;
+    this.#end(batch, { request, results: [result], places: [] });
+  }
+
+  #demandGenuine({ seq, entry }: LogEntry & { type: "batch" }, request: Request): void {
     demand(
       this.#options.isGenuine(request),
       "S6 client signature",
-      () => `slot ${seq}.${entry} executes request ${timestamp} that its client never signed`,
+      () => `slot ${seq}.${entry} executes request ${request.timestamp} that its client never signed`,
     );
-    client.last = timestamp;
-    this.#clients.set(request.client, client);
-    const results =
-      host !== null && admission !== null
-        ? [this.#options.members?.execute(host, admission, seq) === true ? ADMITTED : MALFORMED]
-        : request.operations.map((operation) => this.store.execute(operation));
+  }
+
+  /** Records a request whose last operation has run in this entry. A deferred request, which is null here, ends in a later entry. */
+  #end({ seq, entry }: LogEntry & { type: "batch" }, run: ModelRun | null): void {
+    if (run === null) return;
+    const { request, results, places } = run;
+    const { client, timestamp, operations } = request;
+    this.#clients.set(client, { ...this.#client(client), last: timestamp });
     const position = this.#answers.size;
-    this.#answers.set(`${timestamp} ${request.client}`, { position, seq, entry, results });
+    this.#answers.set(`${timestamp} ${client}`, { position, seq, entry, operations, results, places });
   }
 
   #client(key: Digest): ModelClient {
@@ -180,31 +205,4 @@ export function sameResults(a: readonly Uint8Array[], b: readonly Uint8Array[]):
   return (
     a.length === b.length && a.every((result, i) => Buffer.compare(result, b[i] ?? new Uint8Array(0)) === 0)
   );
-}
-
-/** What says that an operation is none: failed, and why. */
-const MALFORMED: Uint8Array = Uint8Array.of(1, 2);
-
-/** The key-value service as a plain map: what one machine that never fails would answer. */
-class ModelStore {
-  readonly values: Map<string, Uint8Array> = new Map();
-
-  /** The outcome, as replies carry it: 0 for "done", then the service's result. */
-  execute(operation: Uint8Array): Uint8Array {
-    const read = readOperation(operation);
-    if (read === null) return MALFORMED.slice();
-    const { tag, key, value } = read;
-    const before = this.values.get(key);
-    if (tag === Tag.Get) return before === undefined ? Uint8Array.of(0, 0) : found(before);
-    if (tag === Tag.Put) this.values.set(key, value.slice());
-    else this.values.delete(key);
-    return Uint8Array.of(0, before === undefined ? 0 : 1);
-  }
-}
-
-function found(value: Uint8Array): Uint8Array {
-  const outcome = new Uint8Array(2 + value.length);
-  outcome[1] = 1;
-  outcome.set(value, 2);
-  return outcome;
 }

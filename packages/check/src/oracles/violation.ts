@@ -16,10 +16,16 @@ export type OracleName =
   | "S12 linearizability"
   | "S13 determinism"
   | "S14 bounded memory"
+  | "S15 agreed time"
+  | "S16 schedule"
+  | "S17 event stream"
+  | "S18 transactions"
   | "L1 liveness"
   | "L2 convergence"
   | "L8 amplification"
   | "L10 re-admission"
+  | "L11 schedule"
+  | "L12 readers"
   | "W1 wire"
   | "no crash";
 

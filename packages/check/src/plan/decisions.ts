@@ -1,4 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { StoreOperation } from "./store-operations.ts";
 
 export interface Span {
   readonly from: Micros;
@@ -12,6 +13,8 @@ export type Decision =
   | CrashDecision
   | StandstillDecision
   | SkewDecision
+  | ClockDecision
+  | ReaderDecision
   | ByzantineClientDecision
   | LossDecision
   | FaultyDecision;
@@ -25,7 +28,7 @@ export interface CommandDecision {
   readonly kind: "command";
   readonly at: Micros;
   readonly client: number;
-  readonly operations: readonly KeyedOperation[];
+  readonly operations: readonly (KeyedOperation | StoreOperation)[];
 }
 
 /** Parcels are meddled with. `seed` is that of its own stream of randomness: no decision shifts another's. */
@@ -109,6 +112,42 @@ export interface SkewDecision {
   readonly factor: number;
 }
 
+/** The clock of a correct replica is ahead or behind: for a while, or for good if `until` is null. */
+export interface ClockDecision {
+  readonly kind: "clock";
+  readonly replica: ReplicaId;
+  readonly from: Micros;
+  readonly until: Micros | null;
+  readonly offsetMillis: number;
+}
+
+/** How the clock of a faulty replica can lie. A forging replica also sends readings for other rounds. */
+export const CLOCK_LIES = [
+  "far ahead",
+  "far behind",
+  "slightly ahead",
+  "slightly behind",
+  "erratic",
+  "forging",
+] as const;
+export type ClockLie = (typeof CLOCK_LIES)[number];
+
+export interface LyingClockDecision {
+  readonly kind: "lying-clock";
+  readonly replica: ReplicaId;
+  readonly lie: ClockLie;
+  readonly seed: number;
+}
+
+/** A client follows the events of one key, or of all keys with a prefix. */
+export interface ReaderDecision {
+  readonly kind: "reader";
+  readonly at: Micros;
+  readonly key: string;
+  readonly isPrefix: boolean;
+  readonly seed: number;
+}
+
 /** A client that does as it likes, beside the others. Any number of them may be there. */
 export interface ByzantineClientDecision {
   readonly kind: "rogue";
@@ -148,6 +187,9 @@ export type FaultyDecision =
       readonly pages: boolean;
       readonly seed: number;
     })
+  | LyingClockDecision
+  /** The replica lies to readers of events. */
+  | { readonly kind: "lying-events"; readonly replica: ReplicaId; readonly seed: number }
   | {
       readonly kind: "byzantine";
       readonly replica: ReplicaId;
@@ -156,7 +198,16 @@ export type FaultyDecision =
       readonly seed: number;
     };
 
-const FAULTY: readonly Decision["kind"][] = ["dead", "wipe", "rollback", "clone", "rot", "byzantine"];
+const FAULTY: readonly Decision["kind"][] = [
+  "dead",
+  "wipe",
+  "rollback",
+  "clone",
+  "rot",
+  "byzantine",
+  "lying-clock",
+  "lying-events",
+];
 
 /** What makes replicas faulty in a run of these decisions. */
 function faultsIn(decisions: readonly Decision[]): readonly FaultyDecision[] {

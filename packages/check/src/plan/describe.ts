@@ -1,5 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import type { Decision, KeyedOperation, NetworkDecision } from "./decisions.ts";
+import type { ClockDecision, Decision, KeyedOperation, NetworkDecision } from "./decisions.ts";
+import { describeStoreOperation, type StoreOperation } from "./store-operations.ts";
 
 const WHAT = {
   disk: "disk",
@@ -46,8 +47,32 @@ export function describeDecision(decision: Decision): string {
     case "byzantine":
       return `${at(decision.from)} replica ${decision.replica} is Byzantine: ${decision.behaviour} (faulty)`;
     default:
+      return describeOther(decision);
+  }
+}
+
+function describeOther(
+  decision:
+    | NetworkDecision
+    | Extract<Decision, { kind: "clock" | "lying-clock" | "lying-events" | "reader" }>,
+): string {
+  switch (decision.kind) {
+    case "clock":
+      return describeClock(decision);
+    case "lying-clock":
+      return `replica ${decision.replica} has a lying clock: ${decision.lie} (faulty)`;
+    case "lying-events":
+      return `replica ${decision.replica} lies to readers of events (faulty)`;
+    case "reader":
+      return `${at(decision.at)} a client reads the events of the ${decision.isPrefix ? "prefix" : "key"} "${decision.key}"`;
+    default:
       return describeNetwork(decision);
   }
+}
+
+function describeClock({ replica, from, until, offsetMillis }: ClockDecision): string {
+  const when = until === null ? "" : `${at(from)} to ${at(until)} `;
+  return `${when}replica ${replica}: clock ${Math.abs(offsetMillis)} ms ${offsetMillis < 0 ? "behind" : "ahead"}`;
 }
 
 function describeNetwork(decision: NetworkDecision): string {
@@ -69,7 +94,8 @@ function describeNetwork(decision: NetworkDecision): string {
   }
 }
 
-function operation(keyed: KeyedOperation): string {
+function operation(keyed: KeyedOperation | StoreOperation): string {
+  if (keyed.type === "store") return describeStoreOperation(keyed);
   return keyed.type === "put" ? `put k${keyed.key} ${keyed.value}` : `${keyed.type} k${keyed.key}`;
 }
 

@@ -21,6 +21,11 @@ export function encodeKeyed(operation: KeyedOperation): Uint8Array {
   }
 }
 
+/** Whether all these operations were made by {@link encodeKeyed}. No other operation of a plan touches their keys. */
+export function isKeyed(operations: readonly Uint8Array[]): boolean {
+  return operations.every((operation) => readOperation(operation)?.key.startsWith("k") === true);
+}
+
 /** An operation taken apart. The value is that of a put, else empty. */
 export interface ReadOperation {
   readonly tag: number;

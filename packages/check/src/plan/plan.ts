@@ -1,4 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
 import type { Parameters } from "@destiny/core/parameters";
 import type { Delays } from "@destiny/simulator/machine/fixed-delays";
@@ -28,6 +29,8 @@ export interface Plan {
   /** When the trouble ends: from here on every fault is over but those of faulty replicas. */
   readonly troubleMicros: Micros;
   readonly decisions: readonly Decision[];
+  /** Whether replicas have clocks, and the oracles for the agreed time, events and transactions watch. */
+  readonly applications?: true;
 }
 
 /** What a seed is to be a plan for. */
@@ -57,6 +60,10 @@ export interface DrawContext extends DrawOptions {
 /** Whether the plan has a client table so small that clients are evicted. */
 export function evictsClients({ parameters }: Plan): boolean {
   return parameters.clientsMax !== undefined;
+}
+
+export function oneOf<const T>(choices: readonly T[], random: Random): T {
+  return present(choices[random.below(choices.length)], "something to choose from");
 }
 
 export function shuffled(n: number, random: Random): ReplicaId[] {

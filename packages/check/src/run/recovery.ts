@@ -2,6 +2,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Applications } from "../applications/applications.ts";
 import type { Harness } from "../harness/harness.ts";
 import { strangers } from "../harness/standing.ts";
 import { hex } from "../oracles/read-bytes.ts";
@@ -32,7 +33,7 @@ export function heal(harness: Harness): void {
  * once others are silent; and then all correct replicas come to the same state. Then there is nothing left to do, and `onRest` is
  * told so.
  */
-export function recover(harness: Harness, onRest: () => void): void {
+export function recover(harness: Harness, onRest: () => void, applications: Applications | null): void {
   const { plan, parameters, faults, world } = harness;
   const { faulty } = harness.majorities;
   const { retryMicros, latency } = plan;
@@ -48,6 +49,7 @@ export function recover(harness: Harness, onRest: () => void): void {
   const stopped = needReadmitted(harness);
   if (stopped !== null) demandAnswers(harness, bound, "L10 re-admission");
   for (const self of stopped ?? []) harness.restart(self);
+  applications?.recover((isDone) => waitFor(harness, bound, isDone));
   if (
     !waitFor(harness, bound, () => new Set(correct(harness).map((self) => stateOf(harness, self))).size === 1)
   ) {

@@ -4,6 +4,7 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
+import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
 import { applyByzantineClients, applyWorkload } from "../faults/clients.ts";
 import { applyMemoryFaults } from "../faults/memory-faults.ts";
@@ -61,6 +62,7 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
   const tally = new Tally();
   const harness = new Harness({ plan, protocol, faulty: faultyIn(plan.decisions) });
   const oracles = setUpOracles(harness);
+  const applications = oracles.applications && new Applications(harness, oracles.applications, tally);
   const counting: Observer = {
     sent: () => tally.add("messages"),
     transferred: () => tally.add("state transfers"),
@@ -70,12 +72,15 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
     if (plan.overTheWire) sendBytes(harness);
     harness.start();
     applyFaults(harness, tally);
+    applications?.start();
     harness.world.engine.run(plan.troubleMicros);
     heal(harness);
-    recover(harness, () => oracles.amplification.rest());
+    recover(harness, () => oracles.amplification.rest(), applications);
     checkClients(harness, oracles.model);
+    applications?.check();
   });
   count(harness, oracles, tally);
+  applications?.count();
   if (sighting !== null) tally.add("broken subsystems seen");
   return { finding, sighting, tally, traceHash: harness.world.trace.hash };
 }

@@ -15,6 +15,7 @@ const EXAMPLES = `
 Examples:
   destiny check --seeds 1..500
   destiny check --protocol destiny --replicas 4 --replay 17
+  destiny check --protocol dqpbft --applications
   destiny check --protocol single-sbft --replicas 6 --slow 1
 
 Each seed is one simulation: a cluster, clients, and faults of every kind drawn from the seed, up to f replicas Byzantine,
@@ -29,6 +30,7 @@ interface CheckOptions {
   readonly protocol: string;
   readonly slow: number;
   readonly replies?: NamedSubject["replies"];
+  readonly applications?: true;
   readonly seeds: Seeds;
   readonly jobs: number;
   readonly replay?: number;
@@ -44,6 +46,12 @@ export function checkCommand(): Command {
     .addOption(slowOption())
     .addOption(repliesOption("as in the protocol's paper"))
     .addOption(
+      new Option(
+        "--applications",
+        "add wrong and lying clocks, readers of events, transactions and leases; replies are proven",
+      ).conflicts("replies"),
+    )
+    .addOption(
       new Option("--seeds <range>", "which simulations, A..B")
         .argParser(range)
         .default(range("1..100"), "1..100"),
@@ -58,10 +66,10 @@ export function checkCommand(): Command {
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const { protocol, replicas, slow, replies, replay: seed, json } = options;
+  const { protocol, replicas, slow, replies, applications, replay: seed, json } = options;
   // Says what is wrong with a choice that no cluster can be made of.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = { protocol, n: replicas, slow, replies };
+  const subject = { protocol, n: replicas, slow, replies, applications };
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);

@@ -13,7 +13,7 @@ export interface CheckReport {
 
 /** The report as plain data. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies } = subject;
+  const { protocol, n, slow, replies, applications } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -22,6 +22,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     replicas: n,
     slow,
     replies,
+    applications,
     seeds,
     seconds,
     counts,
@@ -56,8 +57,9 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
 }
 
 /** What to type to see one seed again. */
-function replayCommand({ protocol, n, slow, replies }: NamedSubject, seed: number): string {
+function replayCommand({ protocol, n, slow, replies, applications }: NamedSubject, seed: number): string {
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style} --replay ${seed}`;
+  const added = applications === true ? " --applications" : "";
+  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style}${added} --replay ${seed}`;
 }

@@ -9,6 +9,7 @@ import {
 } from "@destiny/core/replica/events/event-questions";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { EventFilter } from "@destiny/core/service/invocation";
+import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { CertifiedReader } from "../certified-reader.ts";
 
@@ -40,27 +41,33 @@ export async function readLogFacts(
   return { ...decodeLogFacts(read.answer), newest: decodeEventQuestion(read.question).last };
 }
 
+/** Asks for the events after the one with the number `after` that pass the filter. */
+interface PageRequest {
+  readonly filter: EventFilter;
+  readonly after: number;
+}
+
 /** The page that begins exactly after the event `after`, as soon as there is one. */
 export async function readEventPage(
   reader: Reader,
-  { filter, after }: { readonly filter: EventFilter; readonly after: number },
+  request: PageRequest,
   signal: AbortSignal,
 ): Promise<EventPage> {
-  const accepts = (bytes: Uint8Array): boolean => {
-    const question = decodeEventQuestion(bytes);
-    if (question.type !== "page") return question.type === "expired" && question.last > after;
-    const { key, isPrefix } = question.filter;
-    return question.after === after && isPrefix === filter.isPrefix && sameBytes(key, filter.key);
-  };
-  const read = await reader.read(ReadTopic.Events, encodeEventRequest({ filter, after }), {
-    signal,
-    accepts,
-  });
-  const { type, last } = decodeEventQuestion(read.question);
-  return {
-    after,
-    last,
-    events: type === "page" ? decodeEventPage(read.answer) : null,
-    bytes: read.answer.length,
-  };
+  const accepts = (question: Uint8Array): boolean => isQuestionFor(request, question);
+  const read = await reader.read(ReadTopic.Events, encodeEventRequest(request), { signal, accepts });
+  return eventPageOf(request.after, read);
+}
+
+/** Whether the answer to this question continues the stream without a gap, or says that its next event has expired. Throws `DecodeError`. */
+export function isQuestionFor({ filter, after }: PageRequest, bytes: Uint8Array): boolean {
+  const question = decodeEventQuestion(bytes);
+  if (question.type !== "page") return question.type === "expired" && question.last > after;
+  const { key, isPrefix } = question.filter;
+  return question.after === after && isPrefix === filter.isPrefix && sameBytes(key, filter.key);
+}
+
+/** The page in a verified read for which {@link isQuestionFor} holds. */
+export function eventPageOf(after: number, { question, answer }: CertifiedRead): EventPage {
+  const { type, last } = decodeEventQuestion(question);
+  return { after, last, events: type === "page" ? decodeEventPage(answer) : null, bytes: answer.length };
 }

@@ -1,0 +1,79 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { Harness } from "../harness/harness.ts";
+import type { ApplicationOracles } from "../oracles/application-oracles.ts";
+import { checkStream, lastEventFor } from "../oracles/event-streams.ts";
+import { checkRealTime } from "../oracles/transactions.ts";
+import { demand } from "../oracles/violation.ts";
+import type { Tally } from "../run/tally.ts";
+import { applyClocks } from "./clocks.ts";
+import { EventReader } from "./event-reader.ts";
+import { LyingEventSource } from "./lying-event-source.ts";
+
+/** The part of a run that a plan with applications adds: clocks, readers and their sources, and the checks at the end. */
+export class Applications {
+  readonly #harness: Harness;
+  readonly #oracles: ApplicationOracles;
+  readonly #tally: Tally;
+  readonly #readers: EventReader[] = [];
+  readonly #liars = new Map<ReplicaId, LyingEventSource>();
+
+  constructor(harness: Harness, oracles: ApplicationOracles, tally: Tally) {
+    this.#harness = harness;
+    this.#oracles = oracles;
+    this.#tally = tally;
+  }
+
+  start(): void {
+    const [harness, tally] = [this.#harness, this.#tally];
+    applyClocks(harness, () => this.#oracles.time.round, tally);
+    for (const decision of harness.plan.decisions) {
+      if (decision.kind === "lying-events")
+        this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
+      if (decision.kind === "reader")
+        this.#readers.push(new EventReader({ harness, decision, tally, ask: (...to) => this.#ask(...to) }));
+    }
+  }
+
+  /** L11 and L12: all scheduled commands run, so all leases expire, and every reader gets all its events. `waitFor` says whether a condition came true in time. */
+  recover(waitFor: (isDone: () => boolean) => boolean): void {
+    const { store, time } = this.#oracles;
+    demand(
+      waitFor(() => time.isIdle),
+      "L11 schedule",
+      () =>
+        `${store.scheduled} scheduled commands or deferred requests never run; the agreed time stays ${time.now}`,
+    );
+    const isBehind = ({ position, filter }: EventReader): boolean =>
+      position < lastEventFor(filter, store.events);
+    demand(
+      waitFor(() => !this.#readers.some(isBehind)),
+      "L12 readers",
+      () => `a reader stays at event ${this.#readers.find(isBehind)?.position} of ${store.events.length}`,
+    );
+    for (const reader of this.#readers) reader.stop();
+  }
+
+  /** What can be checked only when the model has executed everything. */
+  check(): void {
+    const { store, schedule, model } = this.#oracles;
+    const { eventsKept } = this.#harness.parameters;
+    for (const reader of this.#readers) checkStream(reader, store.events, eventsKept);
+    schedule.checkCount(store.counts["scheduled commands run"]);
+    checkRealTime(this.#harness.clients, model);
+  }
+
+  /** Adds what the run came to. */
+  count(): void {
+    const { store, time } = this.#oracles;
+    this.#tally.add("runs with applications");
+    this.#tally.merge({ counts: { ...store.counts, ...time.counts }, faults: {} });
+  }
+
+  #ask(replica: ReplicaId, read: ClientRead): void {
+    const liar = this.#liars.get(replica);
+    if (liar === undefined) return this.#harness.read(replica, read);
+    this.#tally.fault("lying event source");
+    liar.open(read);
+  }
+}

@@ -1,0 +1,32 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { Invocation } from "@destiny/core/service/invocation";
+import { KeyValue } from "@destiny/core/service/key-value";
+import { decodeRequest, isStoreRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
+import { decodeResult, type StoreResult } from "@destiny/core/service/key-value/results";
+
+/** A command about a lease that a replica's service has run without an error. */
+export interface LeaseCommand {
+  readonly request: StoreRequest;
+  readonly result: StoreResult;
+  /** The agreed time that the service saw; null for a revocation, which does not read the time. */
+  readonly time: number | null;
+  /** Null unless the command was scheduled. `seed` depends on the id and on the place in the order. */
+  readonly scheduled: { readonly id: Digest; readonly seed: Digest } | null;
+}
+
+/** The key-value service, which notes its commands about leases. An oracle that threw inside a service would only fail the command. */
+export class WatchedStore extends KeyValue {
+  /** The harness takes these after each event. */
+  readonly noted: LeaseCommand[] = [];
+
+  override apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    const bytes = super.apply(operation, invocation);
+    if (invocation === undefined || !isStoreRequest(operation)) return bytes;
+    const request = decodeRequest(operation);
+    if (request.type === "transaction") return bytes;
+    const time = request.type === "revoke" ? null : invocation.now();
+    const scheduled = invocation.isScheduled ? { id: invocation.id(), seed: invocation.seed() } : null;
+    this.noted.push({ request, result: decodeResult(bytes), time, scheduled });
+    return bytes;
+  }
+}

@@ -1,0 +1,35 @@
+import type { Harness } from "../harness/harness.ts";
+import type { Observer } from "../harness/observer.ts";
+import type { ModelStore } from "./model-store.ts";
+import type { ModelTime } from "./model-time.ts";
+import { ScheduledCommands } from "./scheduled-commands.ts";
+import type { SequentialModel } from "./sequential-model.ts";
+import { TimeBounds } from "./time-bounds.ts";
+import { Transactions } from "./transactions.ts";
+
+/** The oracles of a plan with applications, and the models that they compare with. */
+export interface ApplicationOracles {
+  /** To be told before the model, whose own finding would say less. */
+  readonly observers: readonly Observer[];
+  readonly model: SequentialModel;
+  readonly store: ModelStore;
+  readonly time: ModelTime;
+  readonly schedule: ScheduledCommands;
+}
+
+export function setUpApplicationOracles(
+  { faulty, world, clients }: Harness,
+  model: SequentialModel,
+): ApplicationOracles {
+  const bounds = new TimeBounds({
+    faulty,
+    now: () => world.engine.now,
+    submittedAt: (client, timestamp) =>
+      clients
+        .find(({ key }) => key === client)
+        ?.calls.find(({ timestamps }) => timestamps.includes(timestamp))?.submittedAt,
+  });
+  const schedule = new ScheduledCommands(faulty);
+  const observers = [bounds, schedule, new Transactions(faulty, model)];
+  return { observers, model, store: model.store, time: model.time, schedule };
+}
