@@ -14,7 +14,7 @@ Examples:
   destiny follow --dir cluster --out history             until Ctrl-C
   destiny follow --connect client.json --out history --once
 
-Writes pages of the history that f + 1 replicas have certified, from the genesis on, and continues where the folder
+Writes pages of the history that the replicas have certified, from the genesis on, and continues where the folder
 ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax bytes. destiny audit checks
 the folder.`;
 

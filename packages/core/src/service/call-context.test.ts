@@ -45,7 +45,8 @@ function invocationOf(asked: unknown[] = []): Invocation {
 function start(definition: object = { initial: () => ({}) }, level = 3, founding?: Json) {
   let next: (state: Free, context: Context) => unknown;
   const run = (state: unknown, _: unknown, context: Context): unknown => next(state, context);
-  const commands = { run, double: command(doubling, (_, twice) => twice) };
+  const whoAsks = command(doubling, (_, _args, { caller }) => caller);
+  const commands = { run, whoAsks, double: command(doubling, (_, twice) => twice) };
   const service = defineService({
     name: "any",
     ...definition,
@@ -203,7 +204,8 @@ test("a query cannot emit or schedule, and a context cannot be used after its co
 
 test("below level 3 the context names the level, and a schema fails with an outcome that old clients know", () => {
   const old = start(undefined, 2);
-  expect(() => old.run((_, { caller }) => caller)).toThrow(
+  expect(old.run((_, context) => context === undefined)).toBe(true);
+  expect(() => old.service.apply(encodeJson(["whoAsks", 1]))).toThrow(
     "context.caller needs a cluster of feature level 3",
   );
   const wrong = encodeJson(["double", "1"]);

@@ -83,8 +83,8 @@ export class TypedService<State> implements Service {
     const Failure = this.#hasApplications ? InvalidArguments : Error;
     try {
       const checked = schema === undefined ? args : applySchema(schema, args, name, Failure);
-      // In an older cluster, a third parameter with a default value keeps that value.
-      const takesContext = this.#hasApplications || run.length > 2;
+      // A released function may have an optional third parameter, and an older cluster must replay its log without one.
+      const takesContext = this.#hasApplications || schema !== undefined;
       return encodeResult(
         this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
       );

@@ -1,5 +1,5 @@
 import { DestinyError } from "../errors.ts";
-import type { Store } from "./store.ts";
+import type { StoreCalls } from "./store-calls.ts";
 
 /** The agreed time at a renewal may be this far behind the clocks, and the lease then ends so much earlier. */
 const TOLERANCE_MILLIS = 1000;
@@ -9,7 +9,7 @@ const RETRY_MILLIS = 100;
 /** Renews the lease of a lock, and aborts its signal as soon as the lease may have ended. */
 export class KeptLease {
   readonly id: number;
-  readonly #store: Store;
+  readonly #store: StoreCalls;
   readonly #ttlMillis: number;
   readonly #ended = new AbortController();
   #renewal: ReturnType<typeof setTimeout> | undefined;
@@ -17,7 +17,7 @@ export class KeptLease {
   #revoked: Promise<void> | undefined;
 
   /** `askedAt` is the value of `performance.now()` before the lease was asked for. */
-  constructor(store: Store, id: number, ttlMillis: number, askedAt: number) {
+  constructor(store: StoreCalls, id: number, ttlMillis: number, askedAt: number) {
     this.#store = store;
     this.id = id;
     this.#ttlMillis = ttlMillis;

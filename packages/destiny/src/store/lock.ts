@@ -4,7 +4,7 @@ import { quoted } from "@destiny/core/service/key-value/refusal";
 import { DestinyError } from "../errors.ts";
 import { badArgument, CALL_NAMES, checkNames } from "./arguments.ts";
 import { hasCode, KeptLease } from "./kept-lease.ts";
-import type { Store } from "./store.ts";
+import type { StoreCalls } from "./store-calls.ts";
 import type { Entry, Lock, LockOptions } from "./types.ts";
 
 const TTL_MILLIS = 10_000;
@@ -24,7 +24,7 @@ interface Place {
  * lock. A waiting client watches only the key before its own.
  */
 export async function acquireLock(
-  store: Store,
+  store: StoreCalls,
   name: string,
   options: LockOptions | undefined,
 ): Promise<Lock> {
@@ -62,7 +62,7 @@ function checked(name: string, options: LockOptions | undefined): LockOptions {
   return options ?? {};
 }
 
-async function hold(store: Store, name: string, lease: KeptLease, signal: AbortSignal): Promise<Lock> {
+async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: AbortSignal): Promise<Lock> {
   const key = `${name}/${lease.id}`;
   const put = { put: key, value: "", lease: lease.id };
   const { revision: token } = await store.transaction({ success: [put] }, { signal });
@@ -77,7 +77,12 @@ async function hold(store: Store, name: string, lease: KeptLease, signal: AbortS
   return { key, token, lease: lease.id, signal: lease.signal, release, [Symbol.asyncDispose]: release };
 }
 
-async function awaitTurn(store: Store, place: Place, lease: KeptLease, signal: AbortSignal): Promise<void> {
+async function awaitTurn(
+  store: StoreCalls,
+  place: Place,
+  lease: KeptLease,
+  signal: AbortSignal,
+): Promise<void> {
   for (;;) {
     const { queue, revision } = await queueOf(store, place.name, signal);
     const index = queue.findIndex(
@@ -95,7 +100,7 @@ async function awaitTurn(store: Store, place: Place, lease: KeptLease, signal: A
 
 /** The keys that hold or wait for a lock, in their turn, and the revision of the first page. Other keys under the name do not count. */
 async function queueOf(
-  store: Store,
+  store: StoreCalls,
   name: string,
   signal: AbortSignal,
 ): Promise<{ queue: Entry<undefined>[]; revision: number }> {
@@ -110,7 +115,12 @@ async function queueOf(
 }
 
 /** Resolves with true at the next change of a key, and with false if the signal or the connection ends first. */
-async function nextChange(store: Store, key: string, after: number, signal: AbortSignal): Promise<boolean> {
+async function nextChange(
+  store: StoreCalls,
+  key: string,
+  after: number,
+  signal: AbortSignal,
+): Promise<boolean> {
   for await (const _ of store.watch({ key, after, signal, as: "bytes" })) return true;
   return false;
 }

@@ -6,7 +6,7 @@ import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { DestinyError } from "../errors.ts";
 import { badArgument, callOptionsOf, checkNames, READ_NAMES } from "./arguments.ts";
 import { entryOf } from "./results.ts";
-import type { Store } from "./store.ts";
+import type { StoreCalls } from "./store-calls.ts";
 import type { WatchEvent, WatchOptions } from "./types.ts";
 
 /** Opens a stream of the cluster's certified events. */
@@ -21,7 +21,7 @@ export class Watch<V> implements AsyncIterableIterator<WatchEvent<V>> {
   /** Null if the signal has ended the watch before it began. */
   readonly #stream: Promise<AsyncIterableIterator<WatchEvent<V>> | null>;
 
-  constructor(store: Store, open: OpenEvents, options: WatchOptions | undefined) {
+  constructor(store: StoreCalls, open: OpenEvents, options: WatchOptions | undefined) {
     this.#stream = begin<V>(store, open, options);
     // `next` reports the error. A watch that nobody reads must not end the process.
     this.#stream.catch(() => undefined);
@@ -42,7 +42,7 @@ export class Watch<V> implements AsyncIterableIterator<WatchEvent<V>> {
 }
 
 async function begin<V>(
-  store: Store,
+  store: StoreCalls,
   open: OpenEvents,
   options: WatchOptions | undefined,
 ): Promise<AsyncIterableIterator<WatchEvent<V>> | null> {

@@ -41,7 +41,7 @@ let clusters = 0;
 export class ScriptedEvents {
   readonly description: ClusterDescription;
   readonly scripts: ReadScript[] = [];
-  readonly waiting = new Set<Waiting>();
+  readonly waiting: Set<Waiting> = new Set();
   /** The replica that each request went to. */
   readonly asked: ReplicaId[] = [];
   openLinks = 0;

@@ -97,6 +97,7 @@ class NodeBench implements DriverBench {
       self: SELF,
       create: (outbox) => this.#watched(create(outbox)),
       store: this.#disk.store,
+      separateCertificates: true,
       ...this.#trust,
       recorder: createMetrics({ processMetrics: false }),
       links: {
