@@ -162,3 +162,23 @@ test("a link goes through whichever gateway reaches the replica", async () => {
   expect(link.up).toBe(true);
   link.close();
 });
+
+test("the events of each link go to the user that opened it", async () => {
+  const gateway = await openGateway();
+  const links = new GatewayLinks([gateway.url]);
+  const opened = [0, 1].map((replica) => {
+    const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
+    return { events, link: links.open(replica, { client, hello: Uint8Array.of(1), events }) };
+  });
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
+  gateway.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  gateway.say(0, cluster.proven(asked));
+  gateway.say(1, "cut");
+  await eventually(() => expect(opened[1]?.events.down).toHaveBeenCalledOnce());
+  const counts = opened.map(({ events }) => [events.up, events.message].map(({ mock }) => mock.calls.length));
+  for (const { link } of opened) link.close();
+  expect(counts).toEqual([
+    [1, 1],
+    [0, 0],
+  ]);
+});

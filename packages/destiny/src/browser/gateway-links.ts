@@ -14,6 +14,8 @@ const RETRY_MAX_MILLIS = 5000;
 
 /** One replica's link, through one gateway at a time. */
 interface Path {
+  /** Links of one client can have different users: its session, its reader of events, or both. */
+  readonly user: LinkUser;
   gateway: number;
   up: boolean;
   /** In milliseconds. */
@@ -37,7 +39,6 @@ interface Gateway {
 export class GatewayLinks {
   readonly #gateways: readonly Gateway[];
   readonly #paths = new Map<ReplicaId, Path>();
-  #user: LinkUser | undefined;
 
   constructor(gateways: readonly string[]) {
     this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0, welcomes: new Map() }));
@@ -45,8 +46,7 @@ export class GatewayLinks {
 
   /** As `LinkPool.open`, for a single client. */
   open(replica: ReplicaId, user: LinkUser): Link {
-    this.#user = user;
-    const path: Path = { gateway: replica % this.#gateways.length, up: false, dialledAt: 0 };
+    const path: Path = { user, gateway: replica % this.#gateways.length, up: false, dialledAt: 0 };
     this.#paths.set(replica, path);
     // The client must get no event before this call returns.
     queueMicrotask(() => this.#dialIfWanted(replica, path));
@@ -64,11 +64,11 @@ export class GatewayLinks {
   #dialIfWanted(replica: ReplicaId, path: Path): void {
     if (this.#paths.get(replica) !== path || path.up) return;
     const gateway = this.#gateways[path.gateway];
-    if (gateway === undefined || this.#user === undefined) return;
+    if (gateway === undefined) return;
     path.dialledAt = performance.now();
     const coordinator = gateway.welcomes.get(replica);
     if (coordinator !== undefined) return this.#up(replica, path, coordinator);
-    gateway.relay ??= new GatewayRelay(gateway.url, this.#user.hello, {
+    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, {
       receive: (relayed) => this.#receive(gateway, relayed),
       ended: (reason) => this.#ended(gateway, reason),
     });
@@ -99,12 +99,12 @@ export class GatewayLinks {
 
   #pass(gateway: Gateway, { replica, message }: Relayed, path: Path): void {
     const read = decodeReadReply(message);
-    if (read !== null) return this.#user?.events.read?.(replica, read);
+    if (read !== null) return path.user.events.read?.(replica, read);
     const notice = decodeNotice(message);
-    if (notice !== null) return this.#user?.events.notice(replica, bounded(notice));
+    if (notice !== null) return path.user.events.notice(replica, bounded(notice));
     const reply = decodeReplicaMessage(message);
     if (reply.type !== "welcome") {
-      if (isSafe(reply)) this.#user?.events.message(replica, reply);
+      if (isSafe(reply)) path.user.events.message(replica, reply);
       return;
     }
     gateway.welcomes.set(replica, reply.coordinator);
@@ -143,12 +143,12 @@ export class GatewayLinks {
 
   #up(replica: ReplicaId, path: Path, coordinator: ReplicaId): void {
     path.up = true;
-    this.#user?.events.up(replica, coordinator, (performance.now() - path.dialledAt) * 1000);
+    path.user.events.up(replica, coordinator, (performance.now() - path.dialledAt) * 1000);
   }
 
   #down(replica: ReplicaId, path: Path, reason: Error): void {
     path.up = false;
-    this.#user?.events.down(replica, reason);
+    path.user.events.down(replica, reason);
   }
 }
 
