@@ -10,7 +10,7 @@ import { until } from "../support/until.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const [FIRST_PORT = 10_100] = (process.env["DESTINY_PORT_RANGE"] ?? "10100").split("-").map(Number);
-const runs: ReturnType<typeof runAuction>[] = [];
+const runs: { interrupt(): Promise<void> }[] = [];
 let browser: Browser | undefined;
 
 afterAll(async () => {
