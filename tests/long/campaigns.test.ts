@@ -25,6 +25,13 @@ test.concurrent.each(TESTED_PROTOCOLS)(
   HANG_MILLIS,
 );
 
+// Other runs have the small campaign of packages/check/src/campaign/applications.test.ts.
+test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
+  "$name: simulations with clocks, readers of events, transactions and leases show no violation",
+  ({ name }) => expectNoViolation(name, isAlwaysTested(name) ? 100 : 20, "--applications"),
+  HANG_MILLIS,
+);
+
 test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
   "%s: simulations in which one of six replicas is slow show no violation",
   (name) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "6", "--slow", "1"),

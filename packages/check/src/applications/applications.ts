@@ -30,9 +30,10 @@ export class Applications {
     for (const decision of harness.plan.decisions) {
       if (decision.kind === "lying-events")
         this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
-      if (decision.kind === "reader")
-        this.#readers.push(new EventReader({ harness, decision, tally, ask: (...to) => this.#ask(...to) }));
     }
+    const common = { harness, tally, liars: [...this.#liars.keys()], ask: this.#ask.bind(this) };
+    for (const decision of harness.plan.decisions)
+      if (decision.kind === "reader") this.#readers.push(new EventReader({ ...common, decision }));
   }
 
   /** L11 and L12: all scheduled commands run, so all leases expire, and every reader gets all its events. `waitFor` says whether a condition came true in time. */

@@ -12,6 +12,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Harness } from "../harness/harness.ts";
 import type { ReaderDecision } from "../plan/decisions.ts";
+import { oneOf } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
 
 /** How long a reader waits for one replica. */
@@ -19,12 +20,15 @@ const PATIENCE: Micros = 1_000_000;
 const PAUSE: Micros = 25_000;
 /** Chance that a reader asks the same replica again after a page. */
 const STAYS = 0.5;
+/** Chance that a reader asks a liar out of turn. */
+const STRAYS = 0.4;
 
 export interface EventReaderOptions {
   readonly harness: Harness;
   readonly decision: ReaderDecision;
   /** Hands a request to a replica, which may lie. */
   readonly ask: (replica: ReplicaId, read: ClientRead) => void;
+  readonly liars: readonly ReplicaId[];
   readonly tally: Tally;
 }
 
@@ -65,7 +69,7 @@ export class EventReader {
 
   #poll(): void {
     if (this.#isStopped) return;
-    const { harness, ask } = this.#options;
+    const { harness, ask, liars } = this.#options;
     const { engine } = harness.world;
     const turn = this.#turn;
     const end = (read: CertifiedRead | number | null): void => {
@@ -76,7 +80,8 @@ export class EventReader {
       engine.after(PAUSE, () => this.#poll());
     };
     engine.after(PATIENCE, () => end(null));
-    ask(this.#replica, {
+    const strays = liars.length > 0 && this.#random.chance(STRAYS);
+    ask(strays ? oneOf(liars, this.#random) : this.#replica, {
       client: this.#key,
       topic: ReadTopic.Events,
       request: encodeEventRequest({ filter: this.filter, after: this.position }),

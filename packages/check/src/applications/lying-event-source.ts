@@ -47,7 +47,7 @@ export class LyingEventSource {
     const random = this.#random;
     const { filter, after } = decodeEventRequest(read.request);
     const position = after ?? 0;
-    const otherFilter = { key: encodeUtf8(oneOf(["", "k", "t0"], random)), isPrefix: true };
+    const otherFilter = { ...filter, key: encodeUtf8(oneOf(["k0", "t0", "t1"], random)) };
     const lies = [
       () => undefined,
       () => read.reply(oneOf(Object.values(ReadRefusal), random)),

@@ -23,6 +23,8 @@ export interface ModelRun {
 interface Waiting extends ModelRun {
   /** The first round that began after the request was ordered. */
   readonly round: number;
+  /** Whether the next operation has asked for the time. It is not tried again without one, though it might no longer ask. */
+  hasAsked: boolean;
 }
 
 export interface ModelTimeOptions {
@@ -84,12 +86,13 @@ export class ModelTime {
   /** Runs a new request. Returns null if the request is deferred. */
   run(request: Request): ModelRun | null {
     const run: ModelRun = { request, results: [], places: [] };
-    if (this.lastDeferred(request.client) === 0 && this.#proceed(run, null)) return run;
+    const isFirst = this.lastDeferred(request.client) === 0;
+    if (isFirst && this.#proceed(run, null)) return run;
     if (this.#waiting.length === 0) {
       this.#beginRound();
       this.#isRoundNew = true;
     }
-    this.#waiting.push({ ...run, round: this.#isRoundNew ? this.round : this.round + 1 });
+    this.#waiting.push({ ...run, round: this.#isRoundNew ? this.round : this.round + 1, hasAsked: isFirst });
     this.counts["deferred requests"] += 1;
     return null;
   }
@@ -108,9 +111,10 @@ export class ModelTime {
     this.#waiting = [];
     return all.filter((waiting) => {
       const isFirst = this.lastDeferred(waiting.request.client) === 0;
-      const hasEnded = isFirst && this.#proceed(waiting, waiting.round <= round ? this.now : null);
-      if (!hasEnded) this.#waiting.push(waiting);
-      return hasEnded;
+      const time = waiting.round <= round ? this.now : null;
+      if (isFirst && (time !== null || !waiting.hasAsked) && this.#proceed(waiting, time)) return true;
+      this.#waiting.push({ ...waiting, hasAsked: isFirst });
+      return false;
     });
   }
 

@@ -1,4 +1,5 @@
 import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
+import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
@@ -40,6 +41,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...BLAME_BUGS,
   ...REPLICA_BUGS,
   ...TIME_BUGS,
+  ...APPLICATION_BUGS,
   ...STATE_TRANSFER_BUGS,
   ...VARIANT_BUGS,
 ];

@@ -60,8 +60,11 @@ async function search(
   for (let first = from; first <= last; ) {
     const { seed, noticed } = await runSeeds(editsOf(bug), bug, { first, last }, options.played);
     if (noticed === null) break;
-    const key = `${bug.protocol} ${bug.replicas} ${seed}`;
-    const healthy = await shared(healthySeeds, key, () => runSeeds([], bug, { first: seed, last: seed }));
+    const key = `${bug.protocol} ${bug.replicas} ${bug.applications} ${seed}`;
+    const byAnyOracle = { ...bug, oracle: undefined };
+    const healthy = await shared(healthySeeds, key, () =>
+      runSeeds([], byAnyOracle, { first: seed, last: seed }),
+    );
     if (healthy.noticed === null) return { noticed, seed };
     options.sick(seed);
     first = seed + 1;

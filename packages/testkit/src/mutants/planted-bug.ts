@@ -1,3 +1,5 @@
+import type { OracleName } from "@destiny/check/oracles/violation";
+
 /** A change of one source file of the product: `find` occurs there exactly once. */
 export interface Edit {
   /** From the top of the checkout. */
@@ -19,9 +21,13 @@ export interface PlantedBug extends Edit {
   /** The protocol that the random simulation runs, and with how many replicas. */
   readonly protocol: string;
   readonly replicas: number;
+  /** Whether the random simulation has applications, as with `destiny check --applications`. */
+  readonly applications?: boolean;
+  /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
+  readonly oracle?: OracleName | undefined;
   /**
    * The unit test that has to notice it: its file, from the top of the checkout, and the beginning of its name. The random
-   * simulation has to if absent, by any of its oracles.
+   * simulation has to if absent.
    */
   readonly test?: readonly [file: string, name: string];
 }

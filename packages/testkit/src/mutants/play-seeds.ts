@@ -6,13 +6,14 @@ export interface PlayedSeed {
   readonly noticed: string | null;
 }
 
-// Plays seeds on the sources as they are loaded, until an oracle sees something: PROTOCOL REPLICAS FIRST LAST
-const [protocol = "", ...numbers] = process.argv.slice(2);
+// Plays seeds on the sources as they are loaded, until an oracle sees something: PROTOCOL APPLICATIONS ORACLE REPLICAS FIRST LAST
+// An empty ORACLE stands for any oracle.
+const [protocol = "", applications, oracle = "", ...numbers] = process.argv.slice(2);
 const [n = 0, first = 0, last = 0] = numbers.map(Number);
-const subject = subjectOf({ protocol, n, slow: 0 });
+const subject = subjectOf({ protocol, n, slow: 0, applications: applications === "true" });
 for (let seed = first, noticed: string | null = null; seed <= last && noticed === null; seed += 1) {
   const { finding } = playSeed(subject, seed);
-  if (finding !== null) noticed = `${finding.oracle}: ${finding.message}`;
+  if (finding?.oracle.startsWith(oracle) === true) noticed = `${finding.oracle}: ${finding.message}`;
   const played: PlayedSeed = { seed, noticed };
   process.stdout.write(`${JSON.stringify(played)}\n`);
 }

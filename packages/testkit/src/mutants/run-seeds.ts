@@ -17,12 +17,21 @@ const PLAYER = [
  */
 export function runSeeds(
   edits: readonly Edit[],
-  { protocol, replicas }: Pick<PlantedBug, "protocol" | "replicas">,
+  bug: Pick<PlantedBug, "protocol" | "replicas" | "applications" | "oracle">,
   seeds: { readonly first: number; readonly last: number },
   tell: (played: PlayedSeed) => void = () => undefined,
 ): Promise<PlayedSeed> {
+  const { protocol, replicas, applications = false, oracle = "" } = bug;
   return withPatch(edits, async (env) => {
-    const args = [...PLAYER, protocol, `${replicas}`, `${seeds.first}`, `${seeds.last}`];
+    const args = [
+      ...PLAYER,
+      protocol,
+      `${applications}`,
+      oracle,
+      `${replicas}`,
+      `${seeds.first}`,
+      `${seeds.last}`,
+    ];
     const child = spawn(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...env } });
     const errors = text(child.stderr);
     let last: PlayedSeed = { seed: seeds.first - 1, noticed: null };

@@ -62,4 +62,4 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     test: [CLUSTERS, "a primary that leaves out the reading"],
     protocol: "single-linear-hybster",
   },
-});
+}).map((bug) => ({ ...bug, applications: true }));

@@ -1,0 +1,53 @@
+import { present } from "@destiny/core/kernel/invariant";
+import { expect, test } from "vitest";
+import { faultyIn } from "../plan/decisions.ts";
+import { describeDecision } from "../plan/describe.ts";
+import type { Plan } from "../plan/plan.ts";
+import { Tally } from "../run/tally.ts";
+import { playSeeds } from "./campaign.ts";
+import { isPromised } from "./replay.ts";
+import { shrink } from "./shrink.ts";
+import { planOf, playPlan, subjectOf } from "./subject.ts";
+import { missingInApplications } from "./vacuity.ts";
+
+const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, applications: true });
+const DQPBFT = subjectOf({ protocol: "dqpbft", n: 4, slow: 0, applications: true });
+
+test("a small campaign with applications shows no violation, and has seen all that it is meant for", () => {
+  const tally = new Tally();
+  expect(missingInApplications(tally)).toContain("time rounds");
+  for (const result of [
+    playSeeds(DESTINY, { first: 5, last: 8 }),
+    playSeeds(DQPBFT, { first: 2, last: 2 }),
+  ]) {
+    expect(result.failures).toEqual([]);
+    tally.merge(result.tally);
+  }
+  expect(missingInApplications(tally)).toEqual([]);
+}, 180_000);
+
+test("applications keep a seed's own faults, stay within f, and have a line for each decision", () => {
+  for (let seed = 1; seed <= 50; seed += 1) {
+    const { decisions } = planOf({ ...DQPBFT, applications: false }, seed);
+    const plan = planOf(DQPBFT, seed);
+    expect(plan.decisions.slice(0, decisions.length)).toEqual(decisions);
+    expect(plan.parameters.replies).toBe("proven");
+    expect(faultyIn(plan.decisions).size).toBeLessThanOrEqual(1);
+    expect(plan.decisions.map(describeDecision).join("\n")).not.toMatch(/undefined|NaN|\[object/);
+  }
+});
+
+test("a plan with applications shrinks, and the small plan gives the same run twice", () => {
+  const isMeant = (plan: Plan): boolean => {
+    const lines = plan.decisions.map(describeDecision).join("\n");
+    return isPromised(DESTINY, plan) && lines.includes("grant a lease") && lines.includes('the prefix ""');
+  };
+  const drawn = Array.from({ length: 20 }, (_, seed) => planOf(DESTINY, seed)).find(isMeant);
+  const large = present(drawn, "a plan with a lease and a reader of all events");
+  const small = shrink(large, (plan) => isMeant(plan) && plan.troubleMicros === large.troubleMicros);
+  expect(small.decisions.map(({ kind }) => kind)).toEqual(["reader", "command"]);
+  const [first, second] = [playPlan(DESTINY, small), playPlan(DESTINY, small)];
+  expect(first.finding).toBeNull();
+  expect(first.tally.counts).toMatchObject({ "expired leases": 1, "event pages": 1 });
+  expect(second.traceHash).toBe(first.traceHash);
+});

@@ -1,0 +1,116 @@
+import { type PlantedBug, plant } from "../planted-bug.ts";
+
+const TIME = "docs/adr/agreed-time.md";
+const READS = "docs/adr/certified-reads.md";
+const STORE = "docs/key-value.md";
+const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
+const EVENT_SOURCE = "packages/core/src/replica/events/event-source.ts";
+const READ_LOG = "packages/client/src/events/read-log.ts";
+const RUN_REQUEST = "packages/core/src/service/key-value/run-request.ts";
+
+/** Bugs that simulations with applications must notice, each by the oracle that it names. */
+export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
+  "applications-time-ahead": {
+    title: "takes the highest of all readings once a round ends: one lying clock moves the time ahead",
+    source: TIME,
+    file: AGREED_TIME,
+    find: "Math.max(this.#now, agreed);",
+    replace: "Math.max(this.#now, ...this.#readings.values());",
+    oracle: "S15 agreed time",
+  },
+  "applications-time-stale": {
+    title: "gives a request the last agreed time, however old, instead of beginning a round",
+    source: TIME,
+    file: "packages/core/src/replica/time/request-runner.ts",
+    find: "time?.isAvailable === true ? null : NO_TIME",
+    replace: "time?.isAvailable === true ? time.now || null : NO_TIME",
+    oracle: "S15 agreed time",
+  },
+  "applications-time-back": {
+    title: "lets the time follow clocks back by up to a second",
+    source: TIME,
+    file: AGREED_TIME,
+    find: "Math.max(this.#now, agreed);",
+    replace: "Math.max(this.#now - 1_000, agreed);",
+    oracle: "S15 agreed time",
+  },
+  "applications-scheduled-twice": {
+    title: "leaves a scheduled command in the state: a replica runs it again after a restart",
+    source: TIME,
+    file: "packages/core/src/replica/time/schedule.ts",
+    find: "this.#entries.delete(key);",
+    oracle: "S16 schedule",
+  },
+  "applications-lease-early": {
+    title: "lets a lease expire as if it had not been renewed",
+    source: STORE,
+    file: RUN_REQUEST,
+    find: "if (now >= lease.expiresAt) return revoke(",
+    replace: "if (now >= lease.grantedAt + lease.ttlMillis) return revoke(",
+    oracle: "S16 schedule",
+  },
+  "applications-schedule-waits": {
+    title: "reads the clock only for requests: in an idle cluster no lease expires",
+    source: TIME,
+    file: "packages/core/src/replica/time/clock-reader.ts",
+    find: "!Number.isFinite(time.wantedFrom) || isBehind()",
+    replace: "time.wantedFrom > 0 || isBehind()",
+    oracle: "L11 schedule",
+  },
+  "applications-page-after-gap": {
+    title: "a reader accepts a certified page that begins later than it asked for",
+    source: READS,
+    file: READ_LOG,
+    find: "question.after === after",
+    replace: "question.after >= after",
+    oracle: "S17 event stream",
+  },
+  "applications-page-again": {
+    title: "a reader accepts a certified page that begins with events that it has",
+    source: READS,
+    file: READ_LOG,
+    find: "question.after === after",
+    replace: "question.after <= after && question.last > after",
+    oracle: "S17 event stream",
+  },
+  "applications-page-of-other-filter": {
+    title: "a reader accepts a certified page for another filter",
+    source: READS,
+    file: READ_LOG,
+    find: " && sameBytes(key, filter.key)",
+    oracle: "S17 event stream",
+  },
+  "applications-false-expiry": {
+    title: "signs that any event has expired: a lying replica makes a reader skip events",
+    source: READS,
+    file: EVENT_SOURCE,
+    find: '(question.type === "expired" ? expired : count)',
+    replace: "count",
+    oracle: "S17 event stream",
+  },
+  "applications-newest-event-withheld": {
+    title: "serves an event only once a later one exists",
+    source: READS,
+    file: EVENT_SOURCE,
+    find: "if (needed > count) return null;",
+    replace: "if (needed >= count) return null;",
+    oracle: "L12 readers",
+  },
+  "applications-one-comparison-suffices": {
+    title: "lets a transaction succeed if only its first comparison holds",
+    source: STORE,
+    file: "packages/core/src/service/key-value/run-transaction.ts",
+    find: "request.compare.every((comparison) =>",
+    replace: "request.compare.slice(0, 1).every((comparison) =>",
+    oracle: "S18 transactions",
+  },
+  "applications-half-a-transaction": {
+    title: "keeps the first steps of a transaction whose later step is refused",
+    source: STORE,
+    file: RUN_REQUEST,
+    find: "let result = change(draft);",
+    replace:
+      "let result; try { result = change(draft); } catch (error) { draft.commit(invocation); throw error; }",
+    oracle: "S18 transactions",
+  },
+}).map((bug) => ({ ...bug, applications: true }));
