@@ -93,7 +93,9 @@ test("what is left gets shorter, weaker and smaller", () => {
   const shows = ({ decisions: some, troubleMicros }: Plan): boolean =>
     troubleMicros >= 1_000_000 &&
     some.some((each) => each.kind === "loss" && each.from <= 700_000 && each.until > 700_000) &&
-    some.some((each) => each.kind === "command" && each.operations.some(({ key }) => key === 4));
+    some.some(
+      (each) => each.kind === "command" && each.operations.some((one) => "key" in one && one.key === 4),
+    );
   const shrunk = shrink(plan, shows);
   const [loss, command4] = shrunk.decisions;
   expect(loss?.kind === "loss" && loss.until - loss.from).toBeLessThanOrEqual(1_000);

@@ -106,6 +106,7 @@ function describeAction(action: StoreAction): string {
   const [success, failure] = [action.success, action.failure].map((steps) =>
     steps.map(describeStep).join("; "),
   );
+  if (compare.length === 0) return `transaction { ${success} }`;
   return `if (${compare.join(" and ")}) { ${success} } else { ${failure} }`;
 }
 
