@@ -10,6 +10,8 @@ import { type Connection, connect } from "destiny";
 import ticker from "./service.ts";
 
 const MILLIS_MAX = 60_000;
+/** One connection has about a hundred calls under way at most, which is too few for the rate while subscribers keep this process busy. */
+const PUBLISHERS = 4;
 
 interface Options {
   readonly subscribers: number;
@@ -90,15 +92,17 @@ async function main(options: Options): Promise<void> {
     const all: Connection[] = [];
     try {
       note(`opening ${count} connections`);
-      while (all.length <= count)
-        all.push(await connect(cluster.directory, { coordinator: all.length % replicas }));
+      while (all.length < PUBLISHERS + count) {
+        const coordinator = all.length < PUBLISHERS ? 0 : all.length % replicas;
+        all.push(await connect(cluster.directory, { coordinator }));
+      }
       note(`publishing for ${options.warmup + options.duration} s`);
-      const [publisher, ...readers] = all as [Connection, ...Connection[]];
+      const [publishers, readers] = [all.slice(0, PUBLISHERS), all.slice(PUBLISHERS)];
       const delays = new Delays(options);
       const streams = Array.from({ length: subscribers }, (_, at) =>
         subscribe(readers[at % count] as Connection, delays),
       );
-      const [seconds] = await Promise.all([publish(publisher, rate, delays), Promise.all(streams)]);
+      const [seconds] = await Promise.all([publish(publishers, rate, delays), Promise.all(streams)]);
       const [p50, p99, max] = [0.5, 0.99, 1].map((share) => delays.quantile(share));
       printLine(
         `${subscribers} subscribers on ${count} connections, ${Math.round(delays.total / seconds)} events a second`,
@@ -113,15 +117,15 @@ async function main(options: Options): Promise<void> {
 }
 
 /** Sends commands by the clock, whether earlier ones are answered or not. Returns the seconds until the last reply. */
-async function publish(db: Connection, rate: number, delays: Delays): Promise<number> {
+async function publish(publishers: readonly Connection[], rate: number, delays: Delays): Promise<number> {
   const calls: Promise<void>[] = [];
-  const service = ticker(db);
   const start = performance.now();
-  while (calls.length < delays.total) {
+  for (let turn = 0; calls.length < delays.total; turn += 1) {
     const due = Math.min(delays.total, ((performance.now() - start) * rate) / 1000);
+    const service = ticker(publishers[turn % publishers.length] as Connection);
     for (let index = calls.length; index < due; index += 1)
       calls.push(service.publish(index).then(() => delays.onReply(index)));
-    await sleep(2);
+    await sleep(10);
   }
   await Promise.all(calls);
   return (performance.now() - start) / 1000;
@@ -130,9 +134,9 @@ async function publish(db: Connection, rate: number, delays: Delays): Promise<nu
 async function subscribe(db: Connection, delays: Delays): Promise<void> {
   let expected = 0;
   for await (const { data } of db.events(ticker)) {
-    if (data.index !== expected)
-      throw new Error(`a subscriber got event ${data.index} instead of ${expected}`);
-    delays.onDelivery(expected);
+    if (data.number !== expected)
+      throw new Error(`a subscriber got event ${data.number} instead of ${expected}`);
+    delays.onDelivery(data.index);
     expected += 1;
     if (expected === delays.total) return;
   }

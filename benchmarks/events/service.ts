@@ -4,11 +4,12 @@ import { defineService, event } from "destiny";
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "ticker",
-  initial: () => ({}),
-  events: { price: event<{ index: number; symbol: string; price: number }>() },
+  initial: () => ({ count: 0 }),
+  events: { price: event<{ number: number; index: number; symbol: string }>() },
   commands: {
-    publish(_state, index: number, context) {
-      context.emit("price", { index, symbol: "DSTNY", price: index % 997 });
+    publish(state, index: number, context) {
+      context.emit("price", { number: state.count, index, symbol: "DSTNY" });
+      state.count += 1;
     },
   },
 });

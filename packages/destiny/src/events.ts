@@ -28,6 +28,7 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
 const EVENT_OPTIONS: Record<keyof EventOptions, true> = { after: true, signal: true };
 
 interface Decoded {
+  readonly event: NumberedEvent;
   readonly cursor: string;
   /** Makes the data for one stream, whose consumer may change it. */
   readonly copy: () => Json;
@@ -35,6 +36,8 @@ interface Decoded {
 
 /** Streams share the events of a page, so each event is decoded once. */
 const decoded = new WeakMap<NumberedEvent, Decoded>();
+/** Streams that share a page take turns event by event, so most of them need the event that was presented last. */
+let last: Decoded | undefined;
 
 /** The events of the service with this name, or with null of whichever service runs. Throws a {@link DestinyError} for invalid arguments. */
 export function serviceEvents(
@@ -45,8 +48,8 @@ export function serviceEvents(
   const { after, signal } = checkArguments(service, options);
   const log = logOf(transport);
   const present = (event: NumberedEvent): EmittedEvent => {
-    const { copy, cursor } = decoded.get(event) ?? decode(event, log);
-    return { type: event.type, data: copy(), cursor };
+    if (last?.event !== event) last = decoded.get(event) ?? decode(event, log);
+    return { type: event.type, data: last.copy(), cursor: last.cursor };
   };
   try {
     const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
@@ -106,7 +109,7 @@ function decode(event: NumberedEvent, log: EventAccess): Decoded {
     const type = JSON.stringify(event.type);
     throw new DestinyError("UNKNOWN_OPERATION", `the data of an event of the type ${type} is not JSON`);
   }
-  const read = { copy, cursor: cursorOf(log, event.number) };
+  const read = { event, copy, cursor: cursorOf(log, event.number) };
   decoded.set(event, read);
   return read;
 }
