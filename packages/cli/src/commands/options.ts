@@ -86,7 +86,7 @@ export function portOption(flags: string, description: string): Option {
 export function programOption(): Option {
   return new Option(
     "--program <file>",
-    "module whose default export defineService made, or program that calls replicaProgram (default: a key-value store)",
+    "module that exports a service of defineService, or program that calls replicaProgram (default: a key-value store)",
   );
 }
 
