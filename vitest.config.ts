@@ -12,6 +12,8 @@ const CAMPAIGNS = [
 ];
 /** Long tests with real processes: faults under load, floods, browsers. */
 const LONG = ["tests/long/**/*.test.ts"];
+/** Long tests with deadlines of a few seconds on the real clock. No other file runs beside them. */
+const DEADLINES = ["tests/long/auction.test.ts"];
 /** Tests that only `npm run test:full` runs: the installed package, and upgrades from released versions. */
 const FULL = ["tests/full/**/*.test.ts"];
 
@@ -78,7 +80,7 @@ export default defineConfig({
         test: {
           name: "long",
           include: LONG,
-          exclude: [...IGNORED, ...CAMPAIGNS],
+          exclude: [...IGNORED, ...CAMPAIGNS, ...DEADLINES],
           ...TWO_FILES_AT_A_TIME,
           sequence: { groupOrder: 2 },
         },
@@ -94,6 +96,7 @@ export default defineConfig({
           ...NATIVE_MODULES,
         },
       },
+      { extends: true, test: { name: "deadlines", include: DEADLINES, ...OF_PROCESSES } },
       { extends: true, test: { name: "full", include: FULL, ...OF_PROCESSES } },
     ],
   },

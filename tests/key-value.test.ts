@@ -67,14 +67,14 @@ test("the rules hold for the library, for a gateway, and for proofs of entries",
 });
 
 test("a lease that is not renewed expires in an idle cluster, and a watcher sees its key go", async () => {
-  const { id: lease } = await worker.grantLease(2000);
+  const { id: lease } = await worker.grantLease(5000);
   const renewedAt = Date.now();
   await worker.keepAlive(lease);
   await worker.put("workers/a", "up", { lease });
   const watch = admin.watch({ key: "workers/a" });
-  expect(await admin.timeToLive(lease)).toMatchObject({ ttlMillis: 2000, keys: ["workers/a"] });
+  expect(await admin.timeToLive(lease)).toMatchObject({ ttlMillis: 5000, keys: ["workers/a"] });
   expect((await watch.next()).value).toMatchObject({ type: "delete" });
-  expect(Date.now() - renewedAt).toBeGreaterThanOrEqual(1000);
+  expect(Date.now() - renewedAt).toBeGreaterThanOrEqual(4000);
   await expect(worker.keepAlive(lease)).rejects.toMatchObject({ code: "LEASE_NOT_FOUND" });
   await watch.return?.();
 });
@@ -82,7 +82,7 @@ test("a lease that is not renewed expires in an idle cluster, and a watcher sees
 test("a lock passes to the waiting client when it is released, and again when its holder's connection ends", async () => {
   const first = await admin.lock("locks/a");
   const waiting = worker
-    .lock("locks/a", { ttlMillis: 3000 })
+    .lock("locks/a", { ttlMillis: 5000 })
     .then((lock) => ({ lock, wasFree: first.signal.aborted }));
   await until(
     "the worker waits",

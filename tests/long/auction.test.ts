@@ -65,7 +65,7 @@ test.concurrent("the auction's story holds under destiny", async () => {
 });
 
 test.concurrent("the story holds under dqpbft, and two members then trade a lot on the page", async () => {
-  const run = runAuction("--protocol", "dqpbft", "--stay", "--seconds", "6");
+  const run = runAuction("--protocol", "dqpbft", "--stay", "--seconds", "8");
   await until("the story ends", () => run.hasEnded || run.printed.includes("Ctrl-C"), 150_000);
   expectStory(run.printed, "dqpbft");
   const [, site = "", folder = ""] = /The page: (.*)\nThe keys: (.*)/.exec(run.printed) ?? [];
@@ -87,7 +87,7 @@ test.concurrent("the story holds under dqpbft, and two members then trade a lot 
   };
   await open(1e9);
   await shows(seller, "open: seconds: Too big");
-  await open(5);
+  await open(8);
 
   const lot = bidder.getByRole("region", { name: "Lot 2" });
   await lot.getByLabel("Amount").fill("70");
