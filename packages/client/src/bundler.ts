@@ -5,6 +5,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { Client } from "./client.ts";
 import { DeadlineError, OverloadedError, SupersededError } from "./errors.ts";
+import type { ReceiptOption } from "./receipt-option.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";
 import type { Executed } from "./verified-reply.ts";
 
@@ -22,16 +23,6 @@ const GRACE_MILLIS = 50;
 const BUNDLES_MAX = 8;
 const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
-/** Lets the caller ask for the receipt of an operation until the operation is sent. */
-export interface ReceiptWish {
-  /** If true, the operation is sent as a call for a receipt, and in a request of its own: a receipt shows all results of its request. */
-  readonly isWanted: boolean;
-  /** If set, the operation is rejected with this error instead of being sent. */
-  readonly refusal: Error | undefined;
-  /** Set by the bundler. */
-  isSent: boolean;
-}
-
 /** Options of one operation. */
 export interface ExecuteOptions {
   /** Time in milliseconds from now by which the promise resolves or rejects. */
@@ -43,7 +34,7 @@ export interface ExecuteOptions {
    * may still execute.
    */
   readonly signal?: AbortSignal;
-  readonly receipt?: ReceiptWish | undefined;
+  readonly receipt?: ReceiptOption | undefined;
 }
 
 /** Options of a {@link Bundler}. */
@@ -56,7 +47,7 @@ export interface BundlerOptions {
 }
 
 interface Waiting extends Sized {
-  readonly receipt: ReceiptWish | undefined;
+  readonly receipt: ReceiptOption | undefined;
   readonly since: number;
   settled: boolean;
   readonly deadline: number;

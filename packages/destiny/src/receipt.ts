@@ -1,4 +1,3 @@
-import type { ReceiptWish } from "@destiny/client/bundler";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import {
   checkReceipt,
@@ -7,6 +6,7 @@ import {
   toReceipt,
   type VerifiedReceipt,
 } from "@destiny/client/receipt";
+import type { ReceiptOption } from "@destiny/client/receipt-option";
 import type { VerifiedReply } from "@destiny/client/verified-reply";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { DestinyError } from "./errors.ts";
@@ -26,7 +26,7 @@ export interface ReceiptIssuer {
 }
 
 /** Whether a call is to have a receipt, and the reply from which the receipt is made. */
-export class ReceiptOrder implements ReceiptWish {
+export class ReceiptOrder implements ReceiptOption {
   isWanted = false;
   isSent = false;
   refusal: Error | undefined = undefined;

@@ -1,5 +1,5 @@
-import type { ReceiptWish } from "@destiny/client/bundler";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import type { ReceiptOption } from "@destiny/client/receipt-option";
 import { type Answered, call } from "@destiny/client/service-client";
 import type { Executed } from "@destiny/client/verified-reply";
 import { type Answer, Call } from "./call.ts";
@@ -37,7 +37,7 @@ export interface Transport {
   readonly id: string;
   readonly events?: EventAccess;
   readonly issuer?: ReceiptIssuer;
-  execute(operation: Operation, options: CallOptions, receipt?: ReceiptWish): Promise<Executed>;
+  execute(operation: Operation, options: CallOptions, receipt?: ReceiptOption): Promise<Executed>;
   close(): Promise<void>;
 }
 
