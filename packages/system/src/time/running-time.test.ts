@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Countdown, runningMillis } from "./running-time.ts";
 
 const STILL_MILLIS = 1_500;
@@ -40,4 +40,16 @@ test("a countdown ends after the input that came before its end", async () => {
   await ended;
   port1.close();
   expect(order).toEqual(["input", "end"]);
+});
+
+test("the clock does not go back when fake timers are installed and removed", () => {
+  const readings = [runningMillis()];
+  vi.useFakeTimers({ toFake: ["performance"] });
+  readings.push(runningMillis());
+  vi.advanceTimersByTime(86_400_000);
+  readings.push(runningMillis());
+  vi.useRealTimers();
+  readings.push(runningMillis());
+  for (const [index, reading] of readings.entries())
+    expect(reading).toBeGreaterThan((readings[index - 1] ?? 0) - 0.001);
 });

@@ -21,6 +21,8 @@ export function runningMillis(): number {
   const gap = now - lastMillis;
   lastMillis = now;
   if (gap > STILL_MILLIS) stillMillis += gap - BEAT_MILLIS;
+  // Fake timers in a program's tests can set the clock back.
+  if (gap < 0) stillMillis += gap;
   return now - stillMillis;
 }
 
