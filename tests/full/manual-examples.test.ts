@@ -51,7 +51,9 @@ const RUNNABLE = BLOCKS.filter(({ source }) => !/from "(destiny\/browser|\.\/)/.
 
 /** What a block prints is the comment behind each of its `console.log` lines, up to a colon. */
 function printedBy(source: string): string {
-  return [...source.matchAll(/^ *console\.log\(.*; \/\/ ([^:\n]*)/gm)].map(([, text]) => `${text}\n`).join("");
+  return [...source.matchAll(/^ *console\.log\(.*; \/\/ ([^:\n]*)/gm)]
+    .map(([, text]) => `${text}\n`)
+    .join("");
 }
 
 let up: Program | undefined;
