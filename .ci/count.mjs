@@ -1,17 +1,28 @@
 // Prints "passed failed" from vitest's JSON report. A run that failed counts at least one failure: a file that could
 // not even be loaded has no failed test, and a run that was killed leaves no report.
-import { existsSync, readFileSync } from "node:fs";
+// Appends the names and first lines of the failures to the file `failures`, which is printed at the end of the run.
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 
-const [report, status] = process.argv.slice(2);
+const [report, status, failuresFile] = process.argv.slice(2);
 let passed = 0;
 let failed = 0;
 if (existsSync(report)) {
   const { numPassedTests, testResults } = JSON.parse(readFileSync(report, "utf8"));
   passed = numPassedTests;
-  for (const { status: fileStatus, assertionResults } of testResults) {
-    const failures = assertionResults.filter((test) => test.status === "failed").length;
-    failed += fileStatus === "failed" ? Math.max(failures, 1) : failures;
+  for (const { name, message, status: fileStatus, assertionResults } of testResults) {
+    const failures = assertionResults.filter((test) => test.status === "failed");
+    if (fileStatus === "failed" && failures.length === 0)
+      failures.push({ fullName: "", failureMessages: [message] });
+    failed += failures.length;
+    for (const { fullName, failureMessages } of failures)
+      appendFileSync(
+        failuresFile,
+        `FAILED ${name}: ${fullName}\n${failureMessages.join("\n").slice(0, 600)}\n`,
+      );
   }
 }
-if (status !== "0") failed = Math.max(failed, 1);
+if (status !== "0" && failed === 0) {
+  failed = 1;
+  appendFileSync(failuresFile, `FAILED outside any test, with status ${status}: ${report}\n`);
+}
 process.stdout.write(`${passed} ${failed}\n`);
