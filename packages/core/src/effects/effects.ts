@@ -1,7 +1,9 @@
 import type { InstanceId, Micros, ReplicaId, SequenceNumber, Ticket, TimerId } from "../kernel/ids.ts";
 import type { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { SavedNodes } from "../state-tree/node-store.ts";
+import type { ApprovedChange } from "../wire/change.ts";
 import type { Claim } from "../wire/claim.ts";
+import type { Handover } from "../wire/handover.ts";
 import type { Message } from "../wire/messages.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Roster } from "../wire/roster.ts";
@@ -39,7 +41,20 @@ export type Effect =
   | { readonly type: "retire"; readonly watermarks: readonly Watermark[] }
   /** Gives the driver the roster's keys, so that it can verify messages of the roster's configurations. */
   | { readonly type: "configure"; readonly roster: Roster }
+  /** Like a message, the news waits until earlier records are durable. */
+  | { readonly type: "epoch"; readonly news: EpochNews }
   | { readonly type: "report"; readonly peer: ReplicaId; readonly reason: Misbehaviour };
+
+/** A step in a change of epoch on which the driver must act (docs/adr/epochs.md). */
+export type EpochNews =
+  /** A change was accepted, or the pending change is gone. */
+  | { readonly type: "change"; readonly pending: ApprovedChange | null }
+  /** The epoch has ended, and its final state is durable here. */
+  | { readonly type: "handover"; readonly handover: Handover }
+  /** A learner has saved a recent state. A joining machine may say that it is ready, and a member must restart as a replica. */
+  | { readonly type: "caught-up" }
+  /** The epoch has a stable checkpoint, so a machine that has left is no longer needed. */
+  | { readonly type: "leave" };
 
 /**
  * Identifies a job: the instance that receives the result, and the ticket under which it expects the result.

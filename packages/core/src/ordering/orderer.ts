@@ -51,6 +51,8 @@ export interface OrdererSuperior {
   wants(assignment: AssignRequest): boolean;
   /** A slot is executed to its end, and a checkpoint is due after it. `part` is the orderer's part of the replicated state. */
   checkpoint(seq: SequenceNumber, part: Uint8Array): void;
+  /** Whether a checkpoint is due after the slot that has just executed, however recent the previous checkpoint is. */
+  isCheckpointDue(): boolean;
   /** An instance has moved to a stable checkpoint above what is executed here: the state must be transferred. */
   outrun(anchor: Anchor): void;
   /**

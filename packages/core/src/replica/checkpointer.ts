@@ -1,14 +1,12 @@
 import type { Effect, Watermark } from "../effects/effects.ts";
 import type { Jobs } from "../effects/jobs.ts";
 import type { Port } from "../effects/port.ts";
-import { ConfigurationError } from "../kernel/configuration-error.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../kernel/ids.ts";
 import { InvariantViolation, invariant, present } from "../kernel/invariant.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { Orderer, Saved } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
-import type { PagedState } from "../service/service.ts";
 import { HotNodes } from "../state-tree/hot-nodes.ts";
 import type { Branch } from "../state-tree/node.ts";
 import type { NodeStore } from "../state-tree/node-store.ts";
@@ -16,23 +14,20 @@ import { Anchor } from "../wire/anchor.ts";
 import { CheckpointProof, CheckpointSig, type Message } from "../wire/messages.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
-import type { Hash } from "../wire/value.ts";
 import { Anchors } from "./anchors.ts";
 import { Checkpoints } from "./checkpoints.ts";
-import type { ClientTable } from "./client-table.ts";
 import { FlatForm } from "./flat-form.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
 import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./state-form.ts";
-import { StateForms } from "./state-forms.ts";
+import { StateForms, type StateFormsOptions } from "./state-forms.ts";
 import type { Collecting } from "./state-transfer/collecting.ts";
 import { indexLeft } from "./state-transfer/left-nodes.ts";
 import { Snapshots } from "./state-transfer/snapshots.ts";
 import { StateTransfer, type TransferProgress } from "./state-transfer/state-transfer.ts";
 import { TransferTrigger } from "./state-transfer/transfer-trigger.ts";
 import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
-import { isTreeOnDisk, TREE_LEAVES, TreeForm } from "./tree-form.ts";
-import type { DirectPart } from "./tree-parts.ts";
+import { isTreeOnDisk, TreeForm } from "./tree-form.ts";
 
 /**
  * Bytes of a checkpoint that are hashed and written in one slice, which takes one or two milliseconds. Slices
@@ -46,11 +41,10 @@ const FEW_BYTES = 16_384;
 /** Delay until the next slice, unless another event comes first. */
 const SLICE_DELAY = 1_000;
 
-export interface CheckpointerOptions {
+export interface CheckpointerOptions extends StateFormsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
-  readonly hash: Hash;
   /** Where the nodes of the state's tree are. */
   readonly nodes: NodeStore;
   readonly port: Port;
@@ -60,10 +54,6 @@ export interface CheckpointerOptions {
   readonly timer: TimerId;
   /** The timer that continues a partly hashed checkpoint. */
   readonly takingTimer: TimerId;
-  readonly clients: ClientTable;
-  readonly members: PagedState;
-  readonly service: PagedState;
-  readonly direct?: readonly DirectPart[] | undefined;
   readonly history?: HistoryObserver | undefined;
   readonly orderer: () => Orderer;
   readonly push: (effect: Effect) => void;
@@ -157,6 +147,14 @@ export class Checkpointer {
     return this.#checkpoints.settled;
   }
 
+  /** The digest of the tree with which the epoch has ended; null until a checkpoint at or after the end is saved. */
+  get finalState(): Digest | null {
+    const form = this.#forms.current;
+    return this.#isFinal(this.#checkpoint.seq) && form instanceof TreeForm
+      ? (form.saved?.digest ?? null)
+      : null;
+  }
+
   get anchors(): Anchors {
     return this.#anchors;
   }
@@ -213,25 +211,22 @@ export class Checkpointer {
   /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
   restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
     const isFlat = this.#forms.current instanceof FlatForm && !isTreeOnDisk(pages);
-    const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#restoreTree(seq, pages);
+    const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#forms.restoreTree(seq, pages);
     for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
       const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();
       this.#snapshots.onSaved(each.seq, form.recall(each, pages));
     }
+    this.#snapshots.onSaved(seq, taken.snapshot);
+    // Slot 0 has the final state of the previous epoch, whose orderer's part means nothing in this epoch.
+    if (seq === 0) return;
     this.#restored = part;
     this.#checkpoint = { seq, root: taken.root };
     this.#anchors.onTaken(seq, { part, ...taken.opening }, null);
-    this.#snapshots.onSaved(seq, taken.snapshot);
   }
 
   /** Restores an anchor from this replica's log. */
   recover(anchor: Anchor): void {
-    if (this.#forms.isTree(anchor.seq) && anchor.pageCount !== TREE_LEAVES) {
-      throw new ConfigurationError(
-        `the genesis says treeFrom: ${this.#options.parameters.treeFrom}, but the cluster has certified slot ${anchor.seq} without ` +
-          "it: write a slot that no replica has reached into every replica's genesis.json",
-      );
-    }
+    this.#forms.check(anchor);
     this.#anchors.recover(anchor);
   }
 
@@ -310,16 +305,6 @@ export class Checkpointer {
     return { part: restored.part, taken };
   }
 
-  #restoreTree(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
-    if (!this.#forms.isTree(seq)) {
-      throw new ConfigurationError(
-        `the state after slot ${seq} is saved as a tree, but the genesis does not say so: write the same treeFrom into this ` +
-          "replica's genesis.json as the other replicas have",
-      );
-    }
-    return this.#forms.at(seq).restore(pages);
-  }
-
   #proceed(bytes: number): void {
     if (this.#pending === null) return;
     const { seq, part, taking } = this.#pending;
@@ -327,9 +312,13 @@ export class Checkpointer {
     if (taken === null) return this.#arm();
     this.#pending = null;
     this.#options.history?.onRoot(seq, taken.root);
-    this.#save(seq, taken);
+    this.#save(seq, taken, this.#isFinal(seq));
     this.#checkpoints.onTaken(seq, taken.root);
     this.#anchors.onTaken(seq, { part, ...taken.opening }, this.#checkpoints.proof);
+  }
+
+  #isFinal(seq: SequenceNumber): boolean {
+    return seq >= (this.#options.finalSeq?.() ?? Number.POSITIVE_INFINITY);
   }
 
   #arm(): void {
@@ -358,7 +347,7 @@ export class Checkpointer {
     const root = this.#forms.current instanceof TreeForm ? this.#forms.current.saved : null;
     if (before === null) this.#base = { seq: this.#checkpoint.seq, root };
     const own = this.#base?.root ?? null;
-    if (this.#forms.current instanceof FlatForm && !this.#forms.isTree(anchor.seq))
+    if (this.#forms.current instanceof FlatForm && !this.#forms.isTreeAt(anchor))
       return this.#forms.current.collect(anchor, before);
     const ids = this.#takeLost();
     const left = { ids, found: indexLeft(this.#options.nodes, ids, this.#options.hash) };
@@ -390,7 +379,7 @@ export class Checkpointer {
 
   #replace(anchor: Anchor, collected: Collecting): TakenState {
     try {
-      return this.#forms.at(anchor.seq).install(anchor, collected);
+      return this.#forms.of(anchor).install(anchor, collected);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       // f + 1 replicas certified these bytes, so the fault is in this software.

@@ -79,7 +79,9 @@ export class ClientTable implements PagedState {
 
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
   coordinator(client: Digest): ReplicaId {
-    return this.#find(client)?.coordinator ?? defaultCoordinatorOf(client, this.#n);
+    const assigned = this.#find(client)?.coordinator ?? null;
+    // An earlier epoch may have had more members.
+    return assigned !== null && assigned < this.#n ? assigned : defaultCoordinatorOf(client, this.#n);
   }
 
   nonce(client: Digest): number {

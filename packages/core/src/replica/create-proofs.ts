@@ -14,16 +14,17 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
   readonly hash: Hash;
   readonly observer?: BatchObserver | undefined;
   readonly orderer: Pick<Orderer, "executed">;
+  readonly slotsBefore: number;
 }
 
 /** Connects a replica's proofs of execution with its orderer, and with the handler that answers its clients. */
 export function createProofs(parts: ProofParts, handler: () => RequestHandler): ExecutionProofs {
-  const { self, faults, port, jobs, window, ordering, parameters, observer, orderer } = parts;
+  const { self, faults, port, jobs, window, ordering, parameters, observer, orderer, slotsBefore } = parts;
   const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => handler().onProven(proof, waiting);
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
-    executed: () => orderer.executed,
+    executed: () => slotsBefore + orderer.executed,
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       handler().onProven(proof, answered);

@@ -14,4 +14,4 @@ export type Driven = Pick<
   | "start"
   | "announce"
 > &
-  Partial<Pick<Replica, "admits" | "reads">>;
+  Partial<Pick<Replica, "admits" | "reads" | "sayReady">>;

@@ -4,6 +4,7 @@ import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
 import { ClientTable } from "./client-table.ts";
+import { EpochState, type EpochStateOptions } from "./epochs/epoch-state.ts";
 import { EventLog } from "./events/event-log.ts";
 import { EventSource } from "./events/event-source.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
@@ -15,7 +16,9 @@ import type { StateParts } from "./tree-form.ts";
 type Passed = "self" | "clientPolicy" | "replies" | "hash" | "service";
 type Optional = "explainsFailures" | "onResults" | "observer" | "evicted" | "taken" | "onScheduledFailure";
 
-export interface ExecutionStateOptions extends Pick<ExecutorOptions, Passed | Optional> {
+export interface ExecutionStateOptions
+  extends Pick<ExecutorOptions, Passed | Optional>,
+    Pick<EpochStateOptions, "epoch" | "convert"> {
   readonly faults: FaultModel;
   readonly parameters: Parameters;
   /** Gives `Routing.partitioned`. It is first called during execution, because a replica makes its orderer after this state. */
@@ -33,11 +36,15 @@ export type StateHooks = Pick<ExecutionStateOptions, "isPartitioned" | "push" | 
 
 /** The replicated state beside the orderer's part, and the executor that changes it. A `TreeForm` of these parts computes its digest. */
 export interface ExecutionState extends StateParts {
-  readonly members: Membership;
+  /** The page with the roster and the pending change. */
+  readonly members: EpochState;
+  readonly roster: Membership;
   readonly time: AgreedTime;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state. */
   readonly sources: readonly ReadSource[];
+  /** Begins an epoch. `restore` must load the final state of the previous epoch into the parts. */
+  enterEpoch(restore: () => void): void;
 }
 
 /** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
@@ -45,6 +52,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
   const clients = new ClientTable(faults.n, parameters.pipeline);
   const members = new Membership({ self, hash, identities, push });
+  const epoch = new EpochState({ ...options, members });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
   const time = new AgreedTime({ faults, parameters, hash, hostKeys });
   // A part that lives in the tree is made here and listed in `direct`.
@@ -53,10 +61,15 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
   const executor = new Executor({
     ...options,
-    ...{ n: faults.n, clients, members, time, events, schedule: time },
+    ...{ n: faults.n, clients, members, epoch, time, events, schedule: time },
     get partitioned() {
       return isPartitioned();
     },
   });
-  return { clients, members, time, executor, sources, service: service.state, direct: [events, time] };
+  const enterEpoch = (restore: () => void): void => {
+    epoch.enter(restore);
+    time.enterEpoch();
+  };
+  const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
+  return { ...parts, roster: members, time, executor, sources, enterEpoch };
 }

@@ -12,6 +12,7 @@ import type { Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
 import { isTooFarAhead } from "./client-eviction.ts";
 import type { ClientTable } from "./client-table.ts";
+import type { EpochState } from "./epochs/epoch-state.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import type { Membership } from "./membership.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
@@ -48,6 +49,7 @@ export interface ExecutorOptions extends RequestRunnerOptions {
   readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
+  readonly epoch?: EpochState | undefined;
   readonly observer?: Pick<BatchObserver, "onExecuting"> | undefined;
   /** Called after clients were evicted, with the evicted clients whose coordinator has changed. */
   readonly evicted?: (moved: readonly Digest[]) => void;
@@ -99,7 +101,7 @@ export class Executor {
     return this.#options.clientPolicy.type === "anyone";
   }
 
-  /** Null if nothing in the entry had an effect: then there is nothing to prove. */
+  /** Null if nothing in the entry had an effect: then there is nothing to prove. Must not be called after the epoch has ended. */
   execute(delivery: Delivery): Execution | null {
     const { self, hash, clients, replies } = this.#options;
     this.#options.observer?.onExecuting?.(delivery);
@@ -192,15 +194,30 @@ export class Executor {
     const within = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
       // Small requests can have large results. The skipped requests can be ordered again.
-      if (entry.bytes >= LIMITS.entryResultsBytesMax) break;
-      if (this.#runner.takeReading(request)) continue;
+      if (entry.bytes >= LIMITS.entryResultsBytesMax || this.#hasEnded) break;
+      if (this.#takeOfHost(request, delivery.seq)) continue;
       const last = within?.get(request.client) ?? lastOrdered(request.client, clients, time);
       if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
       within?.set(request.client, request.timestamp);
       this.#run(request, entry);
     }
-    this.#runner.endEntry(entry);
+    if (!this.#hasEnded) this.#runner.endEntry(entry);
     return entry.executed;
+  }
+
+  get #hasEnded(): boolean {
+    return this.#options.epoch?.hasEnded === true;
+  }
+
+  /** Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it is one of these. */
+  #takeOfHost(request: Request, seq: SequenceNumber): boolean {
+    const { epoch, taken } = this.#options;
+    if (this.#runner.takeReading(request)) return true;
+    if (epoch?.isReady(request) !== true) return false;
+    if (request.valid !== true) return true;
+    epoch.executeReady(request, seq);
+    taken?.(request.client, request.timestamp);
+    return true;
   }
 
   #evict(): void {
@@ -224,20 +241,27 @@ export class Executor {
   }
 
   #run(request: Request, entry: RunningEntry): void {
-    if (!this.isAdmission(request)) return this.#runner.run(request, entry);
+    const { epoch } = this.#options;
+    const isChange = epoch?.accepts(request) === true;
+    if (!isChange && !this.isAdmission(request)) return this.#runner.run(request, entry);
+    // The same key may have deferred requests, and a client's replies are recorded in the order of their timestamps.
+    this.#runner.release(request.client, entry);
+    if (isChange) epoch.propose(request);
+    const isDone = isChange || this.#admit(request, entry.delivery.seq);
+    const result = new Uint8Array(0);
+    const outcome = encodeOutcome(isDone ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed });
+    end(entry, { request, results: [outcome] });
+  }
+
+  #admit(request: Request, seq: SequenceNumber): boolean {
     const admission = admissionOf(request);
     invariant(
       admission !== null && admission.valid !== null,
       "the edge has looked at every admission before a value is decided here",
     );
-    // A faulty host can also use its key as a client, whose replies are recorded in the order of their timestamps.
-    this.#runner.release(request.client, entry);
-    const admitted = this.#options.members.admit(admission, request.client, entry.delivery.seq);
-    const result = new Uint8Array(0);
-    const outcome = encodeOutcome(
-      admitted ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed },
-    );
-    end(entry, { request, results: [outcome] });
+    const admitted = this.#options.members.admit(admission, request.client, seq);
+    if (admitted) this.#options.epoch?.onReadmitted(request.client);
+    return admitted;
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Configuration } from "../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 import type { InstanceStatus } from "../ordering/orderer.ts";
+import type { EpochStatus } from "./epochs/epochs.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
 import type { TimeStatus } from "./time/clock-reader.ts";
@@ -28,5 +29,6 @@ export interface ReplicaStatus {
   /** The configuration that first has our trusted subsystem; null while it waits to be admitted. */
   readonly admittedWith: Configuration | null;
   readonly time: TimeStatus;
+  readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
 }

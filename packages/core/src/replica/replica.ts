@@ -12,68 +12,43 @@ import {
   type TimerId,
 } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
-import type {
-  Batches,
-  BatchObserver,
-  Delivery,
-  Orderer,
-  OrdererSuperior,
-  OrderingProtocol,
-} from "../ordering/orderer.ts";
+import type { Batches, Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
 import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
-import { encodeBatch, requestsOf } from "../wire/batch.ts";
+import { requestsOf } from "../wire/batch.ts";
 import type { Check } from "../wire/check.ts";
+import { HandoverShare } from "../wire/handover.ts";
 import { type AssignRequest, ExecProof, ExecSig, type Message, Status } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
-import type { Value } from "../wire/value.ts";
-import { Checkpointer, type RestoredCheckpoint } from "./checkpointer.ts";
+import { BatchSource } from "./batch-source.ts";
+import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
 import { createProofs } from "./create-proofs.ts";
+import type { EpochState } from "./epochs/epoch-state.ts";
+import { Epochs } from "./epochs/epochs.ts";
+import { fromGenesis, historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
-import {
-  createExecutionState,
-  type ExecutionState,
-  type ExecutionStateOptions,
-  type StateHooks,
-} from "./execution-state.ts";
+import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
 import { lastOrdered } from "./executor.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import { LogRequests } from "./log-requests.ts";
-import { MemoryCheck, type MemoryOrigin } from "./memory-check.ts";
+import { MemoryCheck } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
 import { CertifiedReads, READ_TIMER } from "./reads/certified-reads.ts";
-import type { ReadSource } from "./reads/read-source.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
+import { BATCH_TIMER, HELP_TIMER, STATUS_TIMER, TAKING_TIMER, TRANSFER_TIMER } from "./root-timers.ts";
 import { Silence } from "./silence.ts";
 import { StatusExchange } from "./status-exchange.ts";
-import { type ClockOptions, ClockReader, TIME_TIMER } from "./time/clock-reader.ts";
+import { ClockReader, TIME_TIMER } from "./time/clock-reader.ts";
 
-/** The status timer is always armed: an idle replica also reports its progress to its peers. */
-export const STATUS_TIMER: TimerId = 1;
-const HELP_TIMER: TimerId = 2;
-const BATCH_TIMER: TimerId = 3;
-const TRANSFER_TIMER: TimerId = 4;
-const TAKING_TIMER: TimerId = 5;
+export { type ReplicaOptions, type ReplicaStatus, STATUS_TIMER };
 
-export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateHooks>, ClockOptions {
-  readonly ordering: OrderingProtocol;
-  /** The protocol's own style, which `parameters.replies` overrides. */
-  readonly replies: ExecutionStateOptions["replies"];
-  readonly outbox: Outbox;
-  readonly observer?: BatchObserver | undefined;
-  /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */
-  readonly memory?: MemoryOrigin | undefined;
-  /** Sources of certified reads beside the event log. */
-  readonly readSources?: readonly ReadSource[] | undefined;
-  readonly history?: HistoryObserver | undefined;
-}
-
-export type { ReplicaStatus };
+type Common = "self" | "faults" | "hash" | "port" | "jobs" | "unheard";
 
 /**
  * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
@@ -89,6 +64,9 @@ export class Replica {
   readonly #jobs: Jobs;
   readonly #memory: MemoryCheck | null;
   readonly #state: ExecutionState;
+  readonly #epoch: EpochState;
+  readonly #epochs: Epochs;
+  readonly #history: HistoryObserver | undefined;
   readonly #readmission: Readmission;
   readonly #clock: ClockReader;
   readonly #proofs: ExecutionProofs;
@@ -114,47 +92,52 @@ export class Replica {
     this.#jobs = new Jobs(this.#port);
     const state = createExecutionState({ ...options, ...this.#hooks() });
     this.#state = state;
-    const { clients, members, executor, time } = state;
+    const { clients, roster: members, members: epoch, executor, time } = state;
+    this.#epoch = epoch;
+    this.#history = historyInEpoch(given.history, epoch);
     const silence = new Silence(peersOf(self, faults.n));
-    this.#orderer = options.ordering.create({ members, superior: this.#superior(), ...silence, ...options });
-    const common = { self, faults, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
-    this.#readmission = new Readmission({ hash, clients, members, identities, ...common });
-    this.#proofs = createProofs({ ...options, ...common, orderer: this.#orderer }, () => this.#handler);
-    this.#checkpointer = new Checkpointer({
-      ...{ parameters, unheard: silence.unheard, history: given.history },
-      ...{ hash, nodes: given.outbox.nodes ?? new MemoryNodes() },
-      ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...state },
-      orderer: () => this.#orderer,
-      push: (effect) => this.#push(effect),
-      covered: (seq) => this.#proofs.retire(seq - parameters.checkpointPeriod),
-      installed: (seq) => this.#onInstalled(seq),
-      ...common,
-    });
-    const orderer = this.#orderer;
-    const handler = new RequestHandler({
-      ...{ self, orderer, parameters, clients, executor, time, port: this.#port, proofs: this.#proofs },
+    const context = { members, superior: this.#superior(), ...silence, ...options };
+    const orderer = options.ordering.create({ ...context, observer: observerInEpoch(given.observer, epoch) });
+    this.#orderer = orderer;
+    const common = { self, faults, hash, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
+    this.#readmission = new Readmission({ clients, members, identities, ...common });
+    const proofs = createProofs(
+      { ...options, ...common, orderer, slotsBefore: epoch.slotsBefore },
+      () => handler,
+    );
+    this.#proofs = proofs;
+    const checkpointer = this.#createCheckpointer({ ...common, unheard: silence.unheard }, given.outbox);
+    this.#checkpointer = checkpointer;
+    const handler: RequestHandler = new RequestHandler({
+      ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
       reply: (reply) => this.#push({ type: "reply", reply }),
     });
     this.#handler = handler;
-    const isBehind = (): boolean => this.#checkpointer.behind;
+    const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
     this.#pacer = new BatchPacer(this.#port, BATCH_TIMER, parameters.batchDelay);
-    this.#batches = this.#createBatches(this.#handler);
+    this.#batches = new BatchSource({ hash, handler, pacer: this.#pacer, checkpointer, epoch });
+    const { anchors } = checkpointer;
     this.#status = new StatusExchange({
-      orderer: this.#orderer,
-      anchors: this.#checkpointer.anchors,
+      orderer,
+      anchors,
       silence,
       messages: options.ordering.messages,
       ...common,
     });
-    const reads = new CertifiedReads({ ...options, ...common }, state.sources);
-    this.reads = reads;
-    this.#handlers = { proofs: this.#proofs, status: this.#status, handler, reads: this.reads };
+    this.#epochs = new Epochs({
+      ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys },
+      awaitsProofs: () => proofs.waiting,
+      tell: (news) => this.#push({ type: "epoch", news }),
+    });
+    this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
+    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads };
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
-    return instance === ROOT || this.#orderer.admits?.(from, instance, message) !== false;
+    if (instance === ROOT) return true;
+    return from < this.#options.faults.n && this.#orderer.admits?.(from, instance, message) !== false;
   }
 
   /** What must hold for a peer's message to be authentic; null if it is none that this replica takes. */
@@ -171,12 +154,12 @@ export class Replica {
       if (this.#orderer.receive(from, instance, message)) this.#pump();
       return;
     }
-    if (this.#checkpointer.receive(from, message)) return this.#pump();
+    if (this.#epochs.receive(from, message) || this.#checkpointer.receive(from, message)) return this.#pump();
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
     if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#handlers);
     // Shares and proofs of execution cannot enable any other progress.
-    if (!(message instanceof ExecSig || message instanceof ExecProof)) this.#pump();
+    if (!(message instanceof ExecSig || message instanceof ExecProof) || this.#epoch.hasEnded) this.#pump();
   }
 
   /** Handles a client's request, whose signature the driver has checked. */
@@ -189,6 +172,12 @@ export class Replica {
   reassign(request: AssignRequest): void {
     if (request.valid === true && this.#state.executor.wants(request))
       this.#orderer.routing.reassign(request);
+    this.#pump();
+  }
+
+  /** Has this machine's signed `Ready` for the pending change ordered. */
+  sayReady(request: Request): void {
+    this.#epochs.sayReady(request);
     this.#pump();
   }
 
@@ -209,23 +198,24 @@ export class Replica {
 
   /** Start-up step 1: loads the saved state, if there is one. Throws DecodeError if it is invalid. */
   restore(checkpoint: RestoredCheckpoint): void {
-    this.#checkpointer.restore(checkpoint);
-    this.#proofs.startFrom(checkpoint.seq);
+    if (checkpoint.seq > 0) this.#checkpointer.restore(checkpoint);
+    else this.#state.enterEpoch(() => this.#checkpointer.restore(checkpoint));
+    this.#proofs.startFrom(this.#epoch.slotsBefore + checkpoint.seq);
   }
 
   /** Start-up step 2: replays one log record, which was checked like a peer's message. */
   recover(record: LogRecord): void {
     if (record.message instanceof Anchor) this.#checkpointer.recover(record.message);
-    else if (record.message instanceof Roster) this.#state.members.recover(record.message);
+    else if (record.message instanceof Roster) this.#state.roster.recover(record.message);
     else if (record.message instanceof Milestones) this.#memory?.recover(record.message);
-    else this.#recovered.push(record);
+    else if (!(record.message instanceof HandoverShare)) this.#recovered.push(record);
   }
 
   /** Start-up step 3: begins to take part in the protocol. */
   start(): void {
     this.#memory?.start();
-    this.#state.members.start();
-    this.#options.history?.onStart(this.assigns);
+    this.#state.roster.start();
+    this.#history?.onStart(this.assigns);
     const saved = this.#checkpointer.start();
     this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
     this.#orderer.start({ ...saved, records: this.#recovered.splice(0) });
@@ -237,6 +227,7 @@ export class Replica {
   announce(): void {
     this.#status.announce();
     this.#memory?.announce();
+    this.#epochs.announce();
   }
 
   /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
@@ -270,11 +261,26 @@ export class Replica {
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
       transfers: this.#transfers,
-      configuration: this.#state.members.executed,
-      admittedWith: Number.isFinite(this.#state.members.ownSince) ? this.#state.members.ownSince : null,
+      configuration: this.#state.roster.executed,
+      admittedWith: Number.isFinite(this.#state.roster.ownSince) ? this.#state.roster.ownSince : null,
       time: this.#clock.status,
+      epoch: this.#epochs.status,
       instances: this.#orderer.status(),
     };
+  }
+
+  #createCheckpointer(common: Pick<CheckpointerOptions, Common>, { nodes }: Outbox): Checkpointer {
+    const { parameters } = this.#options;
+    const epoch = this.#epoch;
+    return new Checkpointer({
+      ...{ parameters, history: this.#history, nodes: nodes ?? new MemoryNodes() },
+      ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...this.#state, ...common },
+      orderer: () => this.#orderer,
+      finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
+      push: (effect) => this.#push(effect),
+      covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq - parameters.checkpointPeriod),
+      installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
+    });
   }
 
   #hooks(): StateHooks {
@@ -291,12 +297,17 @@ export class Replica {
     return {
       execute: (delivery) => this.#execute(delivery),
       assign: (request) => {
-        this.#options.history?.onAssigned(this.#orderer.executed + 1, request);
+        if (this.#epoch.hasEnded) return;
+        this.#history?.onAssigned(this.#orderer.executed + 1, request);
         if (this.#state.executor.assign(request)) this.#handler.onAssigned(request.client);
       },
       wants: (request) => this.#state.executor.wants(request),
       outrun: (anchor) => this.#checkpointer.onOutrun(anchor),
-      checkpoint: (seq, part) => this.#checkpointer.take(seq, part),
+      checkpoint: (seq, part) => {
+        this.#epoch.onCheckpoint();
+        this.#checkpointer.take(seq, part);
+      },
+      isCheckpointDue: () => this.#epoch.isCheckpointDue,
       get behind() {
         return isBehind();
       },
@@ -307,10 +318,12 @@ export class Replica {
   }
 
   // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
-  #execute(delivery: Delivery): void {
+  #execute(ordered: Delivery): void {
     const { self, hash } = this.#options;
+    if (this.#epoch.hasEnded) return;
+    const delivery = fromGenesis(ordered, this.#epoch);
     const execution = this.#state.executor.execute(delivery);
-    this.#options.history?.onExecuted(delivery, execution?.root ?? null);
+    this.#history?.onExecuted(ordered, execution?.root ?? null);
     if (execution !== null) {
       const waiting = this.#handler.onExecuted(execution.answered);
       if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
@@ -334,6 +347,7 @@ export class Replica {
       this.#handler.renew();
       this.#checkpointer.renew();
       this.#readmission.tick();
+      this.#epochs.renew();
       this.#clock.tick();
       this.#memory?.renew();
       this.announce();
@@ -341,6 +355,7 @@ export class Replica {
     } else if (timer === HELP_TIMER) {
       this.#helpTimerSet = false;
       this.#proofs.tick();
+      this.#epochs.help();
       this.#checkpointer.help();
     } else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
     else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
@@ -356,30 +371,12 @@ export class Replica {
     this.#checkpointer.settle();
     this.#orderer.propose(this.#batches);
     this.#clock.poll();
-    this.#options.history?.onFinished(this.#orderer.executed);
+    this.#epochs.poll();
+    this.#history?.onFinished(this.#orderer.executed);
     this.reads.proceed();
     if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;
     this.#helpTimerSet = true;
     this.#port.setTimer(HELP_TIMER, this.#options.parameters.pullDelay);
-  }
-
-  #createBatches(handler: RequestHandler): Batches {
-    return {
-      get waiting() {
-        return handler.queuedRequests > 0;
-      },
-      next: (idle) => this.#nextBatch(idle),
-    };
-  }
-
-  #nextBatch(idle: boolean): Value | null {
-    for (;;) {
-      const { queuedRequests: count, hasFullBatch: full, queuedBytes } = this.#handler;
-      if (!this.#pacer.ready({ count, full, idle, held: this.#checkpointer.holds(queuedBytes) })) return null;
-      const requests = this.#handler.takeBatch();
-      this.#pacer.proposed(requests.length);
-      if (requests.length > 0) return encodeBatch(requests, this.#options.hash);
-    }
   }
 
   #push(effect: Effect): void {

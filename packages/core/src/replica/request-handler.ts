@@ -5,12 +5,13 @@ import type { Orderer } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { Forward } from "../wire/forward.ts";
 import type { ExecProof } from "../wire/messages.ts";
-import { isStamped, type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
+import { type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
+import type { EpochState } from "./epochs/epoch-state.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { type Answered, type Executor, lastOrdered } from "./executor.ts";
-import type { KeptReply } from "./kept-replies.ts";
+import { answerAgain, plain, proven } from "./replies.ts";
 import { RequestQueue } from "./request-queue.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
@@ -30,6 +31,7 @@ export interface RequestHandlerOptions {
   readonly clients: ClientTable;
   readonly executor: Executor;
   readonly time?: AgreedTime;
+  readonly epoch?: EpochState;
   readonly proofs: ExecutionProofs;
   readonly reply: (reply: Reply) => void;
 }
@@ -76,7 +78,7 @@ export class RequestHandler {
   submit(request: Request): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
-    if (this.#isReading(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
+    if (this.#isOfHost(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (!this.#isNew(request)) return this.#answerAgain(request);
     const unadmitted = this.#unadmitted(client);
     if (unadmitted !== null) return this.#refuse(request, unadmitted);
@@ -104,6 +106,7 @@ export class RequestHandler {
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
     this.#forwardedBytes.set(from, spent);
     if (this.#isReading(request)) return this.onReading(request);
+    if (this.#isReady(request)) return this.onReady(request);
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
     if (this.#options.executor.isAdmission(request)) return this.#onAdmission(request);
     if (!this.#isNew(request) || !this.#coordinates(client)) return;
@@ -115,13 +118,24 @@ export class RequestHandler {
    * requester cannot certify proposals in its own instance.
    */
   #onAdmission(request: Request): void {
-    const { orderer, executor } = this.#options;
-    if (this.#isNew(request) && executor.wouldAdmit(request, orderer.executed + 1)) this.#holdOfHost(request);
+    const { orderer, executor, epoch } = this.#options;
+    if (
+      this.#isNew(request) &&
+      executor.wouldAdmit(request, (epoch?.slotsBefore ?? 0) + orderer.executed + 1)
+    )
+      this.#holdOfHost(request);
   }
 
   /** Handles a reading of a replica's clock. A reading of any round is ordered, so that whoever waits for it suspects no correct primary. */
   onReading(request: Request): void {
     if (this.#isNew(request) && this.#holdOfHost(request)) this.#readings += 1;
+  }
+
+  /** Handles an authentic request that may be the `Ready` of a next member. */
+  onReady(request: Request): void {
+    if (!this.#isReady(request) || !this.#isNew(request)) return;
+    this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
+    this.#holdOfHost(request);
   }
 
   /** Queues a request under a host key, or waits for its coordinator. Returns whether the request was added to the queue. */
@@ -172,7 +186,7 @@ export class RequestHandler {
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
     const may = (request: Request): boolean =>
-      this.#isReading(request)
+      this.#isOfHost(request)
         ? this.#mayPropose(request)
         : this.#coordinates(request.client) && executor.admits(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
@@ -188,9 +202,10 @@ export class RequestHandler {
    * coordinator's timeout has passed. Returns false if there is nothing to forward.
    */
   forward(client: Digest): boolean {
-    const { executor } = this.#options;
+    const { executor, epoch } = this.#options;
+    if (epoch?.hasEnded === true) return false;
     const waiting = this.#queue.of(client).filter((request) => this.#isNew(request));
-    const ofHost = waiting.some((request) => executor.isAdmission(request) || this.#isReading(request));
+    const ofHost = waiting.some((request) => executor.isAdmission(request) || this.#isOfHost(request));
     if (this.#unadmitted(client) !== null && !ofHost) return false;
     for (const request of waiting) this.#forward(request);
     return waiting.length > 0;
@@ -275,7 +290,7 @@ export class RequestHandler {
 
   #mayPropose(request: Request): boolean {
     const { executor, orderer } = this.#options;
-    const anyone = orderer.routing.partitioned && (executor.isAdmission(request) || this.#isReading(request));
+    const anyone = orderer.routing.partitioned && (executor.isAdmission(request) || this.#isOfHost(request));
     return anyone || this.#coordinates(request.client);
   }
 
@@ -283,9 +298,19 @@ export class RequestHandler {
     return this.#options.time?.isReading(request) === true;
   }
 
+  #isReady(request: Request): boolean {
+    return this.#options.epoch?.isReady(request) === true;
+  }
+
+  /** Whether the request is one that replicas submit, and that gets no reply. */
+  #isOfHost(request: Request): boolean {
+    return this.#isReading(request) || this.#isReady(request);
+  }
+
   /** Whether the request can still get a place in the order. Readings have timestamps of their own. */
   #isNew(request: Request): boolean {
-    const { clients, time } = this.#options;
+    const { clients, time, epoch } = this.#options;
+    if (epoch?.isReady(request) === true) return epoch.awaits(request);
     if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
     return request.timestamp > lastOrdered(request.client, clients, time);
   }
@@ -306,37 +331,9 @@ export class RequestHandler {
     return executor.anyone ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
   }
 
-  /**
-   * Answers a repeated request from the client table: with a proven reply if the proof is known, and a plain
-   * one.
-   */
   #answerAgain(request: Request): void {
-    const { clients, proofs, reply, time } = this.#options;
-    const deferred = time?.deferred
-      .of(request.client)
-      .find((each) => each.request.timestamp === request.timestamp);
-    // The reply to a deferred request follows when its round has ended.
-    if (deferred?.request.digest === request.digest) return;
-    if (deferred !== undefined) return this.#refuse(request, RefusalCode.TimestampUsed);
-    const kept = clients.reply(request.client, request.timestamp);
-    if (kept === undefined) return this.#refuse(request, this.#fateOf(request));
-    if (kept.request !== request.digest) return this.#refuse(request, RefusalCode.TimestampUsed);
-    const isReceipt = kept.results.some(isStamped);
-    const proof = isReceipt ? proofs.verifiedProof(kept.seq, kept.entry) : proofs.proof(kept.seq, kept.entry);
-    if (proof !== null) reply(proven(request.client, kept, proof));
-    else if (isReceipt) proofs.late?.ask(request.client, kept);
-    // A proof received from a peer is unverified, so a plain reply is sent too: f + 1 of those also suffice.
-    reply(plain(request.client, kept));
-  }
-
-  /**
-   * The refusal code for an old request without a kept reply. `Superseded` is used only if the request
-   * certainly never executed, because the client then submits the commands again as a new request.
-   */
-  #fateOf({ client, timestamp }: Request): RefusalCode {
-    if (this.#options.clients.hasExpired(client, timestamp)) return RefusalCode.Expired;
-    const forgotten = this.#options.clients.hasForgotten(client, timestamp);
-    return forgotten ? RefusalCode.TimestampUsed : RefusalCode.Superseded;
+    const refusal = answerAgain(request, this.#options);
+    if (refusal !== null) this.#refuse(request, refusal);
   }
 
   #refuse(request: Request, code: RefusalCode): void {
@@ -351,24 +348,4 @@ export class RequestHandler {
     };
     this.#options.reply(refusal);
   }
-}
-
-function plain(client: Digest, { timestamp, seq, entry, results }: KeptReply): Reply {
-  return { type: "plain", client, timestamp, seq, entry, results };
-}
-
-function proven(client: Digest, kept: KeptReply, proof: ExecProof): Reply {
-  const { timestamp, seq, entry, index, count, path, results } = kept;
-  return {
-    type: "proven",
-    client,
-    timestamp,
-    seq,
-    entry,
-    index,
-    count,
-    path,
-    results,
-    aggregate: proof.aggregate,
-  };
 }

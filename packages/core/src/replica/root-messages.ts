@@ -4,6 +4,7 @@ import { invariant } from "../kernel/invariant.ts";
 import { Anchor, anchorCheck, checkpointCheck } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
 import { Forward, forwardChecks } from "../wire/forward.ts";
+import { FetchAnchor, HandoverShare } from "../wire/handover.ts";
 import {
   CheckpointProof,
   CheckpointSig,
@@ -31,6 +32,7 @@ export interface RootHandlers {
 const PLAIN: readonly (abstract new (...args: never[]) => Message)[] = [
   ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
+  ...[HandoverShare, FetchAnchor],
 ];
 
 /** What must hold for a message of the replica layer to be authentic; null if it is none of its messages. */

@@ -1,11 +1,13 @@
+import { ConfigurationError } from "../kernel/configuration-error.ts";
 import type { SequenceNumber } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
 import type { HotNodes } from "../state-tree/hot-nodes.ts";
+import type { Anchor } from "../wire/anchor.ts";
 import type { Hash } from "../wire/value.ts";
 import { FlatForm } from "./flat-form.ts";
 import { JoinedPages } from "./joined-pages.ts";
-import type { StateForm } from "./state-form.ts";
-import { type StateParts, TreeForm } from "./tree-form.ts";
+import type { RestoredState, StateForm } from "./state-form.ts";
+import { type StateParts, TREE_LEAVES, TreeForm } from "./tree-form.ts";
 
 /** Number of checkpoint periods before `treeFrom` during which the state is copied into the tree. */
 const PREPARED_PERIODS = 16;
@@ -13,9 +15,11 @@ const PREPARED_PERIODS = 16;
 export interface StateFormsOptions extends StateParts {
   readonly hash: Hash;
   readonly parameters: Pick<Parameters, "treeFrom" | "checkpointPeriod">;
+  /** The slot of this epoch in which the epoch has ended, or infinity. The next epoch begins with a tree. */
+  readonly finalSeq?: (() => SequenceNumber) | undefined;
 }
 
-/** Which form the replicated state has: a tree, or in older clusters numbered pages until a slot that their operators choose. */
+/** Which form the replicated state has: a tree, or in older clusters numbered pages until their first epoch ends or `treeFrom` is reached. */
 export class StateForms {
   readonly #options: StateFormsOptions;
   readonly #nodes: HotNodes;
@@ -35,12 +39,46 @@ export class StateForms {
 
   /** Whether the checkpoint after a slot is of the state as a tree. */
   isTree(seq: SequenceNumber): boolean {
-    return seq >= (this.#options.parameters.treeFrom ?? Number.POSITIVE_INFINITY);
+    const { parameters, finalSeq } = this.#options;
+    const never = Number.POSITIVE_INFINITY;
+    return seq >= Math.min(parameters.treeFrom ?? never, finalSeq?.() ?? never);
   }
 
   /** The state in the form that it has at a slot. It only ever changes to the tree. */
   at(seq: SequenceNumber): StateForm {
-    if (this.isTree(seq) && !(this.#current instanceof TreeForm)) {
+    return this.isTree(seq) ? this.#tree() : this.#current;
+  }
+
+  /** The form in which an anchor's state is installed. A replica learns only from that state whether the epoch has ended. */
+  of(anchor: Anchor): StateForm {
+    return this.isTreeAt(anchor) ? this.#tree() : this.#current;
+  }
+
+  isTreeAt({ seq, pageCount }: Anchor): boolean {
+    return this.isTree(seq) || pageCount === TREE_LEAVES;
+  }
+
+  /** Throws `ConfigurationError` if the cluster has certified numbered pages at a slot where this replica's genesis demands a tree. */
+  check(anchor: Anchor): void {
+    if (!this.isTree(anchor.seq) || anchor.pageCount === TREE_LEAVES) return;
+    throw new ConfigurationError(
+      `the genesis says treeFrom: ${this.#options.parameters.treeFrom}, but the cluster has certified slot ${anchor.seq} without ` +
+        "it: write a slot that no replica has reached into every replica's genesis.json",
+    );
+  }
+
+  /** Loads a saved tree. Throws `ConfigurationError` if the state after that slot should be numbered pages. */
+  restoreTree(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
+    const restored = this.#tree().restore(pages);
+    if (this.isTree(seq)) return restored;
+    throw new ConfigurationError(
+      `the state after slot ${seq} is saved as a tree, but the genesis does not say so: write the same treeFrom into this ` +
+        "replica's genesis.json as the other replicas have",
+    );
+  }
+
+  #tree(): StateForm {
+    if (!(this.#current instanceof TreeForm)) {
       const form = this.#next ?? new TreeForm(this.#nodes, this.#options, true);
       form.begin();
       this.#current = form;

@@ -152,7 +152,7 @@ export class TreeForm implements StateForm {
     this.#replaced = [];
     this.#lost = [];
     this.#adopt(root);
-    return this.#taken(part, root, { dropped: [], only: collected.numbers ?? idsBelow(this.#nodes, root) });
+    return this.#taken(part, root, allBut(collected, this.#nodes));
   }
 
   #capture(): Branch {
@@ -175,18 +175,33 @@ export class TreeForm implements StateForm {
     invariant(root.digest !== null, "a tree that is sealed");
     const tree = new MerkleTree([pageLeaf(0, part, this.#nodes.hash), root.digest], this.#nodes.hash);
     this.#saved = root;
-    const pages = [part, new Writer(10).u32(MARK).u48(root.id).finish()];
     return {
       root: tree.root,
       opening: { pageCount: TREE_LEAVES, path: tree.path(0) },
-      saved: {
-        pages: pages.map((bytes, index) => ({ index, bytes })),
-        pageCount: OWN_PAGES,
-        nodes: { end: this.#nodes.end, ...gone },
-      },
+      saved: savedTree(part, root.id, { end: this.#nodes.end, ...gone }),
       snapshot: new TreeSnapshot(root, this.#nodes),
     };
   }
+}
+
+/** What the disk must save of a checkpoint whose tree has this root. */
+export function savedTree(part: Uint8Array, rootId: number, nodes: SavedNodes): TakenState["saved"] {
+  const pages = [part, new Writer(10).u32(MARK).u48(rootId).finish()];
+  return { pages: pages.map((bytes, index) => ({ index, bytes })), pageCount: OWN_PAGES, nodes };
+}
+
+/** What the disk must save of a fetched tree. */
+export function savedTransfer(
+  part: Uint8Array,
+  collected: TreeCollecting,
+  nodes: HotNodes,
+): TakenState["saved"] {
+  return savedTree(part, collected.root.id, { end: nodes.end, ...allBut(collected, nodes) });
+}
+
+/** Drops all nodes but those of a fetched tree. */
+function allBut({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<SavedNodes, "dropped" | "only"> {
+  return { dropped: [], only: numbers ?? idsBelow(nodes, root) };
 }
 
 /** Whether these pages hold a state in this form. */

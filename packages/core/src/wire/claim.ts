@@ -7,7 +7,9 @@ import {
   continuingStatement,
   executionStatement,
   fastStatement,
+  handoverStatement,
   independentStatement,
+  lastingOf,
   type Preamble,
   readStatement,
   requestStatement,
@@ -32,7 +34,13 @@ export type TrustedClaim =
   | VoteClaim;
 
 /** The claims that a replica signs with its own keys, outside the trusted subsystem. */
-export type HostClaim = FastClaim | ExecutionClaim | CheckpointClaim | ReadClaim | RequestClaim;
+export type HostClaim =
+  | FastClaim
+  | ExecutionClaim
+  | CheckpointClaim
+  | ReadClaim
+  | RequestClaim
+  | HandoverClaim;
 
 /** A message bound to one value of the instance's ordering counter: `T` of linear-hybster.md 1. */
 export interface SlotClaim {
@@ -123,6 +131,13 @@ export interface RequestClaim {
   readonly digest: Digest;
 }
 
+/** The end of an epoch. */
+export interface HandoverClaim {
+  readonly type: "handover";
+  /** The digest of the final slot, the final state and the change. */
+  readonly subject: Digest;
+}
+
 /** Which keys make and check a claim's shares: `tau` lives in the trusted subsystem, `pi` and `sigma` with the host. */
 export type Scheme = "tau" | "pi" | "sigma";
 
@@ -146,10 +161,7 @@ export function viewNamedBy(claim: Claim): View | null {
 
 /** Whether the trusted subsystem signs the claim, rather than the host. */
 export function isTrusted(claim: Claim): claim is TrustedClaim {
-  const { type } = claim;
-  return (
-    type !== "execution" && type !== "checkpoint" && type !== "fast" && type !== "request" && type !== "read"
-  );
+  return isCounted(claim) || claim.type === "statement" || claim.type === "vote";
 }
 
 export function schemeOf(claim: Claim): Scheme {
@@ -182,12 +194,14 @@ export function statementOf(claim: Claim, preamble: Preamble, hash: Hash): Uint8
     case "fast":
       return fastStatement(preamble, claim.instance, hash(claim.message));
     case "execution":
-      return executionStatement(preamble, claim, claim.root);
+      return executionStatement(lastingOf(preamble), claim, claim.root);
     case "checkpoint":
       return checkpointStatement(preamble, claim.seq, claim.root);
     case "read":
-      return readStatement(preamble, claim.subject, claim.answer);
+      return readStatement(lastingOf(preamble), claim.subject, claim.answer);
     case "request":
-      return requestStatement(preamble, claim.digest);
+      return requestStatement(lastingOf(preamble), claim.digest);
+    case "handover":
+      return handoverStatement(lastingOf(preamble), claim.subject);
   }
 }

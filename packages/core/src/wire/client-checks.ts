@@ -1,7 +1,23 @@
 import { admissionOf } from "./admission.ts";
-import type { Check, ClientCheck } from "./check.ts";
+import { approvalChecks, changeOf } from "./change.ts";
+import type { Check, ClientCheck, ClientStatement } from "./check.ts";
 import type { AssignRequest } from "./messages.ts";
 import type { Request } from "./request.ts";
+import {
+  approvalStatement,
+  assignStatement,
+  lastingOf,
+  type Preamble,
+  requestStatement,
+} from "./statement.ts";
+
+/** The bytes that a client or an administrator has signed. They are the same in every epoch. */
+export function clientStatementOf(statement: ClientStatement, preamble: Preamble): Uint8Array {
+  const lasting = lastingOf(preamble);
+  if (statement.type === "request") return requestStatement(lasting, statement.digest);
+  if (statement.type === "approval") return approvalStatement(lasting, statement.change);
+  return assignStatement(lasting, statement.coordinator, statement.nonce);
+}
 
 /** The client's signature over its request. */
 export function requestCheck(request: Request): ClientCheck {
@@ -12,6 +28,8 @@ export function requestCheck(request: Request): ClientCheck {
 /** Appends the checks of a request that have not been performed yet. */
 export function addRequestChecks(request: Request, checks: Check[]): void {
   if (request.valid === null) checks.push(requestCheck(request));
+  const change = changeOf(request);
+  if (change !== null) checks.push(...approvalChecks(change));
   const admission = admissionOf(request);
   if (admission === null || admission.valid !== null) return;
   const { replica, subsystem } = admission;

@@ -3,6 +3,7 @@ import { ASSIGNMENT } from "./assignments.ts";
 import { CONTRADICTION_MESSAGES } from "./contradiction.ts";
 import { codecOf, digest, flag, messageOf, numbers, share, u48 } from "./fields.ts";
 import { FORWARD_MESSAGES } from "./forward.ts";
+import { EPOCH_MESSAGES } from "./handover.ts";
 import { LIMITS } from "./limits.ts";
 import { type MessageCodec, type MessageTable, mergeTables } from "./message-table.ts";
 import { CheckpointSig, ExecProof, ExecSig, MessageKind, Pull, Status } from "./messages.ts";
@@ -83,4 +84,5 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   ROSTER_MESSAGES,
   MILESTONE_MESSAGES,
   READ_MESSAGES,
+  EPOCH_MESSAGES,
 );

@@ -109,6 +109,10 @@ export const MessageKind = {
   /** Certified reads, 59 to 63: asks a peer to sign its answer to a question. */
   ReadAsk: 59,
   ReadShare: 60,
+  /** A share of the certificate that ends an epoch. Also in the log. */
+  HandoverShare: 13,
+  /** A learner asks for the newest stable checkpoint. */
+  FetchAnchor: 14,
 } as const;
 export type MessageKind = number;
 

@@ -118,7 +118,8 @@ function writeRoster({ configuration, members }: Roster, out: Writer): void {
   }
 }
 
-function readRoster(input: Reader): Roster {
+/** Throws {@link DecodeError}. */
+export function readRoster(input: Reader): Roster {
   const configuration = input.u32();
   const count = input.count(REPLICAS_MAX, 16);
   const members = Array.from({ length: count }, () => readMember(input));

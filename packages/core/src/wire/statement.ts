@@ -5,13 +5,21 @@ import { Writer } from "./writer.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * The prefix of every signed statement. It makes a signature invalid in other clusters and configurations.
+ * The prefix of every signed statement. It makes a signature invalid in other clusters and epochs.
  */
 export interface Preamble {
   /** SHA-256 of the genesis. */
   readonly cluster: Digest;
-  /** Number of the configuration (hybster.md 10.1), 0 at genesis. */
+  /** Number of the epoch, 0 at genesis. */
   readonly configuration: number;
+}
+
+/**
+ * The preamble of statements that do not name an epoch: those of clients, whose retries must survive a change, and those about slots
+ * that are counted from the genesis.
+ */
+export function lastingOf(preamble: Preamble): Preamble {
+  return preamble.configuration === 0 ? preamble : { cluster: preamble.cluster, configuration: 0 };
 }
 
 /**
@@ -41,12 +49,16 @@ export const Purpose = {
   Fast: 13,
   /** A share or certificate of the answer to a question, scheme pi. */
   Read: 14,
+  /** A share or certificate of the end of an epoch, scheme pi. */
+  Handover: 15,
   /** A client's signature over its request. */
   Request: 20,
   /** A client's signature over its request for another coordinator. */
   Assign: 21,
   /** A client's signature over its request for a certified read. */
   ReadRequest: 22,
+  /** An administrator's signature over a change. */
+  Approval: 23,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 
@@ -173,4 +185,14 @@ export function readStatement(preamble: Preamble, subject: Digest, answer: Diges
 /** What a client signs to read from one replica. That replica cannot use the signature at another replica. */
 export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
   return begin(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
+}
+
+/** What a share of a handover signs: the subject of `handoverClaim`. */
+export function handoverStatement(preamble: Preamble, subject: Digest): Uint8Array {
+  return begin(preamble, Purpose.Handover).digest(subject).finish();
+}
+
+/** What an administrator signs: the digest of a change. */
+export function approvalStatement(preamble: Preamble, change: Digest): Uint8Array {
+  return begin(preamble, Purpose.Approval).digest(change).finish();
 }

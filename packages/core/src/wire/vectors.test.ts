@@ -15,6 +15,7 @@ import {
 import * as composition from "./composition.ts";
 import { Contradiction } from "./contradiction.ts";
 import { Forward } from "./forward.ts";
+import { FetchAnchor, HandoverShare } from "./handover.ts";
 import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
 import { ReadAsk, ReadShare } from "./read-messages.ts";
@@ -207,6 +208,8 @@ describe("frames between replicas", () => {
       answer: digest("answer"),
       share: bytes(3, 0x50),
     }),
+    handoverShare: new HandoverShare({ subject: digest("handover"), share: bytes(3, 0x60) }),
+    fetchAnchor: new FetchAnchor(128),
   };
   pinFrames(file("frames"), samples);
 
@@ -292,6 +295,7 @@ describe("statements that are signed", () => {
     "fast claim": { type: "fast", instance: 0x0102, message: bytes(5, 1) },
     "checkpoint claim": { type: "checkpoint", seq: 128, root: digest("root") },
     "read claim": { type: "read", subject: digest("question"), answer: digest("answer") },
+    "handover claim": { type: "handover", subject: digest("handover") },
   };
   const independent = statements.independentStatement(preamble, at, message);
   const samples: Record<string, Uint8Array> = {
@@ -307,24 +311,27 @@ describe("statements that are signed", () => {
     assign: statements.assignStatement(preamble, 2, 9),
     read: statements.readStatement(preamble, digest("question"), digest("answer")),
     "read request": statements.readRequestStatement(preamble, 2, digest("request")),
+    handover: statements.handoverStatement(preamble, digest("handover")),
+    approval: statements.approvalStatement(preamble, digest("change")),
     ...Object.fromEntries(
       Object.entries(claims).map(([name, claim]) => [name, statementOf(claim, preamble, hash)]),
     ),
   };
   pin(file("statements"), samples, { encode: (statement) => statement });
 
-  test("no statement of one purpose is one of another, nor of another cluster or configuration", () => {
+  test("no statement of one purpose is one of another, nor of another cluster", () => {
     const purposes = Object.entries(samples).filter(([name]) => !name.endsWith("claim"));
     expect(new Set(purposes.map(([, statement]) => statement[1])).size).toBe(purposes.length);
-    const elsewhere = [
-      { ...preamble, cluster: digest("another") },
-      { ...preamble, configuration: 2 },
-    ];
-    for (const other of elsewhere) {
-      for (const claim of Object.values(claims)) {
-        expect(statementOf(claim, other, hash)).not.toEqual(statementOf(claim, preamble, hash));
-      }
-    }
+    const other = { ...preamble, cluster: digest("another") };
+    for (const claim of Object.values(claims))
+      expect(statementOf(claim, other, hash)).not.toEqual(statementOf(claim, preamble, hash));
+  });
+
+  test("votes and checkpoints name their epoch, and statements about slots from the genesis do not", () => {
+    const inEpoch = (claim: Claim, configuration: number): string =>
+      Buffer.from(statementOf(claim, { ...preamble, configuration }, hash)).toString("hex");
+    const lasting = Object.values(claims).filter((claim) => inEpoch(claim, 1) === inEpoch(claim, 2));
+    expect(lasting.map(({ type }) => type)).toEqual(["execution", "read", "handover"]);
   });
 
   test("a value of a counter is compared by its view first", () => {

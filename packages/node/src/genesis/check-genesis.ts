@@ -19,7 +19,7 @@ import type { Genesis, GenesisReplica } from "./genesis.ts";
  */
 export function checkGenesis(genesis: Genesis): void {
   const faults = faultsOfGenesis(genesis);
-  if (genesis.identity !== undefined && genesis.format !== 1) {
+  if (genesis.identity !== undefined && genesis.format !== 1 && genesis.epoch === undefined) {
     throw new ConfigurationError(
       '"identity" is for format 1 only, since later ones allow for new addresses: drop it',
     );
@@ -32,6 +32,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.commits", genesis.schemes.commits, faults.n, faults.quorum);
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
+  checkAdministrators(genesis);
   checkFounding(genesis);
   checkAccessRules(genesis);
 }
@@ -144,6 +145,7 @@ function checkDistinct({ replicas, schemes }: Genesis): void {
       if (address !== null)
         reserve("the address", `${address.host.toLowerCase()}:${address.port}`, `${name}.${field}`);
     }
+    reserve("the number", String(replica.member ?? replica.id), name);
     reserve("the certificate", replica.certificate.fingerprint, name);
     for (const [field, key] of ed25519KeysOf(replica)) reserve("the key", key, `${name}.${field}`);
   }
@@ -174,6 +176,22 @@ function checkScheme(name: string, scheme: SchemeKeys, n: number, threshold: num
       `${name}.threshold is ${scheme.threshold}, but with these replicas it must be ${threshold}: deal keys anew`,
     );
   }
+}
+
+function checkAdministrators({ administrators, epoch, identity }: Genesis): void {
+  if (epoch !== undefined && (administrators === undefined || identity === undefined))
+    throw new ConfigurationError(
+      "the description of a later epoch must name its cluster and its administrators",
+    );
+  if (administrators === undefined) return;
+  const { keys, threshold } = administrators;
+  for (const [i, key] of keys.entries()) checkEd25519Key(`administrators.keys[${i}]`, key);
+  if (new Set(keys).size < keys.length)
+    throw new ConfigurationError("an administrator is listed twice: drop one");
+  if (threshold > keys.length)
+    throw new ConfigurationError(
+      `${threshold} approvals are needed, but there are ${keys.length} administrators`,
+    );
 }
 
 function checkClientPolicy({ admission, replicas }: Genesis): void {

@@ -1,4 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { lastingOf } from "@destiny/core/wire/statement";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { type Genesis, preambleOf } from "./genesis.ts";
 
@@ -7,7 +8,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
   const proves = provesReplies(genesis);
   const faults = faultsOfGenesis(genesis);
   return {
-    ...preambleOf(genesis),
+    ...lastingOf(preambleOf(genesis)),
     replicas: genesis.replicas.map(({ id, client, certificate }) => ({
       id,
       clientHost: client.host,

@@ -9,8 +9,6 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /** Version of the file's format. In format 1, which is still read, the addresses are part of the cluster's identity. */
 export const GENESIS_FORMAT = 2;
-/** Configuration that a cluster starts with; reconfiguration would count up from here (hybster.md 10.1). */
-const FIRST_CONFIGURATION = 0;
 
 /** The address at which other machines reach a listener: a DNS name or IP address, and a TCP port. */
 export interface HostPort {
@@ -22,6 +20,8 @@ export interface HostPort {
 export interface GenesisReplica {
   /** The replica's index in `replicas`. */
   readonly id: ReplicaId;
+  /** The number by which operators, logs and stores know the replica, if it differs from `id`. It survives the removal of other replicas. */
+  readonly member?: number | undefined;
   /** Address for other replicas. The four addresses may change at a restart; the keys below may not. */
   readonly mesh: HostPort;
   /** Address for clients. */
@@ -54,11 +54,27 @@ export interface GenesisAccessRule {
   readonly write: readonly string[];
 }
 
-/** The cluster's configuration, on which all replicas and clients agree before the first message. */
+/** Where an epoch begins. */
+export interface EpochStart {
+  /** The number of earlier slots. */
+  readonly slot: number;
+  /** The digest of the state's tree after these slots, in hex. */
+  readonly state: string;
+  /** The identity of the cluster whose export this cluster was made from, in hex. */
+  readonly exportedFrom?: string | undefined;
+}
+
+/** The cluster's configuration in one epoch: the genesis itself, or the description of a later epoch, which has the same format. */
 export interface Genesis {
   readonly format: 1 | typeof GENESIS_FORMAT;
-  /** Only in format 1, once an address has changed: the identity that the cluster had before, in hex. */
+  /** The cluster's identity in hex: in the description of a later epoch, and in format 1 once an address has changed. */
   readonly identity?: string | undefined;
+  /** The number of the epoch, if this is the description of a later one. */
+  readonly epoch?: number | undefined;
+  /** The state with which the epoch begins, from a handover or from an export. Absent if the cluster begins empty. */
+  readonly start?: EpochStart | undefined;
+  /** The Ed25519 public keys that approve changes. If absent, n − f of the replicas' host keys approve. */
+  readonly administrators?: { readonly keys: readonly string[]; readonly threshold: number } | undefined;
   /** The cluster's human-readable name, which appears in TLS certificates. */
   readonly name: string;
   /** Name of a recipe in the core's catalogue. */
@@ -122,9 +138,9 @@ export function parametersOf({
   return { ...parameters, featureLevel: parameters.featureLevel ?? format };
 }
 
-/** The prefix of every statement that is signed in this cluster. */
+/** The prefix of the statements that are signed in this epoch. */
 export function preambleOf(genesis: Genesis): Preamble {
-  return { cluster: clusterOf(genesis), configuration: FIRST_CONFIGURATION };
+  return { cluster: clusterOf(genesis), configuration: genesis.epoch ?? 0 };
 }
 
 /** How many instances a trusted subsystem certifies for: one per coordinator, and the one that orders. */

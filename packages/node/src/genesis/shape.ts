@@ -3,6 +3,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
@@ -13,7 +14,9 @@ import { z } from "zod";
 import { ANYONE, accessShape } from "./access-rules.ts";
 import { GENESIS_FORMAT, type Genesis, type HostPort } from "./genesis.ts";
 
-const EPOCH_MAX = 2 ** 48 - 1;
+const COUNTER_MAX = 2 ** 48 - 1;
+const EPOCH_NUMBER_MAX = 2 ** 32 - 1;
+const MEMBER_MAX = 65_535;
 const WINDOW_MAX = 65_536;
 const HOUR_MICROS = 3_600_000_000;
 const CLIENTS_MAX = 10_000_000;
@@ -67,7 +70,7 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   intakeBytesMax: whole(LIMITS.requestBytesMax, 2 ** 40),
   clientsMax: whole(1, CLIENTS_MAX),
   clockTolerance: whole(10_000, HOUR_MICROS).optional(),
-  treeFrom: whole(0, EPOCH_MAX).optional(),
+  treeFrom: whole(0, COUNTER_MAX).optional(),
   eventsKept: whole(1, 2 ** 40).optional(),
   eventBytesKept: whole(1, 2 ** 40).optional(),
   featureLevel: whole(1, Number.MAX_SAFE_INTEGER)
@@ -107,13 +110,14 @@ export const serviceId: z.ZodType<ServiceId> = z.strictObject({ name: serviceTex
 
 const replica = z.strictObject({
   id: whole(0, REPLICAS_MAX - 1),
+  member: whole(0, MEMBER_MAX).optional(),
   mesh: hostPort,
   client: hostPort,
   http: hostPort.nullable(),
   status: hostPort.nullable().default(null),
   certificate: z.strictObject({ fingerprint: hexOf(32), pem: z.string().max(PEM_LENGTH_MAX) }),
   hostKey: ed25519Key,
-  signer: z.strictObject({ identityKey: ed25519Key, bootEpoch: whole(0, EPOCH_MAX) }),
+  signer: z.strictObject({ identityKey: ed25519Key, bootEpoch: whole(0, COUNTER_MAX) }),
   gatewayKey: ed25519Key,
 });
 
@@ -121,6 +125,16 @@ const replica = z.strictObject({
 export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   format: z.literal([1, GENESIS_FORMAT], "must be 1 or 2: a later program made this file"),
   identity: hexOf(32).optional(),
+  epoch: whole(1, EPOCH_NUMBER_MAX).optional(),
+  start: z
+    .strictObject({ slot: whole(1, COUNTER_MAX), state: hexOf(32), exportedFrom: hexOf(32).optional() })
+    .optional(),
+  administrators: z
+    .strictObject({
+      keys: z.array(ed25519Key).max(ADMINISTRATORS_MAX),
+      threshold: whole(1, ADMINISTRATORS_MAX),
+    })
+    .optional(),
   name: z.string().regex(/^[\x20-\x7e]{1,64}$/, "must be 1 to 64 printable ASCII characters"),
   protocol: z.string(),
   parameters,

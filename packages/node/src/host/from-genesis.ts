@@ -10,19 +10,28 @@ import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
+import { epochOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, openSchemes } from "../genesis/open-schemes.ts";
 import { KeyTables } from "./key-tables.ts";
 import { admissionVerifier } from "./subsystems.ts";
 import { Verifier } from "./verifier.ts";
 
-type FromGenesis = "faults" | "parameters" | "clientPolicy" | "explainsFailures" | "hash" | "hostKeys";
+type FromGenesis =
+  | "epoch"
+  | "faults"
+  | "parameters"
+  | "clientPolicy"
+  | "explainsFailures"
+  | "hash"
+  | "hostKeys";
 
 /** The options of execution that follow from the genesis. A replica and an audit must use the same ones. */
 export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions, FromGenesis> {
   const parameters = parametersOf(genesis);
   return {
     faults: faultsOfGenesis(genesis),
+    epoch: epochOf(genesis),
     parameters,
     clientPolicy: clientPolicyOf(genesis),
     explainsFailures: hasFeature(parameters, "failureTexts"),

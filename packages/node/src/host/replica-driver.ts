@@ -1,5 +1,6 @@
 import type {
   Effect,
+  EpochNews,
   HistoryRequest,
   Job,
   JobResult,
@@ -73,6 +74,7 @@ export interface ReplicaDriverOptions<R extends Driven> {
   readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
   readonly recorder: HostRecorder;
   readonly reply: (reply: Reply) => void;
+  readonly onEpoch?: ((news: EpochNews) => void) | undefined;
   /** A peer's misbehaviour, to be counted. */
   readonly report: (peer: ReplicaId, reason: Misbehaviour) => void;
   /** Called on a local fault or a broken invariant. The replica must stop at once. */
@@ -282,6 +284,8 @@ export class ReplicaDriver<R extends Driven> {
         return this.#serveHistory(effect.request);
       case "serve-state":
         return this.#serveState(effect.request);
+      case "epoch":
+        return this.#options.onEpoch?.(effect.news);
       default:
         throw new Error(`an effect that never waits: ${effect.type}`);
     }

@@ -9,15 +9,15 @@ import type {
   ShareCheck,
 } from "@destiny/core/wire/check";
 import { type Claim, schemeOf, statementOf } from "@destiny/core/wire/claim";
+import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { fromDigest } from "@destiny/core/wire/reader";
 import {
-  assignStatement,
   identityStatement,
+  lastingOf,
   type Preamble,
   readRequestStatement,
-  requestStatement,
 } from "@destiny/core/wire/statement";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -96,7 +96,7 @@ export class Verifier {
   /** Whether a client has signed this request for a certified read at this replica. */
   isReadSigned({ client, topic, request, signature }: ReadRequest, replica: ReplicaId): Promise<boolean> {
     const { preamble, signatures } = this.#options;
-    const message = readRequestStatement(preamble, replica, subjectOf(topic, request, digestOf));
+    const message = readRequestStatement(lastingOf(preamble), replica, subjectOf(topic, request, digestOf));
     return signatures.verify({ publicKey: fromDigest(client), message, signature });
   }
 
@@ -166,7 +166,7 @@ export class Verifier {
   }
 
   /**
-   * Verifies a reassignment request. The verdict is cached, because every replica relays the request and it
+   * Verifies a reassignment request or an approval. The verdict is cached, because every replica relays the request and it
    * appears again in the order. The cache key includes the public key, which the statement does not name.
    */
   async #assignment(check: ClientCheck): Promise<void> {
@@ -182,11 +182,7 @@ export class Verifier {
   }
 
   #signedOf({ client, statement, signature }: ClientCheck): Signed {
-    const { preamble } = this.#options;
-    const message =
-      statement.type === "request"
-        ? requestStatement(preamble, statement.digest)
-        : assignStatement(preamble, statement.coordinator, statement.nonce);
+    const message = clientStatementOf(statement, this.#options.preamble);
     return { publicKey: fromDigest(client), message, signature };
   }
 

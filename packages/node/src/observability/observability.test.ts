@@ -32,6 +32,7 @@ function status(executed: number): NodeStatus & { ready: boolean } {
       peers: [{ peer: 2, executed: 69, stable: 64 }],
       transfer: { seq: 128, pagesDone: 3, pages: 10 },
       ...{ configuration: 0, admittedWith: 0 },
+      epoch: { number: 0, slotsBefore: 0, serial: 0, pending: null, finalSlot: null },
       transfers: 4,
       instances: [
         {

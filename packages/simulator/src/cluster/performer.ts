@@ -88,6 +88,8 @@ export class Performer {
         return this.#serveHistory(effect.request);
       case "serve-state":
         return this.#serveState(effect.request);
+      case "epoch":
+        return; // The tap of the host has seen the news.
       default:
         invariant(false, `an effect that never waits: ${effect.type}`);
     }

@@ -10,11 +10,13 @@ import type { HistoryObserver } from "@destiny/core/replica/history-observer";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
+import type { Epoch } from "@destiny/core/wire/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import { clientOf, SimulatedClient } from "../clients/client.ts";
 import type { Delays } from "../machine/fixed-delays.ts";
 import type { LatencyModel } from "../network/latency.ts";
+import type { HostTap } from "./replica-host.ts";
 import { World } from "./world.ts";
 
 export interface SimulationOptions<S extends Service> {
@@ -31,6 +33,9 @@ export interface SimulationOptions<S extends Service> {
   readonly memory?: (self: ReplicaId) => MemoryOrigin;
   /** Makes the observer of what a replica executes, at each of its starts. */
   readonly history?: (self: ReplicaId) => HistoryObserver;
+  /** Makes the cluster accept changes. */
+  readonly epoch?: (world: World) => Epoch;
+  readonly tap?: HostTap;
   /** Makes the service of one replica, empty. */
   readonly service: (self: ReplicaId) => S;
   /** How long clients wait before they do more; they never do if null, the default. */
@@ -61,6 +66,7 @@ export class Simulation<S extends Service> {
       instances: n + 1,
       ...(latency !== undefined && { latency }),
       ...(delays !== undefined && { delays }),
+      ...(options.tap !== undefined && { tap: options.tap }),
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
       create: (self, outbox, identities) => {
         const service = options.service(self);
@@ -73,7 +79,7 @@ export class Simulation<S extends Service> {
         const memory = options.memory?.(self);
         const history = options.history?.(self);
         const hostKeys = identities?.genesis.map(({ hostKey }) => hostKey);
-        const time = { hostKeys, clock: () => this.world.clockOf(self) };
+        const time = { epoch: options.epoch?.(this.world), hostKeys, clock: () => this.world.clockOf(self) };
         const replica = new Replica({ ...common, ordering, replies, memory, history, ...known, ...time });
         this.#services[self] = service;
         this.#replicas[self] = replica;

@@ -6,15 +6,11 @@ import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { AdmissionCheck, Check, ClientCheck, IdentityCheck, ShareCheck } from "@destiny/core/wire/check";
 import { type Claim, isTrusted, schemeOf, statementOf, viewNamedBy } from "@destiny/core/wire/claim";
+import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import type { Message } from "@destiny/core/wire/messages";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/roster";
-import {
-  assignStatement,
-  identityStatement,
-  type Preamble,
-  requestStatement,
-} from "@destiny/core/wire/statement";
+import { identityStatement, type Preamble } from "@destiny/core/wire/statement";
 import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
 import { ModelScheme, modelShare } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -239,11 +235,7 @@ export class Trust {
   }
 
   #signedByClient({ client, statement, signature }: ClientCheck): boolean {
-    const bytes =
-      statement.type === "request"
-        ? requestStatement(this.preamble, statement.digest)
-        : assignStatement(this.preamble, statement.coordinator, statement.nonce);
-    return this.#keys.verify(client, bytes, signature);
+    return this.#keys.verify(client, clientStatementOf(statement, this.preamble), signature);
   }
 
   #identity(replica: ReplicaId, bootEpoch: number): Digest {

@@ -333,11 +333,15 @@ class Dispel implements Orderer {
     const submitted = this.#submitted.get(seq);
     this.#submitted.delete(seq);
     if (submitted !== undefined && !batches.includes(submitted)) superior.dropped(submitted.value);
-    if (seq - this.#checkpoint >= this.#period) {
-      this.#checkpoint = seq;
-      superior.checkpoint(seq, encodePart(seq));
-    }
+    this.#considerCheckpoint(seq);
     return true;
+  }
+
+  #considerCheckpoint(seq: SequenceNumber): void {
+    const { superior } = this.#context;
+    if (seq - this.#checkpoint < this.#period && !superior.isCheckpointDue()) return;
+    this.#checkpoint = seq;
+    superior.checkpoint(seq, encodePart(seq));
   }
 }
 

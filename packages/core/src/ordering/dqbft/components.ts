@@ -380,6 +380,7 @@ export class Components {
           this.detector.onExecuted(coordinator, value, slot);
         },
         checkpoint: (seq, part) => superior.checkpoint(seq, part),
+        isCheckpointDue: () => superior.isCheckpointDue(),
         assign: (request) => {
           superior.assign(request);
           if (this.assignments.settle(request)) this.detector.settleAssignment(request.client);

@@ -25,6 +25,7 @@ class Stage {
       superior: {
         execute: ({ seq, entry, coordinator }) => void this.done.push(`${seq}.${entry} of ${coordinator}`),
         assign: ({ nonce }) => void this.done.push(`assign ${nonce}`),
+        isCheckpointDue: () => false,
         checkpoint: (seq) => void this.checkpoints.push(seq),
       },
     });

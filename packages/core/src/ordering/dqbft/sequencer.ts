@@ -12,7 +12,7 @@ export interface SequencerOptions {
   readonly checkpointPeriod: number;
   /** `W_D`. A checkpoint is also due when one D-instance has executed half this many slots (dqbft.md H5). */
   readonly disseminationWindow: number;
-  readonly superior: Pick<OrdererSuperior, "execute" | "assign" | "checkpoint">;
+  readonly superior: Pick<OrdererSuperior, "execute" | "assign" | "checkpoint" | "isCheckpointDue">;
 }
 
 /**
@@ -126,6 +126,7 @@ export class Sequencer {
     const { checkpointPeriod, disseminationWindow, superior } = this.#options;
     const advanced = this.cut.map((seq, instance) => seq - (this.#checkpoint.cut[instance] ?? 0));
     const due =
+      superior.isCheckpointDue() ||
       this.#executed - this.#checkpoint.seq >= checkpointPeriod ||
       Math.max(...advanced) >= Math.max(1, disseminationWindow / 2);
     if (!due) return;

@@ -341,7 +341,7 @@ class HotStuff implements Orderer {
     }
     this.#executed = { seq, view, digest };
     this.#submitted.delete(digest);
-    if (seq - this.#checkpoint < parameters.checkpointPeriod) return;
+    if (seq - this.#checkpoint < parameters.checkpointPeriod && !superior.isCheckpointDue()) return;
     this.#checkpoint = seq;
     superior.checkpoint(seq, encodePart(this.#executed));
   }

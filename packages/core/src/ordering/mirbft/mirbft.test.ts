@@ -137,6 +137,7 @@ class Stage {
         execute: ({ seq }) => void this.executed.push(seq),
         assign: () => {},
         wants: () => false,
+        isCheckpointDue: () => false,
         checkpoint: (seq) => void this.checkpoints.push(seq),
         outrun: () => {},
         behind: false,

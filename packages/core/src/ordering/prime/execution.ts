@@ -91,7 +91,8 @@ export class Execution {
     const isUsed = executed.eligible.some(
       (number, of) => number - numberOf(this.#checkpoint.eligible, of) >= disseminationWindow / 4,
     );
-    if (executed.seq - this.#checkpoint.seq < checkpointPeriod && !isUsed) return;
+    const isDue = isUsed || this.#options.superior.isCheckpointDue();
+    if (executed.seq - this.#checkpoint.seq < checkpointPeriod && !isDue) return;
     this.#checkpoint = executed;
     this.#options.superior.checkpoint(executed.seq, encodePart(executed));
   }

@@ -329,6 +329,7 @@ class Rcc implements Orderer {
           this.#proposing.moved(request);
         },
         checkpoint: (seq, part) => superior.checkpoint(seq, part),
+        isCheckpointDue: () => superior.isCheckpointDue(),
       },
     });
   }

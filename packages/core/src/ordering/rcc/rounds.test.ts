@@ -36,6 +36,7 @@ class Stage {
       superior: {
         execute: ({ seq, coordinator }, slot) => void this.done.push(`${seq}: ${coordinator}.${slot}`),
         assign: ({ nonce }) => void this.done.push(`move ${nonce}`),
+        isCheckpointDue: () => false,
         checkpoint: (seq) => void this.checkpoints.push(seq),
       },
     });

@@ -13,7 +13,7 @@ export interface RoundsOptions {
   /** Executed rounds, and slots of one instance, after which a checkpoint is due. */
   readonly checkpointPeriod: number;
   readonly slotsPerCheckpoint: number;
-  readonly superior: Pick<OrdererSuperior, "assign" | "checkpoint"> & {
+  readonly superior: Pick<OrdererSuperior, "assign" | "checkpoint" | "isCheckpointDue"> & {
     readonly execute: (delivery: Delivery, slot: SequenceNumber) => void;
   };
 }
@@ -155,6 +155,7 @@ export class Rounds {
     const { checkpointPeriod, slotsPerCheckpoint, superior } = this.#options;
     const { seq, cut } = this.#checkpoint;
     const isDue =
+      superior.isCheckpointDue() ||
       this.#executed - seq >= checkpointPeriod ||
       this.#lanes.some((lane, instance) => lane.cut - (cut[instance] ?? 0) >= slotsPerCheckpoint);
     if (!isDue) return;

@@ -94,7 +94,7 @@ export class LogExecution {
     onExecuted(seq, value);
     const isOurs = coordinator === self && submitted?.digest === value.digest;
     if (submitted !== undefined && !isOurs) superior.dropped(submitted);
-    if (seq - this.#checkpoint < checkpointPeriod) return;
+    if (seq - this.#checkpoint < checkpointPeriod && !superior.isCheckpointDue()) return;
     this.#checkpoint = seq;
     superior.checkpoint(seq, encodePart(seq));
   }

@@ -129,6 +129,7 @@ class Stage {
         execute: ({ seq }) => void this.executed.push(seq),
         assign: () => {},
         wants: () => false,
+        isCheckpointDue: () => false,
         checkpoint: () => {},
         outrun: () => {},
         get behind() {

@@ -182,6 +182,14 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return true;
   }
 
+  /** Forgets the readings of the previous epoch, whose members had other positions. */
+  enterEpoch(): void {
+    if (this.#timestamps.size === 0) return;
+    this.#timestamps.clear();
+    this.#beginRound();
+    this.#changes += 1;
+  }
+
   open(entries: Entries): void {
     const { hash, parameters, hostKeys } = this.#options;
     if (hostKeys.length === 0) return;

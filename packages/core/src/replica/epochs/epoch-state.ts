@@ -1,0 +1,230 @@
+import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
+import type { PagedState } from "../../service/service.ts";
+import {
+  APPROVED_CHANGE,
+  type ApprovedChange,
+  type Change,
+  changeOf,
+  isApproved,
+  readChange,
+} from "../../wire/change.ts";
+import type { Epoch } from "../../wire/handover.ts";
+import { DecodeError, Reader } from "../../wire/reader.ts";
+import { readyOf } from "../../wire/ready.ts";
+import type { Request } from "../../wire/request.ts";
+import { encodeRoster, GENESIS_ROSTER, readRoster } from "../../wire/roster.ts";
+import type { Hash } from "../../wire/value.ts";
+import { Writer } from "../../wire/writer.ts";
+
+/** How far a required member is. A member whose signer was readmitted can no longer be ready, as the description names its former signer. */
+export const Readiness = { Awaited: 0, Ready: 1, Readmitted: 2 } as const;
+export type Readiness = (typeof Readiness)[keyof typeof Readiness];
+
+/** A change that the order has accepted. */
+export interface PendingChange extends ApprovedChange {
+  /** In the order of `change.required`. */
+  readonly readiness: readonly Readiness[];
+}
+
+export interface EpochStateOptions {
+  /** Absent in a cluster that accepts no changes. */
+  readonly epoch?: Epoch | undefined;
+  /** The host keys of the present members. */
+  readonly hostKeys?: readonly Digest[] | undefined;
+  readonly hash: Hash;
+  /** The roster, which shares its page of the state with the pending change. */
+  readonly members: PagedState;
+  /**
+   * Converts the service's data for the next epoch, when the last required member is ready. Must be deterministic. If it returns false,
+   * it has left the data unchanged, and the change is cancelled.
+   */
+  readonly convert?: ((change: Change) => boolean) | undefined;
+}
+
+/**
+ * The replicated state of a change of epoch (docs/adr/epochs.md): the pending change, who is ready for it, and the slot in which the
+ * epoch has ended. Until the first change is accepted, the page holds the roster alone, so the state's digest is as in earlier versions.
+ */
+export class EpochState implements PagedState {
+  readonly pageCount = 1;
+  /** The slots of all earlier epochs. */
+  readonly slotsBefore: SequenceNumber;
+  readonly #options: EpochStateOptions;
+  #serial = 0;
+  #pending: PendingChange | null = null;
+  #finalSlot: SequenceNumber | null = null;
+  #isDirty = false;
+  /** Whether the state is that of the previous epoch's end, and no slot of this epoch has been finished. */
+  #isOpening = false;
+  #isEntering = false;
+  #hasNews = false;
+
+  constructor(options: EpochStateOptions) {
+    this.#options = options;
+    this.slotsBefore = options.epoch?.slotsBefore ?? 0;
+  }
+
+  get number(): number {
+    return this.#options.epoch?.number ?? 0;
+  }
+
+  /** The number of changes that this epoch has accepted, cancellations included. */
+  get serial(): number {
+    return this.#serial;
+  }
+
+  /** A new object after every change of the readiness. */
+  get pending(): PendingChange | null {
+    return this.#pending;
+  }
+
+  /** The slot in which the epoch has ended, counted from the genesis; null before the end. */
+  get finalSlot(): SequenceNumber | null {
+    return this.#finalSlot;
+  }
+
+  /** Whether the epoch has ended, so that nothing has an effect any more. */
+  get hasEnded(): boolean {
+    return this.#finalSlot !== null;
+  }
+
+  get isOpening(): boolean {
+    return this.#isOpening;
+  }
+
+  /** Whether a checkpoint is due after the slot that is executing: after a change is accepted, at the end, and after an epoch's first slot. */
+  get isCheckpointDue(): boolean {
+    return this.#hasNews || this.#isOpening;
+  }
+
+  onCheckpoint(): void {
+    this.#hasNews = false;
+    this.#isOpening = false;
+  }
+
+  /** Whether the request proposes a change that would be accepted now. Any other proposal executes as a malformed operation. */
+  accepts(request: Request): boolean {
+    const { epoch, hash } = this.#options;
+    const approved = changeOf(request);
+    if (approved === null || epoch === undefined) return false;
+    invariant(
+      approved.approvals.every(({ valid }) => valid !== null),
+      "the edge has looked at every approval before a value is decided here",
+    );
+    const { change } = approved;
+    if (change.epoch !== epoch.number + 1 || change.serial !== this.#serial + 1) return false;
+    const isCancellation = change.description.length === 0;
+    if (isCancellation !== (change.required.length === 0)) return false;
+    return (
+      new Set(change.required).size === change.required.length &&
+      isApproved(approved, epoch.administrators, hash)
+    );
+  }
+
+  /** Executes a request that {@link accepts}. The change replaces the pending one. */
+  propose(request: Request): void {
+    const approved = changeOf(request) as ApprovedChange;
+    const { serial, required } = approved.change;
+    this.#serial = serial;
+    this.#hasNews = true;
+    this.#set(
+      required.length === 0 ? null : { ...approved, readiness: required.map(() => Readiness.Awaited) },
+    );
+  }
+
+  /**
+   * Whether the request is a `Ready`, to which client limits and coordinators do not apply. Before a cluster's first change it is an
+   * ordinary request, as in earlier versions.
+   */
+  isReady(request: Request): boolean {
+    return (this.#serial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;
+  }
+
+  /** Whether a `Ready` is worth ordering. */
+  awaits(request: Request): boolean {
+    const ready = readyOf(request);
+    if (ready?.serial !== 0) return this.#placeOf(request) >= 0;
+    const { hostKeys = [] } = this.#options;
+    return this.#isOpening && ready.epoch === this.number && hostKeys.includes(request.client);
+  }
+
+  /** Executes an authentic `Ready`. The last required one ends the epoch. */
+  executeReady(request: Request, slot: SequenceNumber): void {
+    const pending = this.#mark(this.#placeOf(request), Readiness.Ready);
+    if (pending?.readiness.every((each) => each === Readiness.Ready) !== true) return;
+
+    this.#hasNews = true;
+    if (this.#options.convert?.(pending.change) === false) this.#set(null);
+    else this.#finalSlot = slot;
+  }
+
+  /** The replica with this host key has got a new signer. */
+  onReadmitted(hostKey: Digest): void {
+    this.#mark(this.#pending?.change.required.indexOf(hostKey) ?? -1, Readiness.Readmitted);
+  }
+
+  /** Runs `restore`, which loads the final state of the previous epoch. That epoch's roster and change are left out. */
+  enter(restore: () => void): void {
+    this.#isEntering = true;
+    restore();
+    this.#isEntering = false;
+    this.#isOpening = true;
+  }
+
+  takeDirty(): readonly number[] {
+    const isDirty = this.#options.members.takeDirty().length > 0 || this.#isDirty;
+    this.#isDirty = false;
+    return isDirty ? [0] : [];
+  }
+
+  page(index: number): Uint8Array {
+    const roster = this.#options.members.page(index);
+    if (this.#serial === 0) return roster;
+    const out = new Writer(roster.length + 16)
+      .raw(roster)
+      .u32(this.#serial)
+      .u48(this.#finalSlot ?? 0);
+    if (this.#pending === null) return out.finish();
+    APPROVED_CHANGE.write(this.#pending, out);
+    return out.raw(Uint8Array.from(this.#pending.readiness)).finish();
+  }
+
+  load(pages: readonly Uint8Array[]): void {
+    const [page] = this.#isEntering ? [encodeRoster(GENESIS_ROSTER)] : pages;
+    if (page === undefined || pages.length !== 1) throw new DecodeError("a roster of another shape");
+    const input = new Reader(page);
+    this.#options.members.load([encodeRoster(readRoster(input))]);
+    const [serial, finalSlot] = input.remaining === 0 ? [0, 0] : [input.u32(), input.u48()];
+    this.#serial = serial;
+    this.#finalSlot = finalSlot === 0 ? null : finalSlot;
+    this.#pending = input.remaining === 0 ? null : readPending(input);
+    input.end();
+    this.onCheckpoint();
+  }
+
+  /** The place among the required members at which this `Ready` is awaited, or -1. */
+  #placeOf(request: Request): number {
+    const pending = this.#pending;
+    if (pending === null || readyOf(request)?.change !== pending.digest) return -1;
+    const place = pending.change.required.indexOf(request.client);
+    return pending.readiness[place] === Readiness.Awaited ? place : -1;
+  }
+
+  /** Returns the changed pending change; null if the place is -1. */
+  #mark(place: number, readiness: Readiness): PendingChange | null {
+    if (this.#pending === null || place < 0) return null;
+    this.#set({ ...this.#pending, readiness: this.#pending.readiness.with(place, readiness) });
+    return this.#pending;
+  }
+
+  #set(pending: PendingChange | null): void {
+    this.#pending = pending;
+    this.#isDirty = true;
+  }
+}
+
+function readPending(input: Reader): PendingChange {
+  const approved = readChange(input);
+  return { ...approved, readiness: [...input.raw(approved.change.required.length)] as Readiness[] };
+}

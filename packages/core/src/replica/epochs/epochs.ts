@@ -1,0 +1,130 @@
+import { DIGEST_BYTES, type Digest, type ReplicaId } from "../../kernel/ids.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import { Forward } from "../../wire/forward.ts";
+import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
+import type { Message } from "../../wire/messages.ts";
+import { readyFields } from "../../wire/ready.ts";
+import { Request } from "../../wire/request.ts";
+import { FetchNodes } from "../../wire/state-transfer.ts";
+import type { Checkpointer } from "../checkpointer.ts";
+import type { RequestHandler } from "../request-handler.ts";
+import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
+import type { PendingChange } from "./epoch-state.ts";
+
+const UNSIGNED: Uint8Array = new Uint8Array(64);
+const NO_CHANGE: Digest = "\0".repeat(DIGEST_BYTES);
+
+export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
+  readonly hostKeys?: readonly Digest[] | undefined;
+  readonly checkpointer: Checkpointer;
+  readonly handler: Pick<RequestHandler, "onReady">;
+}
+
+/** The epoch of a replica, as far as the replica has executed. */
+export interface EpochStatus {
+  readonly number: number;
+  /** The slots of all earlier epochs. The other slots in a replica's status count from the beginning of this epoch. */
+  readonly slotsBefore: number;
+  /** The number of changes that this epoch has accepted. */
+  readonly serial: number;
+  readonly pending: PendingChange | null;
+  /** The slot in which the epoch has ended, counted from the genesis; null before the end. */
+  readonly finalSlot: number | null;
+}
+
+/**
+ * A member's part in a change of epoch (docs/adr/epochs.md). The driver is told of a pending change, checks the description, and
+ * passes a signed `Ready` to {@link sayReady}. The last `Ready` in the order ends the epoch, and `EpochEnd` certifies the handover.
+ * Meanwhile guests, which are peers with ids from n on, may fetch the state.
+ */
+export class Epochs {
+  readonly #options: EpochsOptions;
+  readonly #end: EpochEnd;
+  /** The pending change that the driver was last told of. */
+  #told: Digest | null = null;
+  #ready: Request | null = null;
+
+  constructor(options: EpochsOptions) {
+    this.#options = options;
+    this.#end = new EpochEnd({ ...options, finalState: () => options.checkpointer.finalState });
+  }
+
+  get status(): EpochStatus {
+    const { number, slotsBefore, serial, pending, finalSlot } = this.#options.epoch;
+    return { number, slotsBefore, serial, pending, finalSlot };
+  }
+
+  /** Has a `Ready` ordered. The request is repeated in every status period until it has executed or the change is gone. */
+  sayReady(request: Request): void {
+    request.valid = true;
+    this.#ready = request;
+    this.#send(request);
+  }
+
+  /** Handles a message about epochs, and any message of a guest. Returns false for other messages. */
+  receive(from: ReplicaId, message: Message): boolean {
+    const { faults, port, checkpointer } = this.#options;
+    if (message instanceof FetchAnchor) {
+      const { newest } = checkpointer.anchors;
+      if (newest !== null && newest.seq > message.stable) port.send(from, newest);
+    } else if (from >= faults.n) this.#onGuest(from, message);
+    else if (message instanceof HandoverShare) this.#end.onShare(from, message);
+    else return false;
+    return true;
+  }
+
+  /** To be called after events. */
+  poll(): void {
+    const { epoch, tell } = this.#options;
+    const pending = epoch.pending?.digest ?? null;
+    if (pending !== this.#told) {
+      this.#told = pending;
+      tell({ type: "change", pending: epoch.pending });
+    }
+    this.#end.poll();
+  }
+
+  /** The timer for missing proofs has expired. */
+  help(): void {
+    this.#end.stopWaiting();
+  }
+
+  announce(): void {
+    this.#end.announce();
+  }
+
+  /** A status period has passed. */
+  renew(): void {
+    if (this.#ready !== null) this.#send(this.#ready);
+    if (this.#options.epoch.isOpening) this.#open();
+  }
+
+  /** Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot. */
+  #open(): void {
+    const { self, hostKeys, epoch, hash, jobs } = this.#options;
+    const hostKey = hostKeys?.[self];
+    if (hostKey === undefined) return;
+    const fields = readyFields(hostKey, { epoch: epoch.number, serial: 0, change: NO_CHANGE });
+    const { digest } = Request.create(fields, hash, () => UNSIGNED);
+    jobs.certify({ type: "request", digest }, (result) => {
+      if (result.type !== "certified") return;
+      const request = Request.create(fields, hash, () => result.certificate);
+      request.valid = true;
+      this.#send(request);
+    });
+  }
+
+  #send(request: Request): void {
+    const { epoch, port, handler } = this.#options;
+    if (!epoch.awaits(request)) return;
+    handler.onReady(request);
+    port.broadcast(new Forward(request));
+  }
+
+  #onGuest(from: ReplicaId, message: Message): void {
+    const { port, checkpointer, handler } = this.#options;
+    if (message instanceof FetchNodes) checkpointer.receive(from, message);
+    else if (message instanceof Forward && message.request.valid === true) handler.onReady(message.request);
+    else port.report(from, Misbehaviour.NotForUs);
+  }
+}

@@ -1,0 +1,253 @@
+import type { EpochNews, LogRecord } from "../../effects/effects.ts";
+import { type Outbox, Port } from "../../effects/port.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import {
+  type Digest,
+  type InstanceId,
+  type ReplicaId,
+  ROOT,
+  type SequenceNumber,
+  type TimerId,
+} from "../../kernel/ids.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Parameters } from "../../parameters.ts";
+import { HotNodes } from "../../state-tree/hot-nodes.ts";
+import type { Branch } from "../../state-tree/node.ts";
+import { MemoryNodes, type NodeStore } from "../../state-tree/node-store.ts";
+import { Anchor, anchorCheck, openAnchor } from "../../wire/anchor.ts";
+import type { Check } from "../../wire/check.ts";
+import { Forward } from "../../wire/forward.ts";
+import { FetchAnchor } from "../../wire/handover.ts";
+import { CheckpointProof, type Message } from "../../wire/messages.ts";
+import { Milestones } from "../../wire/milestones.ts";
+import type { Request } from "../../wire/request.ts";
+import { FetchNodes, StateDigests, StatePages } from "../../wire/state-transfer.ts";
+import type { Hash } from "../../wire/value.ts";
+import type { RestoredCheckpoint } from "../checkpointer.ts";
+import type { Driven } from "../driven.ts";
+import type { MemoryOrigin } from "../memory-check.ts";
+import { STATUS_TIMER, TRANSFER_TIMER } from "../root-timers.ts";
+import type { Collecting } from "../state-transfer/collecting.ts";
+import { indexLeft } from "../state-transfer/left-nodes.ts";
+import { Snapshots } from "../state-transfer/snapshots.ts";
+import { StateTransfer, type TransferProgress } from "../state-transfer/state-transfer.ts";
+import { TreeCollecting } from "../state-transfer/tree-collecting.ts";
+import { TreeSnapshot } from "../state-transfer/tree-snapshot.ts";
+import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../tree-form.ts";
+
+/** A joining machine that has fetched this many checkpoints counts as caught up, even if the members write faster than it fetches. */
+const ROUNDS_MAX = 4;
+const NOTHING: Uint8Array = new Uint8Array(0);
+
+/**
+ * Why a machine runs a learner. `joining`: the pending change names it. `member`: it belongs to this epoch and lacks the state with
+ * which the epoch began. `leaving`: it belonged to the previous epoch, and serves that epoch's final state.
+ */
+export type LearnerRole = "joining" | "member" | "leaving";
+
+export interface LearnerOptions {
+  /** A member's position, or a guest's id, which is at least n. */
+  readonly self: ReplicaId;
+  readonly role: LearnerRole;
+  readonly faults: FaultModel;
+  readonly parameters: Parameters;
+  readonly hash: Hash;
+  readonly outbox: Outbox;
+  /** The digest of the tree with which the epoch began; null if the epoch began without a state. */
+  readonly firstState: Digest | null;
+  /** The number of machines that have left with the previous epoch. Their ids follow those of the members. */
+  readonly leavers: number;
+  readonly memory?: MemoryOrigin | undefined;
+}
+
+/** Whether a member can run a `Replica` on this saved checkpoint. Otherwise it must run a `Learner` first. Throws `DecodeError`. */
+export function holdsState(
+  saved: RestoredCheckpoint | null,
+  { firstState, hash }: Pick<LearnerOptions, "firstState" | "hash">,
+  nodes: NodeStore,
+): boolean {
+  if (firstState === null || (saved?.seq ?? 0) > 0) return true;
+  return saved !== null && rootOf(saved, new HotNodes(hash, nodes))?.digest === firstState;
+}
+
+/**
+ * A machine that fetches and serves certified states, and neither votes nor executes (docs/adr/epochs.md). It asks the members for
+ * their newest stable checkpoint in every status period. Before the first one, its target is the state with which the epoch began.
+ */
+export class Learner implements Driven {
+  readonly #options: LearnerOptions;
+  readonly #port: Port;
+  readonly #store: NodeStore;
+  readonly #nodes: HotNodes;
+  readonly #snapshots: Snapshots;
+  readonly #transfer: StateTransfer;
+  #newest: Anchor | null;
+  /** The saved tree, whose nodes the next transfer reuses. */
+  #root: Branch | null = null;
+  /** The checkpoint of this epoch that the saved tree is; -1 if it is none. */
+  #held: SequenceNumber = -1;
+  #left: readonly number[];
+  #rounds = 0;
+  #ready: Request | null = null;
+  #isDone = false;
+
+  constructor(options: LearnerOptions) {
+    const { self, role, faults, parameters, hash, outbox, firstState, leavers } = options;
+    this.#options = options;
+    const port = new Port(outbox, ROOT);
+    this.#port = port;
+    this.#store = outbox.nodes ?? new MemoryNodes();
+    this.#left = this.#store.left;
+    this.#nodes = new HotNodes(hash, this.#store);
+    this.#newest = firstState === null ? null : firstAnchor(firstState);
+    // The first anchor has no certificate, so it must not be offered to peers.
+    this.#snapshots = new Snapshots({ port, newest: () => null });
+    this.#transfer = new StateTransfer({
+      ...{ self, port, timer: TRANSFER_TIMER, delay: parameters.pullDelay },
+      // Guests have links to the members only.
+      n: faults.n + (role === "member" ? leavers : 0),
+      executed: () => this.#held,
+      newest: () => this.#newest,
+      isBehind: () => this.#store.isBehind,
+      collect: (anchor, before) => this.#collect(anchor, before),
+      install: (anchor, collected) => this.#install(anchor, collected as TreeCollecting),
+    });
+  }
+
+  /** The newest checkpoint that is complete here, and the transfer that is running. */
+  status(): { readonly held: SequenceNumber | null; readonly transfer: TransferProgress | null } {
+    return { held: this.#held < 0 ? null : this.#held, transfer: this.#transfer.progress };
+  }
+
+  /** Sends a `Ready` to the members, now and in every status period. */
+  sayReady(request: Request): void {
+    this.#ready = request;
+    this.#port.broadcast(new Forward(request));
+  }
+
+  admits(_from: ReplicaId, instance: InstanceId, message: Message): boolean {
+    return this.checks(instance, message) !== null;
+  }
+
+  checks(instance: InstanceId, message: Message): readonly Check[] | null {
+    if (instance !== ROOT) return null;
+    if (message instanceof Anchor) return [anchorCheck(this.#options.faults, message)];
+    return [FetchNodes, StatePages, StateDigests, Milestones].some((kind) => message instanceof kind)
+      ? []
+      : null;
+  }
+
+  receive(from: ReplicaId, _instance: InstanceId, message: Message): void {
+    if (message instanceof Anchor) this.#onAnchor(from, message);
+    else if (message instanceof FetchNodes) this.#snapshots.onFetch(from, message);
+    else if (message instanceof StatePages || message instanceof StateDigests)
+      this.#transfer.onAnswer(from, message);
+    // Members sign nothing until enough peers have answered this question.
+    else if (message instanceof Milestones && message.asks) this.#port.send(from, this.#noMilestones(false));
+    this.#proceed();
+  }
+
+  /** A learner serves no clients and starts no jobs. */
+  submit(): void {}
+  reassign(): void {}
+  complete(): void {}
+
+  expire(_instance: InstanceId, timer: TimerId): void {
+    if (timer === TRANSFER_TIMER) this.#transfer.tick();
+    else {
+      this.#snapshots.tick();
+      this.#transfer.renew();
+      this.announce();
+      this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
+    }
+    this.#proceed();
+  }
+
+  restore(saved: RestoredCheckpoint): void {
+    const root = rootOf(saved, this.#nodes);
+    this.#root = root;
+    if (root === null || (saved.seq === 0 && root.digest !== this.#options.firstState)) return;
+    this.#held = saved.seq;
+    this.#snapshots.onSaved(saved.seq, new TreeSnapshot(root, this.#nodes));
+  }
+
+  recover({ message }: LogRecord): void {
+    if (message instanceof Anchor) this.#newest = message;
+  }
+
+  start(): void {
+    this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
+    this.announce();
+    this.#proceed();
+  }
+
+  announce(): void {
+    this.#port.broadcast(new FetchAnchor(this.#newest?.seq ?? 0));
+    if (this.#ready !== null) this.#port.broadcast(new Forward(this.#ready));
+  }
+
+  #onAnchor(from: ReplicaId, anchor: Anchor): void {
+    if (openAnchor(anchor, this.#options.hash) === null)
+      return this.#port.report(from, Misbehaviour.BadCertificate);
+    if (anchor.pageCount === TREE_LEAVES && anchor.seq > (this.#newest?.seq ?? 0)) this.#newest = anchor;
+  }
+
+  #proceed(): void {
+    const { role, parameters } = this.#options;
+    const newest = this.#newest?.seq ?? -1;
+    this.#nodes.check();
+    if (role === "leaving") {
+      if (newest > 0) this.#finish({ type: "leave" });
+      return;
+    }
+    const isRecent = role === "member" || newest - this.#held <= parameters.checkpointPeriod;
+    if (this.#held >= 0 && (isRecent || this.#rounds >= ROUNDS_MAX)) this.#finish({ type: "caught-up" });
+    if (role === "joining" || this.#held < 0) this.#transfer.start();
+  }
+
+  #finish(news: EpochNews): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    this.#options.outbox.push({ type: "epoch", news });
+  }
+
+  #collect(anchor: Anchor, before: Collecting | null): Collecting {
+    const ids = this.#left;
+    this.#left = [];
+    const left = { ids, found: indexLeft(this.#store, ids, this.#options.hash) };
+    return new TreeCollecting({ anchor, before, nodes: this.#nodes, own: this.#root, left });
+  }
+
+  #install(anchor: Anchor, collected: TreeCollecting): void {
+    const { role, memory, outbox } = this.#options;
+    // The replica that starts on this checkpoint could not tell that the data of earlier runs was lost.
+    if (role === "member" && memory?.lost === true) this.#port.persist(0, this.#noMilestones(true));
+    const saved = savedTransfer(anchor.part, collected, this.#nodes);
+    outbox.push({
+      type: "save-checkpoint",
+      checkpoint: { seq: anchor.seq, ...saved, kept: [], first: true },
+    });
+    // Any logged record delays the news until the checkpoint is durable.
+    this.#port.persist(0, anchor.seq > 0 ? anchor : this.#noMilestones(memory?.lost === true));
+    this.#root = collected.root;
+    this.#held = anchor.seq;
+    this.#rounds += 1;
+    this.announce();
+  }
+
+  #noMilestones(asks: boolean): Milestones {
+    return new Milestones(asks, new Array<number>(this.#options.faults.n).fill(0));
+  }
+}
+
+/** The target for the state with which an epoch began. The handover has certified the digest, so the anchor needs no certificate. */
+function firstAnchor(state: Digest): Anchor {
+  const proof = new CheckpointProof({ seq: 0, root: state, aggregate: NOTHING });
+  return new Anchor({ proof, part: NOTHING, pageCount: TREE_LEAVES, path: [state] });
+}
+
+/** Null if the saved state is no tree. */
+function rootOf({ pages }: RestoredCheckpoint, nodes: HotNodes): Branch | null {
+  const [, record] = pages;
+  return record !== undefined && isTreeOnDisk(pages) ? nodes.rootAt(rootIn(record)) : null;
+}

@@ -1,0 +1,10 @@
+import type { TimerId } from "../kernel/ids.ts";
+
+// The timers of a replica and of a learner. The agreed time has timer 6, and certified reads have timer 7.
+
+/** The status timer is always armed: an idle replica also reports its progress to its peers. */
+export const STATUS_TIMER: TimerId = 1;
+export const HELP_TIMER: TimerId = 2;
+export const BATCH_TIMER: TimerId = 3;
+export const TRANSFER_TIMER: TimerId = 4;
+export const TAKING_TIMER: TimerId = 5;

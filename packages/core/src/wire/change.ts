@@ -1,0 +1,128 @@
+import { type Digest, REPLICAS_MAX } from "../kernel/ids.ts";
+import type { Authenticity, ClientCheck } from "./check.ts";
+import { bytes, digest, encoded, type Field, list, record, u32 } from "./fields.ts";
+import { LIMITS } from "./limits.ts";
+import { Reader, unlessMalformed } from "./reader.ts";
+import type { Request } from "./request.ts";
+import type { Hash } from "./value.ts";
+import { Writer } from "./writer.ts";
+
+/** First byte of a proposed change. It differs from the first bytes of all other operations. */
+const PROPOSE = 5;
+const SIGNATURE_BYTES = 64;
+/** The most administrators that an epoch can have. */
+export const ADMINISTRATORS_MAX: number = REPLICAS_MAX;
+
+/** The keys that may approve a change, and how many of them must. */
+export interface Administrators {
+  /** Ed25519 public keys. */
+  readonly keys: readonly Digest[];
+  readonly threshold: number;
+}
+
+/** What administrators approve (docs/adr/epochs.md). */
+export interface Change {
+  /** The epoch that the change begins. */
+  readonly epoch: number;
+  /** One more than the number of changes that the present epoch has accepted, so that a cancelled change cannot be replayed. */
+  readonly serial: number;
+  /** The description of the next epoch, which the core does not read. An empty description cancels the pending change. */
+  readonly description: Uint8Array;
+  /** The host keys of the next members that must be ready before the present epoch ends. */
+  readonly required: readonly Digest[];
+}
+
+/** One signature over the digest of a change. */
+export interface Approval extends Authenticity {
+  readonly key: Digest;
+  readonly signature: Uint8Array;
+}
+
+/** A change with its approvals. */
+export interface ApprovedChange {
+  readonly change: Change;
+  /** The digest that the approvals sign. {@link isApproved} compares it with the change. */
+  readonly digest: Digest;
+  readonly approvals: readonly Approval[];
+}
+
+const CHANGE: Field<Change> = record({
+  epoch: u32,
+  serial: u32,
+  description: bytes(LIMITS.operationBytesMax),
+  required: list(digest, REPLICAS_MAX, 32),
+});
+
+const APPROVAL: Field<Approval> = {
+  write: ({ key, signature }, out) => void out.digest(key).raw(signature),
+  read: (input) => ({ key: input.digest(), signature: input.raw(SIGNATURE_BYTES).slice(), valid: null }),
+};
+
+export const APPROVED_CHANGE: Field<ApprovedChange> = record({
+  change: CHANGE,
+  digest,
+  approvals: list(APPROVAL, ADMINISTRATORS_MAX, 32 + SIGNATURE_BYTES),
+});
+
+/** The digest that administrators sign, in an `approvalStatement`. */
+export function digestOfChange(change: Change, hash: Hash): Digest {
+  return hash(encoded(CHANGE, change));
+}
+
+/** Encodes a change as an operation, which must be the only operation of its request. */
+export function encodeChange(approved: ApprovedChange): Uint8Array {
+  const out = new Writer(approved.change.description.length + 1_024).u8(PROPOSE);
+  APPROVED_CHANGE.write(approved, out);
+  return out.finish();
+}
+
+/** Reads a change. Throws `DecodeError`. */
+export function readChange(input: Reader): ApprovedChange {
+  return APPROVED_CHANGE.read(input, NO_HASH);
+}
+
+/** No field of a change computes a digest while it is read. */
+const NO_HASH: Hash = () => "";
+
+const found = new WeakMap<Request, ApprovedChange | null>();
+
+/** The change that a request proposes, parsed once and cached; null for any other request. */
+export function changeOf(request: Request): ApprovedChange | null {
+  const operation = request.operations[0];
+  if (operation?.[0] !== PROPOSE || request.operations.length !== 1) return null;
+  const known = found.get(request);
+  if (known !== undefined) return known;
+  const approved = unlessMalformed(() => {
+    const input = new Reader(operation.subarray(1));
+    const read = readChange(input);
+    input.end();
+    return read;
+  });
+  found.set(request, approved);
+  return approved;
+}
+
+/** The checks of the approvals that have not been verified yet. */
+export function approvalChecks({ digest: change, approvals }: ApprovedChange): ClientCheck[] {
+  const statement = { type: "approval", change } as const;
+  return approvals
+    .filter(({ valid }) => valid === null)
+    .map((subject) => ({
+      type: "client",
+      client: subject.key,
+      statement,
+      signature: subject.signature,
+      subject,
+    }));
+}
+
+/** Whether enough different administrators have approved. The driver must have performed {@link approvalChecks}. */
+export function isApproved(
+  approved: ApprovedChange,
+  { keys, threshold }: Administrators,
+  hash: Hash,
+): boolean {
+  const valid = approved.approvals.filter((approval) => approval.valid === true);
+  const approvers = new Set(valid.map(({ key }) => key).filter((key) => keys.includes(key)));
+  return approvers.size >= threshold && approved.digest === digestOfChange(approved.change, hash);
+}

@@ -1,0 +1,119 @@
+import type { Digest, SequenceNumber } from "../kernel/ids.ts";
+import {
+  type Administrators,
+  APPROVED_CHANGE,
+  type ApprovedChange,
+  approvalChecks,
+  isApproved,
+} from "./change.ts";
+import type { Check } from "./check.ts";
+import type { HandoverClaim } from "./claim.ts";
+import { certificate, digest, encoded, type Field, messageOf, record, share, u48 } from "./fields.ts";
+import type { MessageTable } from "./message-table.ts";
+import { type Message, MessageKind } from "./messages.ts";
+import { Reader } from "./reader.ts";
+import type { Hash } from "./value.ts";
+import { Writer } from "./writer.ts";
+
+/** The proof that an epoch has ended, and how the next one begins (docs/adr/epochs.md). */
+export interface Handover {
+  /** The last slot of the ended epoch, counted from the genesis. */
+  readonly slot: SequenceNumber;
+  /** The digest of the state's tree after that slot. */
+  readonly state: Digest;
+  /** The change that has ended the epoch, with the number and the description of the next epoch. */
+  readonly approved: ApprovedChange;
+  /** f + 1 shares of scheme `pi` of the ended epoch. */
+  readonly aggregate: Uint8Array;
+}
+
+const HANDOVER: Field<Handover> = record({
+  slot: u48,
+  state: digest,
+  approved: APPROVED_CHANGE,
+  aggregate: certificate,
+});
+
+export function encodeHandover(handover: Handover): Uint8Array {
+  return encoded(HANDOVER, handover);
+}
+
+/** Throws `DecodeError`. */
+export function decodeHandover(bytes: Uint8Array, hash: Hash): Handover {
+  const input = new Reader(bytes);
+  const handover = HANDOVER.read(input, hash);
+  input.end();
+  return handover;
+}
+
+/** The claim that the members of the ended epoch sign. The digest of the change covers the number of the next epoch. */
+export function handoverClaim(
+  { slot, state, approved }: Omit<Handover, "aggregate">,
+  hash: Hash,
+): HandoverClaim {
+  const subject = hash(new Writer(70).u48(slot).digest(state).digest(approved.digest).finish());
+  return { type: "handover", subject };
+}
+
+/** The signatures of a handover. The certificate must be verified with the keys of the epoch that the handover ends. */
+export function handoverChecks(handover: Handover, hash: Hash): readonly Check[] {
+  const { approved, aggregate } = handover;
+  return [
+    { type: "certificate", claim: handoverClaim(handover, hash), aggregate },
+    ...approvalChecks(approved),
+  ];
+}
+
+/** What the core knows of an epoch, beside the number of its members and its parameters. */
+export interface Epoch {
+  /** 0 for the epoch that the genesis describes. */
+  readonly number: number;
+  /** The slots before this epoch. Orderings and checkpoints count from 0 in each epoch; clients and services see the sum. */
+  readonly slotsBefore: SequenceNumber;
+  readonly administrators: Administrators;
+}
+
+/** Whether a handover whose {@link handoverChecks} have held ends this epoch. */
+export function endsEpoch({ slot, approved }: Handover, epoch: Epoch, hash: Hash): boolean {
+  const isNext = approved.change.epoch === epoch.number + 1 && slot > epoch.slotsBefore;
+  return isNext && isApproved(approved, epoch.administrators, hash);
+}
+
+/** A member's share of the handover. The member also logs the share, so that the share leaves after the final state is durable. */
+export class HandoverShare implements Message {
+  readonly kind: MessageKind = MessageKind.HandoverShare;
+  /** The subject of the {@link handoverClaim}. */
+  readonly subject: Digest;
+  readonly share: Uint8Array;
+
+  constructor(fields: Omit<HandoverShare, "kind">) {
+    this.subject = fields.subject;
+    this.share = fields.share;
+  }
+}
+
+/** A learner asks a member for its newest stable checkpoint. */
+export class FetchAnchor implements Message {
+  readonly kind: MessageKind = MessageKind.FetchAnchor;
+  /** The newest stable checkpoint that the learner knows. */
+  readonly stable: SequenceNumber;
+
+  constructor(stable: SequenceNumber) {
+    this.stable = stable;
+  }
+}
+
+export const EPOCH_MESSAGES: MessageTable = {
+  [MessageKind.HandoverShare]: {
+    name: "HandoverShare",
+    ...messageOf({ subject: digest, share }, (fields) => new HandoverShare(fields)),
+    log: "state",
+    costsLike: "CheckpointSig",
+  },
+  [MessageKind.FetchAnchor]: {
+    name: "FetchAnchor",
+    ...messageOf({ stable: u48 }, ({ stable }) => new FetchAnchor(stable)),
+    limited: true,
+    costsLike: "Pull",
+  },
+};

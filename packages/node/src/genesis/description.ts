@@ -1,0 +1,33 @@
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
+import type { Handover } from "@destiny/core/wire/handover";
+import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import { sameBytes } from "@destiny/core/wire/reply";
+import { describeCluster } from "./describe-cluster.ts";
+import type { Genesis } from "./genesis.ts";
+import { parseGenesis } from "./read-genesis.ts";
+
+/**
+ * The description of an epoch, as a change carries it: canonical JSON with the members `genesis` and `client`. The second has the form of
+ * `client.json`, so that clients need not know the protocols. `next` has `identity` and `epoch`, and no `start`.
+ */
+export function encodeDescription(next: Genesis): Uint8Array {
+  const json = { client: clusterDescriptionToJson(describeCluster(next)), genesis: next };
+  return encodeJson(JSON.parse(JSON.stringify(json)));
+}
+
+/** Reads and checks a description. Throws {@link ConfigurationError}. */
+export function decodeDescription(bytes: Uint8Array): Genesis {
+  const json = unlessMalformed(() => decodeJson(bytes)) as { readonly genesis?: unknown } | null;
+  const next = parseGenesis(json?.genesis);
+  if (next.epoch === undefined || next.start !== undefined || !sameBytes(encodeDescription(next), bytes))
+    throw new ConfigurationError("the description of the next epoch is not as this version writes it");
+  return next;
+}
+
+/** The configuration of the epoch that a verified handover begins. Throws {@link ConfigurationError}. */
+export function genesisAfter({ approved, slot, state }: Handover): Genesis {
+  const start = { slot, state: Buffer.from(fromDigest(state)).toString("hex") };
+  return { ...decodeDescription(approved.change.description), start };
+}

@@ -1,0 +1,32 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { Epoch } from "@destiny/core/wire/handover";
+import { toDigest } from "@destiny/core/wire/reader";
+import { faultsOfGenesis } from "./check-genesis.ts";
+import type { Genesis, GenesisReplica } from "./genesis.ts";
+
+/** The keys that approve changes in this epoch, in hex. */
+export function administratorsOf(genesis: Genesis): NonNullable<Genesis["administrators"]> {
+  const hosts = genesis.replicas.map(({ hostKey }) => hostKey);
+  return genesis.administrators ?? { keys: hosts, threshold: faultsOfGenesis(genesis).available };
+}
+
+/** What the core knows of the epoch. */
+export function epochOf(genesis: Genesis): Epoch {
+  const { keys, threshold } = administratorsOf(genesis);
+  const administrators = { keys: keys.map(digestOfHex), threshold };
+  return { number: genesis.epoch ?? 0, slotsBefore: genesis.start?.slot ?? 0, administrators };
+}
+
+/** The digest of the tree with which the epoch begins; null if it begins empty. */
+export function firstStateOf({ start }: Genesis): Digest | null {
+  return start === undefined ? null : digestOfHex(start.state);
+}
+
+/** The number by which operators know a replica. */
+export function memberOf({ id, member }: GenesisReplica): number {
+  return member ?? id;
+}
+
+function digestOfHex(hex: string): Digest {
+  return toDigest(Buffer.from(hex, "hex"));
+}

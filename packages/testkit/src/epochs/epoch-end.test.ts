@@ -1,0 +1,87 @@
+import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import { KeyValue } from "@destiny/core/service/key-value";
+import { digestOfChange, encodeChange } from "@destiny/core/wire/change";
+import type { Handover } from "@destiny/core/wire/handover";
+import { endsEpoch, handoverChecks } from "@destiny/core/wire/handover";
+import { readyFields } from "@destiny/core/wire/ready";
+import { Request } from "@destiny/core/wire/request";
+import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Simulation } from "@destiny/simulator/cluster/simulation";
+import type { World } from "@destiny/simulator/cluster/world";
+import { expect, test } from "vitest";
+
+const N = 4;
+const SECOND = 1_000_000;
+const epochOf = ({ trust }: World) => ({
+  number: 0,
+  slotsBefore: 0,
+  administrators: { keys: [trust.clientKey(900)], threshold: 1 },
+});
+
+/** Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica. */
+function endEpoch(protocol: Protocol, treeFrom: number | undefined) {
+  const handovers = new Map<number, Handover>();
+  const simulation = new Simulation({
+    ...{ protocol, n: N, seed: 1, epoch: epochOf, retryMicros: SECOND / 4, parameters: { treeFrom } },
+    service: () => new KeyValue(),
+    tap: {
+      perform: (_host, effect) => [effect],
+      leave: ({ self }, effect) => {
+        if (effect.type === "epoch" && effect.news.type === "handover")
+          handovers.set(self, effect.news.handover);
+      },
+    },
+  });
+  const { world } = simulation;
+  const { trust } = world;
+  const required = trust.identities?.(0, world.host(0).subsystem).genesis.map(({ hostKey }) => hostKey) ?? [];
+  const change = { epoch: 1, serial: 1, description: Uint8Array.of(1), required };
+  const [digest, key] = [digestOfChange(change, digestOf), trust.clientKey(900)];
+  const signature = trust.clientSigner(key)(approvalStatement(trust.preamble, digest));
+  simulation
+    .addClient(0)
+    .submit([encodeChange({ change, digest, approvals: [{ key, signature, valid: null }] })]);
+  world.run(2 * SECOND);
+  const writer = simulation.addClient(1);
+  for (let count = 0; count < 200; count += 1) writer.submit([Uint8Array.of(1)]);
+  for (const [self, hostKey] of required.entries()) {
+    const request = Request.create(
+      readyFields(hostKey, { epoch: 1, serial: 1, change: digest }),
+      digestOf,
+      (signed) => trust.clientSigner(hostKey)(requestStatement(trust.preamble, signed)),
+    );
+    expect(handovers.size).toBe(0);
+    world.host(self).act((driven) => driven.sayReady?.(request));
+    world.run(SECOND);
+  }
+  return { simulation, writer, handovers };
+}
+
+const cases = CATALOGUE.flatMap((protocol) => [{ protocol, treeFrom: 0 as number | undefined }]).concat(
+  CATALOGUE.slice(0, 1).map((protocol) => ({ protocol, treeFrom: undefined })),
+);
+
+test.each(cases)(
+  "$protocol.name, tree from $treeFrom: the last Ready ends the epoch with one handover",
+  (each) => {
+    const { simulation, writer, handovers } = endEpoch(each.protocol, each.treeFrom);
+    const { world } = simulation;
+    expect(handovers.size).toBe(N);
+    expect(new Set([...handovers.values()].map(({ slot, state }) => `${slot} ${state}`)).size).toBe(1);
+    const handover = handovers.get(0) as Handover;
+    expect(handoverChecks(handover, digestOf).every((check) => world.trust.holds(check))).toBe(true);
+    expect(endsEpoch(handover, epochOf(world), digestOf)).toBe(true);
+
+    const { outstanding } = writer;
+    expect(outstanding).toBeGreaterThan(0);
+    simulation.crash(2);
+    handovers.delete(2);
+    simulation.restart(2);
+    world.run(5 * SECOND);
+    expect(writer.outstanding).toBe(outstanding);
+    expect(simulation.replica(2).status().epoch.finalSlot).toBe(handover.slot);
+    expect(handovers.get(2)?.state).toBe(handover.state);
+    expect(world.reports).toEqual([]);
+  },
+);
