@@ -41,6 +41,21 @@ export interface MachineReport {
   readonly signers: readonly (ReadmittedSigner | null)[];
   /** The multi-signature key for replies that this machine uses when a threshold key is given up; null if the cluster has none. */
   readonly standbyKey: { readonly publicKey: string; readonly proof: string } | null;
+  /** By position: the members' addresses in the machine's epoch. The cluster's identity has no addresses, and the next description needs them. */
+  readonly addresses: readonly MemberAddresses[];
+}
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The four addresses of a member, as in the genesis. */
+export interface MemberAddresses {
+  readonly mesh: Address;
+  readonly client: Address;
+  readonly http: Address | null;
+  readonly status: Address | null;
 }
 
 /** The public keys of a signer, in hex. */
