@@ -2,14 +2,17 @@ import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
+import { type Binding, isSound, refusalOf, withBinding } from "./binding.ts";
 import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import {
+  decodeAdvanced,
   decodeAttested,
   decodeCertified,
   decodeHello,
   decodeKept,
   decodeRecalled,
+  encodeAdvance,
   encodeAttest,
   encodeCertify,
   encodeKeep,
@@ -84,7 +87,7 @@ const PATIENCE_MILLIS = 5_000;
 class SignerConnection implements TrustedSubsystem, RecordKeeper {
   readonly #socket: Socket;
   readonly #cutter: FrameCutter;
-  readonly description: SubsystemDescription;
+  description: SubsystemDescription;
   readonly #sent: Sent[] = [];
   #asked: Asked[] = [];
   /** Frames that leave at the end of this turn, together. */
@@ -137,6 +140,16 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
       this.#flush();
       this.#send(encodeAttest(nonce), { answer: (payload) => resolve(decodeAttested(payload)), reject });
     });
+  }
+
+  async advance(binding: Binding): Promise<void> {
+    if (!isSound(binding)) throw refusalOf(binding, this.description);
+    const isAccepted = await new Promise<boolean>((resolve, reject) => {
+      this.#flush();
+      this.#send(encodeAdvance(binding), { answer: (payload) => resolve(decodeAdvanced(payload)), reject });
+    });
+    if (!isAccepted) throw refusalOf(binding, this.description);
+    this.description = withBinding(this.description, binding);
   }
 
   async keep({ run, released, records }: KeepFrame): Promise<void> {

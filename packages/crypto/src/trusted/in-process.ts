@@ -1,4 +1,5 @@
 import { attest, type IdentitySigner } from "./attestation.ts";
+import { refusalOf, withBinding } from "./binding.ts";
 import type { SubsystemDescription, TrustedSubsystem } from "./subsystem.ts";
 import type { ThreshSign } from "./threshsign.ts";
 
@@ -11,10 +12,16 @@ export function inProcessSigner(
   description: Omit<SubsystemDescription, "tier">,
   identity: IdentitySigner,
 ): TrustedSubsystem {
-  const own: SubsystemDescription = { ...description, tier: "T0" };
+  let own: SubsystemDescription = { ...description, tier: "T0" };
   return {
     tier: "T0",
-    description: own,
+    get description() {
+      return own;
+    },
+    async advance(binding) {
+      if (machine.advance(binding) === "refused") throw refusalOf(binding, own);
+      own = withBinding(own, binding);
+    },
     certify: (requests) => machine.signAll(requests.map((request) => machine.step(request))),
     attest: async (nonce) => attest(own, nonce, identity),
     close: async () => {},

@@ -4,6 +4,7 @@ import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Counter } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
+import { BINDING_BYTES, type Binding, readBinding, writeBinding } from "./binding.ts";
 import type { KeptRecord } from "./kept-records.ts";
 import type { CounterEntry } from "./request.ts";
 
@@ -14,9 +15,12 @@ export const HEADER_BYTES = 512;
 
 const HEADER_BODY_BYTES = 49;
 const MAGIC = 0x4453_474a;
-/** Format 1 is the same without kept records. Every start writes a new file, in this format. */
+/** Format 1 is the same without kept records. Every start writes a new file, in this format until the signer advances. */
 const FORMAT = 2;
-const FORMATS_READ: readonly number[] = [1, FORMAT];
+/** The header of this format also has a binding. Earlier versions refuse it, because they would sign for the epoch of the key file. */
+const BOUND_FORMAT = 3;
+const FORMAT_AT = 4;
+const FORMATS_READ: readonly number[] = [1, FORMAT, BOUND_FORMAT];
 /** Last byte of every record: while it is zero, the record was never completely written. */
 const MARKER = 0xd5;
 /** Last byte of each content slot. Content slots follow the head of a kept record and hold its bytes. */
@@ -28,12 +32,14 @@ const KEPT = 0x80;
 
 /** First sector of a journal file. */
 export interface JournalHeader {
-  /** Incremented each time a new file replaces the journal. */
+  /** Incremented each time a new file replaces the journal. It is not the epoch of the cluster. */
   readonly epoch: number;
   /** A digest of the identity of the signer that owns the journal. */
   readonly owner: Digest;
   /** Number of slots in the initial snapshot. All were durable before the file was renamed into place. */
   readonly snapshot: number;
+  /** Replaces the binding of the key file, once the signer has advanced. */
+  readonly binding?: Binding | undefined;
 }
 
 /** The position of a record. The record stores it, so that a copy at another position is rejected. */
@@ -61,17 +67,23 @@ export type Slot =
 
 /** The header, to be put at the start of the file. */
 export function encodeHeader(header: JournalHeader): Uint8Array {
-  const body = new Writer(HEADER_BODY_BYTES).u32(MAGIC).u8(FORMAT);
-  return withChecksum(body.u48(header.epoch).digest(header.owner).u48(header.snapshot).finish());
+  const { epoch, owner, snapshot, binding } = header;
+  const body = new Writer(HEADER_BYTES).u32(MAGIC).u8(binding === undefined ? FORMAT : BOUND_FORMAT);
+  body.u48(epoch).digest(owner).u48(snapshot);
+  if (binding !== undefined) writeBinding(body, binding);
+  return withChecksum(body.finish());
 }
 
 /** Throws `DecodeError` if the file does not start with a header. */
 export function decodeHeader(file: Uint8Array): JournalHeader {
   if (file.length < HEADER_BYTES) throw new DecodeError("ends within the header");
-  const input = new Reader(checked(file.subarray(0, HEADER_BODY_BYTES + 4)));
+  const isBound = file[FORMAT_AT] === BOUND_FORMAT;
+  const length = HEADER_BODY_BYTES + (isBound ? BINDING_BYTES : 0) + CRC_BYTES;
+  const input = new Reader(checked(file.subarray(0, length)));
   if (input.u32() !== MAGIC || !FORMATS_READ.includes(input.u8()))
     throw new DecodeError("not a signer's journal of this format");
-  return { epoch: input.u48(), owner: input.digest(), snapshot: input.u48() };
+  const header = { epoch: input.u48(), owner: input.digest(), snapshot: input.u48() };
+  return isBound ? { ...header, binding: readBinding(input) } : header;
 }
 
 /** One record, {@link RECORD_BYTES} long. */

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { FILL_BYTES, syncDirectory, writeAll } from "@destiny/system/files/writing";
+import type { Binding } from "./binding.ts";
 import {
   encodeHeader,
   encodeKept,
@@ -30,6 +31,8 @@ const GUARD_FILE = "anchor";
 /** The journaled state. The journal replays entries into it at start, and exports it for each new file. */
 export interface Journaled {
   replay(entry: CounterEntry): void;
+  /** Is called before the first `replay`, if the journal has a binding. */
+  advance?(binding: Binding): unknown;
   exportState(): ThreshSignState;
 }
 
@@ -97,6 +100,7 @@ export class Journal {
     journal.#mark = guard.read();
     const found = scanJournal(readJournal(options.directory), options.owner, journal.#mark);
     const { header, entries } = found;
+    if (header.binding !== undefined) counters.advance?.(header.binding);
     for (const entry of entries) counters.replay(entry);
     for (const record of found.kept) kept.add(record);
     journal.#confirmFile(header);
@@ -134,6 +138,11 @@ export class Journal {
     this.#guard.note(this.#mark);
   }
 
+  /** Starts a new file with the whole state. A crash leaves the old file or the new one, and the guard then refuses the old one. */
+  rewrite(): void {
+    this.#startFile();
+  }
+
   close(): void {
     this.#spare?.close();
     closeSync(this.#file);
@@ -149,12 +158,12 @@ export class Journal {
 
   #startFile(): void {
     this.#guard.note(this.#mark); // Throws if another process now owns the guard and the journal.
-    const { entries } = this.#counters.exportState();
+    const { entries, binding } = this.#counters.exportState();
     const kept = this.#kept.all;
     const snapshot = entries.length + slotsOf(kept);
     const epoch = this.#epoch + 1;
     const summary = new Uint8Array(HEADER_BYTES + snapshot * RECORD_BYTES);
-    summary.set(encodeHeader({ epoch, owner: this.#owner, snapshot }));
+    summary.set(encodeHeader({ epoch, owner: this.#owner, snapshot, binding }));
     fill(summary.subarray(HEADER_BYTES), { epoch, index: 0, group: 0 }, entries, kept);
     const file = this.#replaceFile(summary, snapshot);
     if (this.#file >= 0) closeSync(this.#file);

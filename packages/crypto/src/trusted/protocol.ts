@@ -2,6 +2,7 @@ import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Counter, CounterValue } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
+import { type Binding, readBinding, writeBinding } from "./binding.ts";
 import { FRAME_BYTES_MAX } from "./frames.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import {
@@ -25,7 +26,7 @@ export const REQUEST_BYTES = 20;
 /** First byte of every frame. The signer speaks first, with a hello; then each frame of the host has one answer, in order. */
 const FrameKind = {
   ...{ Hello: 1, Certify: 2, Certified: 3, Attest: 4, Attested: 5 },
-  ...{ Keep: 6, Kept: 7, Recall: 8, Recalled: 9 },
+  ...{ Keep: 6, Kept: 7, Recall: 8, Recalled: 9, Advance: 10, Advanced: 11 },
 } as const;
 type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
 
@@ -50,6 +51,7 @@ export type HostFrame =
   /** Asks for the kept records, starting at index `first`. */
   | { readonly kind: "recall"; readonly first: number }
   | { readonly kind: "certify"; readonly requests: readonly CertifyRequest[] }
+  | { readonly kind: "advance"; readonly binding: Binding }
   | { readonly kind: "attest"; readonly nonce: Uint8Array };
 
 /** The signer's greeting. */
@@ -145,6 +147,22 @@ export function encodeAttest(nonce: Uint8Array): Uint8Array {
   return new Writer().u8(FrameKind.Attest).bytes(nonce).finish();
 }
 
+/** Asks the signer to enter an epoch. */
+export function encodeAdvance(binding: Binding): Uint8Array {
+  return writeBinding(new Writer().u8(FrameKind.Advance), binding).finish();
+}
+
+/** The answer to an advance frame: whether the signer now has that binding durably. */
+export function encodeAdvanced(isAccepted: boolean): Uint8Array {
+  return Uint8Array.of(FrameKind.Advanced, isAccepted ? 1 : 0);
+}
+
+/** Throws `DecodeError` unless the payload is the answer to an advance frame. */
+export function decodeAdvanced(payload: Uint8Array): boolean {
+  const input = answer(payload, FrameKind.Advanced);
+  return ended(input, input.flag());
+}
+
 /** Decodes a host's frame, or throws `DecodeError`. Messages in the result are views of the payload. */
 export function decodeHostFrame(payload: Uint8Array): HostFrame {
   const input = new Reader(payload);
@@ -152,6 +170,7 @@ export function decodeHostFrame(payload: Uint8Array): HostFrame {
   if (kind === FrameKind.Attest) return ended(input, { kind: "attest", nonce: input.bytes(NONCE_BYTES_MAX) });
   if (kind === FrameKind.Keep) return readKeep(input);
   if (kind === FrameKind.Recall) return ended(input, { kind: "recall", first: input.u32() });
+  if (kind === FrameKind.Advance) return ended(input, { kind: "advance", binding: readBinding(input) });
   if (kind !== FrameKind.Certify) throw new DecodeError(`a frame of kind ${kind}`);
   const count = input.count(REQUESTS_PER_FRAME, REQUEST_BYTES);
   const requests: CertifyRequest[] = [];

@@ -32,7 +32,7 @@ export interface CertifyRequest {
 
 /** Why a trusted subsystem did not sign. Every refusal is caused by the host, and a retry cannot succeed. */
 export type Refusal =
-  /** The instance is none of those that the key file names. */
+  /** The instance is none of those that the signer has in its epoch. */
   | "unknownInstance"
   /** No such counter. */
   | "unknownCounter"

@@ -50,6 +50,7 @@ async function echo(requests: readonly CertifyRequest[]): Promise<readonly Certi
 
 /** A signer that keeps nothing. */
 const signer: ServedSigner = {
+  advance: async () => false,
   description,
   certify: echo,
   keep: async () => {},

@@ -2,10 +2,12 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { encodeFrame, encodeFrames } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
+import type { Binding } from "./binding.ts";
 import { FrameCutter } from "./frames.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import {
   decodeHostFrame,
+  encodeAdvanced,
   encodeAttested,
   encodeCertified,
   encodeHello,
@@ -24,6 +26,8 @@ export interface ServedSigner {
   keep(frame: KeepFrame): Promise<void>;
   /** Returns the kept records, starting at index `first`. */
   recall(first: number): readonly KeptRecord[];
+  /** Resolves to whether the signer has this binding durably. */
+  advance(binding: Binding): Promise<boolean>;
   attest(nonce: Uint8Array): Attestation;
 }
 
@@ -125,6 +129,7 @@ class Lane {
       return encodeKept();
     }
     if (asked.kind === "recall") return encodeRecalled(this.#signer.recall(asked.first));
+    if (asked.kind === "advance") return encodeAdvanced(await this.#signer.advance(asked.binding));
     if (asked.kind === "attest") return encodeAttested(this.#signer.attest(asked.nonce));
     return encodeCertified(await this.#signer.certify(asked.requests));
   }

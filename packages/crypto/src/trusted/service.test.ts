@@ -27,6 +27,7 @@ class HeldJournal {
     this.#end?.reject(new Error("EIO"));
   }
 
+  rewrite(): void {}
   close(): void {}
 }
 

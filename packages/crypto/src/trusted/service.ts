@@ -1,4 +1,5 @@
 import { DecodeError } from "@destiny/core/wire/reader";
+import type { Binding } from "./binding.ts";
 import { KEPT_BYTES_MAX, type KeepFrame, type KeptRecord, KeptRecords } from "./kept-records.ts";
 import type { CertifyOutcome, CertifyRequest, CounterEntry } from "./request.ts";
 import { SignerUnavailable } from "./subsystem.ts";
@@ -11,12 +12,16 @@ const GROUP_MAX = 256;
 export interface DurableEntries {
   /** Makes the entries and the host's records durable. If an entry survives a crash, so do all records. */
   commit(entries: readonly CounterEntry[], kept: readonly KeptRecord[]): Promise<void>;
+  /** Makes the whole state durable at once, in place of all earlier entries. */
+  rewrite(): void;
   close(): void;
 }
 
 interface Call {
   readonly requests: readonly CertifyRequest[];
   readonly kept: readonly KeptRecord[];
+  /** If present, the call is a group of its own, and runs this function instead. */
+  readonly alone?: (() => void) | undefined;
   readonly resolve: (outcomes: readonly CertifyOutcome[]) => void;
   readonly reject: (reason: SignerUnavailable) => void;
 }
@@ -64,6 +69,20 @@ export class SigningService {
     await this.#call([], records);
   }
 
+  /**
+   * Advances the signer after all earlier calls and before all later ones. Resolves to whether it has this binding durably. The host's
+   * records stay, because they expose an old copy of the host's store.
+   */
+  async advance(binding: Binding): Promise<boolean> {
+    let isAccepted = false;
+    await this.#call([], [], () => {
+      const outcome = this.#machine.advance(binding);
+      if (outcome === "advanced") this.#journal.rewrite();
+      isAccepted = outcome !== "refused";
+    });
+    return isAccepted;
+  }
+
   /** Returns the kept records, starting at index `first`. */
   recall(first: number): readonly KeptRecord[] {
     return this.#kept.all.slice(first);
@@ -72,10 +91,11 @@ export class SigningService {
   #call(
     requests: readonly CertifyRequest[],
     kept: readonly KeptRecord[],
+    alone?: () => void,
   ): Promise<readonly CertifyOutcome[]> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ requests, kept, resolve, reject });
+      this.#waiting.push({ requests, kept, alone, resolve, reject });
       this.#running ??= this.#run();
     });
   }
@@ -105,13 +125,15 @@ export class SigningService {
     let calls = 0;
     for (const call of this.#waiting) {
       requests += call.requests.length;
-      if (calls > 0 && requests > GROUP_MAX) break;
+      if (calls > 0 && (requests > GROUP_MAX || call.alone !== undefined)) break;
       calls += 1;
+      if (call.alone !== undefined) break;
     }
     return this.#waiting.splice(0, calls);
   }
 
   async #serve(group: readonly Call[]): Promise<void> {
+    group[0]?.alone?.();
     const steps: Step[] = [];
     const kept: KeptRecord[] = [];
     for (const call of group) {

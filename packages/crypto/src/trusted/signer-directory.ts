@@ -35,12 +35,12 @@ const REMEDY = "restore it as destiny init wrote it";
 const SECRET_BYTES = 32;
 const EPOCH_BYTES = 6;
 
-/** The contents of a signer's key file: its identity and its secret keys. */
+/** The contents of a signer's key file: its identity, its secret keys, and the binding that it has until it first advances. */
 export interface SignerKey {
   readonly preamble: Preamble;
   readonly replica: number;
   readonly bootEpoch: number;
-  /** It certifies for the instances 0 to `instances` − 1. */
+  /** It certifies for the instances 0 to `instances` − 1. A new machine's signer has none, and its position means nothing. */
   readonly instances: number;
   /** The kind of certificate that this signer's shares are combined into. */
   readonly scheme: SchemeKind;
@@ -65,7 +65,12 @@ export function createSignerDirectory(directory: string, key: SignerKey): void {
 export interface SignerBirth extends Pick<SignerKey, "replica" | "instances" | "scheme"> {
   /** The cluster's identity, in hex. */
   readonly cluster: string;
+  /** The epoch of the cluster; 0 if absent. */
+  readonly epoch?: number | undefined;
 }
+
+/** The position and instances of a new machine's signer, which signs nothing until it advances. */
+export const UNBOUND: Pick<SignerBirth, "replica" | "instances"> = { replica: 0, instances: 0 };
 
 /**
  * Creates a signer with a fresh identity if `directory` is missing or empty, and returns whether it did. The
@@ -74,12 +79,12 @@ export interface SignerBirth extends Pick<SignerKey, "replica" | "instances" | "
  */
 export function bearSigner(directory: string, birth: SignerBirth, backend: BlsBackend): boolean {
   if (existsSync(directory) && readdirSync(directory).length > 0) return false;
-  const { cluster, ...rest } = birth;
+  const { cluster, epoch = 0, ...rest } = birth;
   const draft = `${directory}.new`;
   rmSync(draft, { recursive: true, force: true });
   createSignerDirectory(draft, {
     ...rest,
-    preamble: { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: 0 },
+    preamble: { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: epoch },
     bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
     shareSecret: drawShareSecret(backend, birth.scheme, randomBytes),
     identitySeed: randomBytes(SECRET_BYTES).toString("hex"),
@@ -139,7 +144,7 @@ function parseKey(path: string, json: unknown): SignerKey {
       },
       replica: fields.integer("replica", 0, REPLICAS_MAX - 1),
       bootEpoch: fields.integer("bootEpoch", 0, COUNTER_MAX),
-      instances: fields.integer("instances", 1, ROOT),
+      instances: fields.integer("instances", 0, ROOT),
       scheme: fields.choice("scheme", ["threshold", "multisig", "list"]),
       shareSecret: fields.hex("shareSecret", SECRET_BYTES),
       identitySeed: fields.hex("identitySeed", SECRET_BYTES),

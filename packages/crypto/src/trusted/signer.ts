@@ -2,11 +2,13 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { openBls } from "../bls/open.ts";
 import { openShareSigner, possessionProofOf, shareKeyOf } from "../certificates/keys.ts";
 import { attest, openIdentity } from "./attestation.ts";
+import { withBinding } from "./binding.ts";
 import { Journal } from "./journal.ts";
 import { KeptRecords } from "./kept-records.ts";
 import type { ServedSigner } from "./server.ts";
 import { SigningService } from "./service.ts";
 import { journalOwner, readSignerKey } from "./signer-directory.ts";
+import type { SubsystemDescription } from "./subsystem.ts";
 import { ThreshSign } from "./threshsign.ts";
 
 export interface SignerOptions {
@@ -36,10 +38,18 @@ export function openSigner(
     throw new ConfigurationError("the share secret is out of range: deal keys anew");
   const shareProof = possessionProofOf(bls, scheme, shareSecret);
   const keys = { identityKey: identity.publicKey, shareKey, shareProof };
-  const description = { tier: "T1", preamble, replica, bootEpoch, instances, ...keys } as const;
+  const born: SubsystemDescription = { tier: "T1", preamble, replica, bootEpoch, instances, ...keys };
+  let description = withBinding(born, machine.binding);
   const service = new SigningService(machine, journal, onFailure, kept);
   return {
-    description,
+    get description() {
+      return description;
+    },
+    async advance(binding) {
+      const isAccepted = await service.advance(binding);
+      if (isAccepted) description = withBinding(born, binding);
+      return isAccepted;
+    },
     certify: (requests) => service.certify(requests),
     keep: (frame) => service.keep(frame),
     recall: (first) => service.recall(first),

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Preamble } from "@destiny/core/wire/statement";
+import type { Binding } from "./binding.ts";
 import type { KeepFrame, KeptRecord } from "./kept-records.ts";
 import type { CertifyOutcome, CertifyRequest } from "./request.ts";
 
@@ -36,6 +37,7 @@ export const NONCE_BYTES_MAX = 64;
 /** The host's side of a trusted subsystem (ThreshSign, linear-hybster.md 1), whatever protects it. */
 export interface TrustedSubsystem {
   readonly tier: TrustTier;
+  /** Is replaced when {@link advance} resolves. */
   readonly description: SubsystemDescription;
   /**
    * Certifies the requests in order, and resolves once their counter entries are durable. Rejects with
@@ -43,6 +45,12 @@ export interface TrustedSubsystem {
    * out, so the host must repeat the identical requests after a restart.
    */
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
+  /**
+   * Enters a later epoch with all counters at their start, and resolves once that is durable. A repetition of the current binding changes
+   * nothing. Rejects with `ConfigurationError` for any other binding. Every later request counts for the new epoch, so the host must first
+   * stop whatever asks for the old one.
+   */
+  advance(binding: Binding): Promise<void>;
   /** The subsystem's description, signed together with a nonce of at most {@link NONCE_BYTES_MAX} bytes. */
   attest(nonce: Uint8Array): Promise<Attestation>;
   close(): Promise<void>;

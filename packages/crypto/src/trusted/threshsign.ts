@@ -14,6 +14,7 @@ import {
 import type { ShareSigner } from "../certificates/scheme.ts";
 import { digestOf } from "../hash/sha256.ts";
 import type { IdentitySigner } from "./attestation.ts";
+import { type Binding, isSound, withBinding } from "./binding.ts";
 import { CounterHistory } from "./counter-history.ts";
 import {
   type CertifyOutcome,
@@ -32,7 +33,7 @@ export interface ThreshSignOptions {
   readonly preamble: Preamble;
   readonly replica: ReplicaId;
   readonly bootEpoch: number;
-  /** It certifies for the instances 0 to `instances` − 1 and refuses all others. */
+  /** It certifies for the instances 0 to `instances` − 1 and refuses all others. With 0 it signs nothing until it advances. */
   readonly instances: number;
   /** Entries remembered per counter, at least 1; {@link HISTORY_SIZE} if absent. */
   readonly historySize?: number;
@@ -57,6 +58,8 @@ export type Step =
 /** All that a trusted subsystem remembers: plain data, oldest entries of each counter first. */
 export interface ThreshSignState {
   readonly entries: readonly CounterEntry[];
+  /** The binding of the last {@link ThreshSign.advance} to a later epoch; absent if there was none. */
+  readonly binding?: Binding | undefined;
 }
 
 /**
@@ -75,11 +78,14 @@ export interface ThreshSignState {
  * where a counter is asked for.
  */
 export class ThreshSign {
-  readonly #options: ThreshSignOptions;
+  readonly #born: ThreshSignOptions;
+  /** The options with the current binding. */
+  #options: ThreshSignOptions;
   readonly #historySize: number;
   readonly #histories = new Map<number, CounterHistory>();
 
   constructor(options: ThreshSignOptions) {
+    this.#born = options;
     this.#options = options;
     this.#historySize = options.historySize ?? HISTORY_SIZE;
     invariant(
@@ -97,6 +103,7 @@ export class ThreshSign {
   step(request: CertifyRequest): Step {
     const refusal = objection(request, this.#options.instances);
     if (refusal !== undefined) return { ok: false, refusal };
+    if (this.#options.instances === 0) return { ok: false, refusal: "unknownInstance" };
 
     const message = digestOf(request.message);
     const { kind, instance } = request;
@@ -123,6 +130,27 @@ export class ThreshSign {
     return steps.map((step) => this.#finish(step, step.ok && step.share ? shares.next().value : undefined));
   }
 
+  /** The epoch for which the subsystem signs now, and its position there. */
+  get binding(): Binding {
+    const { preamble, replica, instances } = this.#options;
+    return { epoch: preamble.configuration, replica, instances };
+  }
+
+  /**
+   * Enters a later epoch: all counters start again, and no statement of an earlier epoch is signed any more. Uniqueness holds, because every
+   * statement names its epoch. A repetition of the current binding changes nothing, and any other binding is refused. After `advanced`, no
+   * answer may leave until the exported state is durable.
+   */
+  advance(next: Binding): "advanced" | "repeated" | "refused" {
+    const { epoch, replica, instances } = this.binding;
+    if (!isSound(next) || next.epoch < epoch) return "refused";
+    if (next.epoch === epoch)
+      return next.replica === replica && next.instances === instances ? "repeated" : "refused";
+
+    this.importState({ entries: [], binding: next });
+    return "advanced";
+  }
+
   /** The counter's value, `[0|0]` if it never moved. */
   current(instance: InstanceId, counter: Counter): CounterValue {
     return this.#history(instance, counter).current;
@@ -130,14 +158,16 @@ export class ThreshSign {
 
   /** Exports all counter histories, for the journal and for tests that clone or roll back a subsystem. */
   exportState(): ThreshSignState {
-    return { entries: [...this.#histories.values()].flatMap((history) => [...history.entries()]) };
+    const entries = [...this.#histories.values()].flatMap((history) => [...history.entries()]);
+    return this.#options === this.#born ? { entries } : { entries, binding: this.binding };
   }
 
   /**
-   * Replaces all counter histories by an exported state. The state is trusted, so the host must never be able
+   * Replaces the binding and all counter histories by an exported state. The state is trusted, so the host must never be able
    * to call this method.
    */
   importState(state: ThreshSignState): void {
+    this.#options = state.binding === undefined ? this.#born : withBinding(this.#born, state.binding);
     this.#histories.clear();
     for (const entry of state.entries) this.replay(entry);
   }

@@ -5,7 +5,8 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openScheme, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
-import type { SubsystemDescription } from "@destiny/crypto/trusted/subsystem";
+import { withBinding } from "@destiny/crypto/trusted/binding";
+import type { SubsystemDescription, TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
 import { faultsOfGenesis } from "./check-genesis.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "./genesis.ts";
 
@@ -57,11 +58,17 @@ export function canReadmit(genesis: Genesis): boolean {
  */
 export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: SubsystemDescription): void {
   const { cluster, configuration } = preambleOf(genesis);
+  if (found.preamble.cluster === cluster && found.preamble.configuration !== configuration) {
+    throw new ConfigurationError(
+      `the trusted signer is in epoch ${found.preamble.configuration}, and the rest of this replica's folder in epoch ` +
+        `${configuration}: the folder is partly an old copy. Put back the newest files, or replace this replica`,
+    );
+  }
   const expected = present(genesis.replicas[self], "the genesis lists this replica").signer;
   const own = canReadmit(genesis) ? found.bootEpoch : expected.bootEpoch;
   const isExpected = found.bootEpoch === expected.bootEpoch;
   const differences = [
-    found.preamble.cluster !== cluster || found.preamble.configuration !== configuration ? "cluster" : "",
+    found.preamble.cluster !== cluster ? "cluster" : "",
     found.replica !== self ? "replica" : "",
     found.bootEpoch !== own ? "boot epoch" : "",
     found.instances < instanceCountOf(genesis) ? "number of instances" : "",
@@ -73,6 +80,25 @@ export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: Subsyst
     `the trusted signer is not that of replica ${self} in the genesis (${differences.join(", ")}): ` +
       "give the replica the signer/ directory from the same `destiny init`",
   );
+}
+
+/**
+ * Advances a signer of an earlier epoch to this one, and checks the signer like {@link checkSubsystem}. A signer that belongs elsewhere is
+ * refused before it advances, because it could not go back.
+ */
+export async function bindSubsystem(
+  genesis: Genesis,
+  self: ReplicaId,
+  signer: Pick<TrustedSubsystem, "description" | "advance">,
+): Promise<void> {
+  const binding = { epoch: genesis.epoch ?? 0, replica: self, instances: instanceCountOf(genesis) };
+  const found = signer.description;
+  if (found.preamble.configuration < binding.epoch) {
+    const owner = genesis.replicas.find((replica) => replica.signer.bootEpoch === found.bootEpoch);
+    checkSubsystem(genesis, self, withBinding(found, { ...binding, replica: owner?.id ?? self }));
+    await signer.advance(binding);
+  }
+  checkSubsystem(genesis, self, signer.description);
 }
 
 function hex(bytes: Uint8Array): string {
