@@ -33,6 +33,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { loadReplicaConfiguration, openReplyShares } from "../configuration/replica-configuration.ts";
 import { clusterOf, type Genesis, identityOf, preambleOf } from "../genesis/genesis.ts";
 import { executionOptionsOf } from "../host/from-genesis.ts";
+import { checksumsOf } from "../host/replay-check.ts";
 import { AuditLog } from "../store/audit/audit-log.ts";
 import { type AuditReport, auditHistory } from "./audit.ts";
 import { type Finding, FindingError } from "./finding.ts";
@@ -65,7 +66,7 @@ function record(log: AuditLog): void {
       isPartitioned: () => false,
       push: () => undefined,
     },
-    onResults: (_, executed) => recorder.onResults(executed),
+    onResults: (_, executed) => recorder.onResults(checksumsOf(executed)),
   });
   const form = new TreeForm(new HotNodes(digestOf, new MemoryNodes()), state);
   for (let seq = 1; seq <= SLOTS; seq += 1) {

@@ -27,8 +27,6 @@ class Log {
     this.skipped.push(slot);
   }
 
-  sync(): void {}
-
   *records(): Generator<HistoryRecord> {
     const bytes = Buffer.concat([...this.slots.values()]);
     for (let at = 0; at < bytes.length; at = frameEnd(bytes, at))

@@ -1,6 +1,5 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import type { HistoryObserver } from "@destiny/core/replica/history-observer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { AuditLog } from "../store/audit/audit-log.ts";
@@ -12,19 +11,18 @@ interface OpenSlot {
   readonly parts: Uint8Array[];
   /** The orderer's part of a checkpoint after this slot, while the checkpoint's root is unknown. */
   part: Uint8Array | null;
-  hasCheckpoint: boolean;
 }
 
 /** Turns what a replica executes into records, and appends them to the audit log in whole slots. */
 export class Recorder implements HistoryObserver {
-  readonly #log: Pick<AuditLog, "append" | "skip" | "sync">;
+  readonly #log: Pick<AuditLog, "append" | "skip">;
   /** Oldest first. Slots wait here behind a checkpoint whose root is unknown, which is at most until the next checkpoint. */
   readonly #open: OpenSlot[] = [];
   #finished: SequenceNumber = 0;
   #isPartitioned = false;
   #checksums: Uint8Array = new Uint8Array(0);
 
-  constructor(log: Pick<AuditLog, "append" | "skip" | "sync">) {
+  constructor(log: Pick<AuditLog, "append" | "skip">) {
     this.#log = log;
   }
 
@@ -36,9 +34,9 @@ export class Recorder implements HistoryObserver {
     this.#isPartitioned = isPartitioned;
   }
 
-  /** Takes the results of the entry that `onExecuted` reports next. */
-  onResults(executed: readonly ExecutedRequest[]): void {
-    this.#checksums = shortChecksumsOf(executed);
+  /** Takes the checksums of the results of the entry that `onExecuted` reports next. */
+  onResults(checksums: readonly number[]): void {
+    this.#checksums = shortChecksumsOf(checksums);
   }
 
   onExecuted({ seq, entry, coordinator, value }: Delivery, root: Digest | null): void {
@@ -60,7 +58,6 @@ export class Recorder implements HistoryObserver {
     if (slot === undefined || slot.part === null) return;
     slot.parts.push(...encodeRecord({ type: "checkpoint", seq, part: slot.part, root }));
     slot.part = null;
-    slot.hasCheckpoint = true;
     this.onFinished(this.#finished);
   }
 
@@ -70,14 +67,12 @@ export class Recorder implements HistoryObserver {
       if (slot.seq > seq || slot.part !== null) return;
       this.#open.shift();
       this.#log.append(slot.seq, slot.parts);
-      if (slot.hasCheckpoint) this.#log.sync();
     }
   }
 
   onInstalled(seq: SequenceNumber): void {
     this.#open.length = 0;
     this.#log.skip(seq);
-    this.#log.sync();
   }
 
   #add(record: HistoryRecord): void {
@@ -87,7 +82,7 @@ export class Recorder implements HistoryObserver {
   #slot(seq: SequenceNumber): OpenSlot {
     const last = this.#open.at(-1);
     if (last?.seq === seq) return last;
-    const slot = { seq, parts: [], part: null, hasCheckpoint: false };
+    const slot = { seq, parts: [], part: null };
     this.#open.push(slot);
     return slot;
   }

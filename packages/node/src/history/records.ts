@@ -1,13 +1,11 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { ASSIGNMENT } from "@destiny/core/wire/assignments";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Value } from "@destiny/core/wire/value";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { checksumsOf } from "../host/replay-check.ts";
 import { frameOf, frameWith } from "../store/audit/frame.ts";
 import { CHECKPOINT_KIND } from "../store/audit/segments.ts";
 
@@ -50,8 +48,7 @@ export type HistoryRecord =
   | CheckpointRecord;
 
 /** The lower half of each result's CRC-32, as an entry's record has them. */
-export function shortChecksumsOf(executed: readonly ExecutedRequest[]): Uint8Array {
-  const checksums = checksumsOf(executed);
+export function shortChecksumsOf(checksums: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(2 * checksums.length);
   for (let index = 0; index < checksums.length; index += 1) {
     const checksum = checksums[index] as number;

@@ -4,7 +4,7 @@ import type { ExecutedRequest, Executor } from "@destiny/core/replica/executor";
 import { TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { fromDigest } from "@destiny/core/wire/reader";
-import { describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
+import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
 import type { Finding } from "./finding.ts";
 import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
@@ -81,7 +81,7 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
   const commands = executed.flatMap(({ request, results }) =>
     results.map((result, index) => ({ request, index, result, operation: request.operations[index] })),
   );
-  const checksums = shortChecksumsOf(executed);
+  const checksums = shortChecksumsOf(checksumsOf(executed));
   const found = commands[checksums.findIndex((byte, at) => byte !== record.checksums[at]) >> 1];
   if (checksums.length !== record.checksums.length || found?.operation === undefined) {
     const among = describeAll(executed.flatMap(({ request }) => request.operations));

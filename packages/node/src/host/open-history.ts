@@ -3,44 +3,56 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { type Genesis, identityOf, parametersOf } from "../genesis/genesis.ts";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { epochOf } from "../genesis/epoch.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { HistorySource } from "../history/history-source.ts";
 import { Recorder } from "../history/recorder.ts";
 import { encodeRecord } from "../history/records.ts";
-import type { AuditLog } from "../store/audit/audit-log.ts";
+import type { Store } from "../store/store.ts";
+import type { CheckedService } from "./open-replay-check.ts";
 
 type Hooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
 
-/** Whether the replicas of a cluster record its history. An audit computes the state as a tree from the first slot on. */
+/** Whether the replicas of an epoch record the history. An audit computes the state as a tree from the epoch's first slot on. */
 export function hasHistory(genesis: Genesis): boolean {
   const parameters = parametersOf(genesis);
   return hasFeature(parameters, "applications") && parameters.treeFrom === 0;
 }
 
-/** Adds to a replica's options what records the history in the audit log, and what serves it to followers. */
-export function withHistory(hooks: Hooks, genesis: Genesis, log: AuditLog | null): Hooks {
-  if (log === null) return hooks;
+interface Parts {
+  readonly store: Pick<Store, "openAuditLog">;
+  /** The bytes whose digest is the cluster's identity: `identityOf` the genesis of epoch 0. */
+  readonly identity: Uint8Array;
+}
+
+/**
+ * Adds to the options of one epoch's replica what records the history in the audit log, and what serves it to followers. The store must
+ * hold the state from which that replica starts.
+ */
+export function withHistory(
+  { service, onResults }: CheckedService,
+  { genesis, limits }: Pick<ReplicaConfiguration, "genesis" | "limits">,
+  { store, identity }: Parts,
+): Hooks {
+  if (!hasHistory(genesis)) return { service, onResults };
+  const log = store.openAuditLog(limits.auditBytesMax, epochOf(genesis).slotsBefore);
   const recorder = new Recorder(log);
   let first: Uint8Array | undefined;
   const source = new HistorySource({
     log,
     genesis: () => {
       const { isPartitioned } = recorder;
-      first ??= Buffer.concat(
-        encodeRecord({ type: "genesis", seq: 0, isPartitioned, identity: identityOf(genesis) }),
-      );
+      first ??= Buffer.concat(encodeRecord({ type: "genesis", seq: 0, isPartitioned, identity }));
       return first;
     },
-    allows: (client) => mayReadEverything(hooks.service, client),
+    allows: (client) => mayReadEverything(service, client),
   });
   return {
-    ...hooks,
+    service,
     history: recorder,
     readSources: [source],
-    onResults: (delivery, executed) => {
-      hooks.onResults?.(delivery, executed);
-      recorder.onResults(executed);
-    },
+    onResults: (delivery, executed) => recorder.onResults(onResults(delivery, executed)),
   };
 }
 

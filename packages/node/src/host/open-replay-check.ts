@@ -1,5 +1,6 @@
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { epochOf } from "../genesis/epoch.ts";
 import { ResultLog } from "../store/log/result-log.ts";
 import type { Store } from "../store/store.ts";
 import { ReplayCheck } from "./replay-check.ts";
@@ -17,13 +18,23 @@ interface Parts {
   readonly log: HostLog;
 }
 
-/** Opens the result log until the node stops. Returns the service to run and the hook for its results. */
+/** The life of one `Replica`. What `onStop` gets must have run before the next epoch's replica is made. */
+type Life = Pick<RunningNode, "onStop" | "fail" | "hasFailed">;
+
+/** The service for a replica to run, and the hook for its results. */
+export interface CheckedService {
+  readonly service: Service;
+  readonly onResults: ReplayCheck["onResults"];
+}
+
+/** Opens the result log for one epoch's replica, whose state the store must hold. */
 export function openReplayCheck(
-  node: RunningNode,
-  { dataDirectory, acceptsChangedResults }: ReplicaConfiguration,
+  node: Life,
+  { dataDirectory, acceptsChangedResults, genesis }: ReplicaConfiguration,
   { store, service, log }: Parts,
-): { readonly service: Service; readonly onResults: ReplayCheck["onResults"] } {
-  const results = new ResultLog(dataDirectory, () => store.loadCheckpoint()?.seq ?? 0);
+): CheckedService {
+  const { slotsBefore } = epochOf(genesis);
+  const results = new ResultLog(dataDirectory, () => slotsBefore + (store.loadCheckpoint()?.seq ?? 0));
   const checksums = new StateChecksums(service);
   const accept = (difference: string): void => log("warn", "a changed result is accepted", { difference });
   const check = new ReplayCheck({
@@ -37,8 +48,9 @@ export function openReplayCheck(
     results.close();
   });
   const onResults: ReplayCheck["onResults"] = (delivery, executed) => {
-    check.onResults(delivery, executed);
+    const resultChecksums = check.onResults(delivery, executed);
     recorder.schedule();
+    return resultChecksums;
   };
   return { service: checksums.service, onResults };
 }
@@ -48,11 +60,11 @@ export function openReplayCheck(
  */
 class StateRecorder {
   readonly #check: ReplayCheck;
-  readonly #node: RunningNode;
+  readonly #node: Life;
   #timer: NodeJS.Timeout | undefined;
   #delayMillis = DELAY_MILLIS_MIN;
 
-  constructor(check: ReplayCheck, node: RunningNode) {
+  constructor(check: ReplayCheck, node: Life) {
     this.#check = check;
     this.#node = node;
   }

@@ -36,10 +36,10 @@ export class ReplayCheck {
   }
 
   /**
-   * To be called for each entry, before anything that follows from it leaves the replica.
+   * To be called for each entry, before anything that follows from it leaves the replica. Returns the checksums of the results.
    * @throws ConfigurationError when it differs from its record, unless differences are accepted
    */
-  onResults(delivery: Delivery, executed: readonly ExecutedRequest[]): void {
+  onResults(delivery: Delivery, executed: readonly ExecutedRequest[]): readonly number[] {
     const { log, checksums, accept } = this.#options;
     const { seq, entry, value } = delivery;
     const found = log.take(delivery);
@@ -57,6 +57,7 @@ export class ReplayCheck {
     if (recorded === undefined || difference !== null) log.append(now);
     this.#last = now;
     this.#loadsAtLast = checksums.loads;
+    return now.results;
   }
 
   /**

@@ -23,14 +23,14 @@ import {
 } from "../configuration/replica-configuration.ts";
 import { applyAccessRules } from "../genesis/access-rules.ts";
 import { protocolOf } from "../genesis/check-genesis.ts";
-import { type Genesis, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
+import { type Genesis, identityOf, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, checkSubsystem } from "../genesis/open-schemes.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import { Store } from "../store/store.ts";
 import { clientPolicyOf, executionOptionsOf, openVerifier, type Verifying } from "./from-genesis.ts";
 import { confirmSigner, originOf, pastOfSigner, refusalOfOldFolder } from "./old-folder.ts";
-import { hasHistory, withHistory } from "./open-history.ts";
+import { withHistory } from "./open-history.ts";
 import { openReplayCheck } from "./open-replay-check.ts";
 import { OverloadDetector } from "./overload-detector.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
@@ -87,11 +87,10 @@ async function assemble(
   const memory = originOf(configuration, store, { past, bootEpoch: subsystem.description.bootEpoch });
   const identities = await readmissionOf(genesis, subsystem);
 
-  const checked = withHistory(
-    openReplayCheck(node, configuration, { store, service, log }),
-    genesis,
-    store.audit,
-  );
+  const checked = withHistory(openReplayCheck(node, configuration, { store, service, log }), configuration, {
+    store,
+    identity: identityOf(genesis),
+  });
   const links: { mesh: Mesh | null } = { mesh: null };
   const replies: { server: ClientServer | null } = { server: null };
   const driver = new ReplicaDriver({
@@ -133,14 +132,13 @@ async function openStore(
   configuration: ReplicaConfiguration,
   { log, recorder }: HostOptions,
 ): Promise<{ readonly store: Store; readonly subsystem: SpawnedSigner }> {
-  const { genesis, preamble, id, limits } = configuration;
+  const { preamble, id, limits } = configuration;
   let signer: SpawnedSigner | undefined;
   const store = await Store.open({
     dir: configuration.dataDirectory,
     cluster: preamble.cluster,
     replica: id,
     historyBytesMax: limits.historyBytesMax,
-    auditBytesMax: hasHistory(genesis) ? limits.auditBytesMax : undefined,
     keptKinds: STATE_KINDS,
     keeper: async () => {
       signer = await startSigner(node, configuration, log);

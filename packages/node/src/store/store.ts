@@ -34,8 +34,6 @@ export interface StoreOptions {
   readonly replica: ReplicaId;
   /** Disk space that retired records may take before the oldest are deleted. */
   readonly historyBytesMax: number;
-  /** Disk space for the audit log. If absent, the store has no audit log and leaves its files alone. */
-  readonly auditBytesMax?: number | undefined;
   /** Kinds whose sequence number is not a slot. Such records are never retired, only overwritten. */
   readonly keptKinds?: readonly number[];
   /** Called at most once, when the disk has failed. The replica must stop. */
@@ -83,7 +81,6 @@ const WRITING_PAGES_MAX = 4;
  * in order off the event loop; tree nodes go through `NodeTable`. Reads see only units in the file.
  */
 export class Store {
-  readonly audit: AuditLog | null;
   readonly #dir: string;
   readonly #lock: DirectoryLock;
   readonly #database: SealedDatabase;
@@ -103,6 +100,7 @@ export class Store {
   readonly #writing: Iterator<Unit | null, Unit | null>[] = [];
   /** Position of the checkpoint piece that was added last. */
   #pieceAt = 0;
+  #audit: AuditLog | null = null;
   #closed = false;
 
   private constructor(
@@ -128,7 +126,6 @@ export class Store {
     });
     opening.checkNodes(options.dir, nodeFile);
     this.#checkpoints = new Checkpoints(database, this.#nodes);
-    this.audit = this.#openAuditLog(options);
     const leftovers = this.#checkpoints.takeLeftovers();
     if (leftovers !== null) this.#commit.add(leftovers, false);
     this.#commit.onDurable(() => {
@@ -225,22 +222,24 @@ export class Store {
    * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
-    this.#writing.push(this.#saving(checkpoint));
+    this.#writing.push(this.#saving(checkpoint, this.#audit?.sync() ?? 0));
     const most = checkpoint.nodes === undefined ? WRITING_PAGES_MAX : WRITING_MAX;
     this.#write(checkpoint.first === true || this.#writing.length > most);
   }
 
   /** A checkpoint waits for the audit log, because a restart records only the slots after the checkpoint again. */
-  *#saving(checkpoint: NewCheckpoint): Generator<Unit | null, Unit | null> {
-    while (this.audit?.isDurable(checkpoint.seq, this.#isUrgent) === false) yield null;
+  *#saving(checkpoint: NewCheckpoint, recorded: SequenceNumber): Generator<Unit | null, Unit | null> {
+    while (this.#audit?.isDurable(recorded, this.#isUrgent) === false) yield null;
     return yield* this.#checkpoints.save(checkpoint, () => !this.#isUrgent);
   }
 
-  #openAuditLog({ dir, auditBytesMax: bytesMax }: StoreOptions): AuditLog | null {
-    if (bytesMax === undefined) return null;
-    const restored = this.#checkpoints.newest()?.seq ?? 0;
+  /** The audit log, for a replica that starts from the newest checkpoint, whose slot counts from `slotsBefore`. Closed with the store. */
+  openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
+    const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);
     const failed = (reason: unknown): void => this.#commit.fail(reason);
-    return new AuditLog({ dir, bytesMax, restored, stored: () => this.#write(), failed });
+    this.#audit ??= new AuditLog({ dir: this.#dir, bytesMax, restored, stored: () => this.#write(), failed });
+    this.#audit.skip(restored);
+    return this.#audit;
   }
 
   /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
@@ -354,7 +353,7 @@ export class Store {
     if (!this.#commit.hasFailed) this.#write(true);
     this.#closed = true;
     clearInterval(this.#release);
-    await this.audit?.close();
+    await this.#audit?.close();
     await this.#nodes.close(this.#commit.hasFailed);
     await this.#commit.close();
     await this.#database.close();

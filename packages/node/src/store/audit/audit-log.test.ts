@@ -2,13 +2,15 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { Writer } from "@destiny/core/wire/writer";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { HistorySource } from "../../history/history-source.ts";
 import { decodeSpan, encodeRequest, encodeSpan, type Position, START } from "../../history/questions.ts";
 import { encodeRecord } from "../../history/records.ts";
 import { inspectAuditLog } from "../checks/audit-log-check.ts";
 import { Store } from "../store.ts";
 import { AuditLog } from "./audit-log.ts";
+import { frameOf } from "./frame.ts";
 import { segmentsIn } from "./segments.ts";
 
 const GENESIS = Buffer.alloc(700, "genesis");
@@ -117,6 +119,16 @@ test("a restart deletes what follows the restored checkpoint, and the replay fil
   await log.close();
 });
 
+test("a replica that crashes and then fetches a later state drops its last slot, which may be incomplete", async () => {
+  const log = open();
+  const entry = (seq: number) => frameOf(new Writer(7).u48(seq).u8(1).finish());
+  log.append(1, recordOf(1));
+  for (const slot of [2, 3]) log.append(slot, entry(slot));
+  await fill(log, []);
+  expect(slotsFrom(open(3), 1)).toEqual([1, 2, 3]);
+  expect(slotsFrom(open(20), 1)).toEqual([1, 2]);
+});
+
 test("damaged slots are unknown, and an inspection names their file", async () => {
   await fill(open(0, 8 * 400), [1, 2, 3, 4, 5, 6]);
   const { path } = present(segmentsIn(dir)[0], "a segment");
@@ -135,8 +147,7 @@ test("the oldest slots are deleted above the limit, and a limit of 0 keeps nothi
 });
 
 function openStore(failed: (failure: Error) => void): Promise<Store> {
-  const limits = { historyBytesMax: 1e6, auditBytesMax: 1e6 };
-  return Store.open({ dir, cluster: "c".repeat(32), replica: 1, ...limits, failed });
+  return Store.open({ dir, cluster: "c".repeat(32), replica: 1, historyBytesMax: 1e6, failed });
 }
 
 function save(store: Store, seq: number): void {
@@ -145,26 +156,54 @@ function save(store: Store, seq: number): void {
 
 test("a checkpoint is saved only after the records up to its slot are durable", async () => {
   const store = await openStore(() => undefined);
-  store.audit?.append(4, recordOf(4));
+  const log = store.openAuditLog(1e6, 0);
+  log.append(4, recordOf(4));
+  const isDurable = vi.spyOn(log, "isDurable").mockReturnValue(false);
   save(store, 4);
   store.append({ instance: 0, kind: 1, seq: 5 }, Uint8Array.of(1));
   await store.whenDurable(store.barrier());
   expect(store.loadCheckpoint()).toBeUndefined();
 
-  store.audit?.sync();
+  isDurable.mockRestore();
+  store.retire([]);
   await expect.poll(() => store.loadCheckpoint()?.seq).toBe(4);
-  store.audit?.append(8, recordOf(8));
+  log.append(8, recordOf(8));
   save(store, 8);
   await store.close();
   expect(inspectAuditLog(dir, 8).runs).toEqual([{ first: 1, last: 8 }]);
 });
 
+test("a store's log continues in the next epoch, with a hole for the slots of a fetched state", async () => {
+  const store = await openStore(() => undefined);
+  const saved = async (seq: number): Promise<void> => {
+    save(store, seq);
+    await expect.poll(() => store.loadCheckpoint()?.seq).toBe(seq);
+  };
+  store.openAuditLog(1e6, 100).append(104, recordOf(104));
+  await saved(4);
+  store.openAuditLog(1e6, 100).append(105, recordOf(105));
+  // A learner saves checkpoints and records nothing.
+  await saved(8);
+  store.openAuditLog(1e6, 100).append(112, recordOf(112));
+  await saved(12);
+  store.openAuditLog(1e6, 100).append(113, recordOf(113));
+  await store.close();
+
+  const again = await openStore(() => undefined);
+  expect(again.openAuditLog(1e6, 100).end).toBe(113);
+  await again.close();
+  expect(inspectAuditLog(dir, 200).runs).toEqual([
+    { first: 101, last: 105 },
+    { first: 109, last: 112 },
+  ]);
+});
+
 test("if the audit log cannot be written, the store fails and saves no checkpoint beyond it", async () => {
   const failures: string[] = [];
   const store = await openStore(({ message }) => failures.push(message));
+  const log = store.openAuditLog(1e6, 0);
   mkdirSync(join(dir, "audit-1.log"));
-  store.audit?.append(4, recordOf(4));
-  store.audit?.sync();
+  log.append(4, recordOf(4));
   save(store, 4);
   await store.close();
   expect(failures).toEqual([expect.stringMatching(/audit-1\.log.*The replica must stop/)]);

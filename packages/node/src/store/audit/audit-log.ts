@@ -40,6 +40,7 @@ export interface SlotExtent {
 /**
  * The records of what a replica has executed, in append-only segments. The log is synced at checkpoints only, and the store saves a
  * checkpoint only after that sync. So a crash loses no record that the replay from the saved checkpoint does not make again.
+ * All slots count from the genesis, so one log spans all epochs.
  */
 export class AuditLog {
   readonly #options: AuditLogOptions;
@@ -71,25 +72,28 @@ export class AuditLog {
     return this.#end;
   }
 
-  /** Appends all records of a slot. The slots between `end` and this slot have no records. */
+  /** Appends all records of a slot, unless the log has the slot already. The slots between `end` and this slot have no records. */
   append(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
+    if (slot < this.#end) return;
     if (this.#options.bytesMax > 0) this.#guard(() => this.#add(slot, parts));
     this.#end = slot + 1;
   }
 
   /** Leaves a hole from `end` up to and including this slot. */
   skip(slot: SequenceNumber): void {
+    if (slot < this.#end) return;
     this.#current = null;
     this.#end = slot + 1;
   }
 
-  /** Begins to make all appended slots durable. */
-  sync(): void {
+  /** Begins to make all appended slots durable, and returns the last of them. */
+  sync(): SequenceNumber {
     this.#wanted = this.#end - 1;
     this.#start();
+    return this.#wanted;
   }
 
-  /** Whether the records up to a slot for which `sync` was called are durable. With `isUrgent`, waits for the disk. */
+  /** Whether the records up to a slot that `sync` has returned are durable. With `isUrgent`, waits for the disk. */
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
     if (this.#durable < slot && isUrgent) {
       this.#guard(() => {
@@ -223,7 +227,9 @@ function cutAfter(dir: string, last: SequenceNumber): Segment[] {
   for (const { path } of found.slice(kept.length)) rmSync(path);
   const newest = kept.at(-1);
   if (newest !== undefined) {
-    newest.bytes = scanSegment(newest, last).ends.at(-1) ?? 0;
+    const { ends, mayBeCut } = scanSegment(newest, last);
+    // A replica that has crashed and then fetched a later state may have written only a part of its last slot.
+    newest.bytes = ends.at(mayBeCut ? -2 : -1) ?? 0;
     const fd = openSync(newest.path, "r+");
     try {
       ftruncateSync(fd, newest.bytes);

@@ -43,25 +43,28 @@ export function segmentsIn(dir: string): Segment[] {
 
 /**
  * Reads a segment up to slot `last`, and verifies the checksums. `damagedAt` is the offset of the first record that is torn or damaged.
- * The index then omits the slot before that record, because the record may belong to that slot.
+ * The index then omits the slot before that record, because the record may belong to that slot. `mayBeCut` says that nothing
+ * shows the last slot of the index to be complete.
  */
 export function scanSegment(
   { path }: Segment,
   last: SequenceNumber = Number.POSITIVE_INFINITY,
-): SegmentIndex & { readonly damagedAt: number | null } {
+): SegmentIndex & { readonly damagedAt: number | null; readonly mayBeCut: boolean } {
   const bytes = readFileSync(path);
   const slots: SequenceNumber[] = [];
   const ends: number[] = [];
+  let endsInCheckpoint = false;
   for (let offset = 0; offset < bytes.length; ) {
     const body = bodyAt(bytes, offset);
     if (typeof body === "string" || body.length < SLOT_BYTES)
-      return { slots: slots.slice(0, -1), ends: ends.slice(0, -1), damagedAt: offset };
+      return { slots: slots.slice(0, -1), ends: ends.slice(0, -1), damagedAt: offset, mayBeCut: false };
     const slot = body.readUIntLE(0, SLOT_BYTES);
     if (slot > last) break;
     offset += FRAME_HEAD_BYTES + body.length;
     if (slots.at(-1) !== slot) slots.push(slot);
     ends[slots.length - 1] = offset;
-    if (slot === last && body[SLOT_BYTES] === CHECKPOINT_KIND) break;
+    endsInCheckpoint = body[SLOT_BYTES] === CHECKPOINT_KIND;
+    if (slot === last && endsInCheckpoint) break;
   }
-  return { slots, ends, damagedAt: null };
+  return { slots, ends, damagedAt: null, mayBeCut: !endsInCheckpoint && slots.at(-1) !== last };
 }

@@ -43,7 +43,7 @@ export class ResultLog {
   #nextNumber = 0;
   #open: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
 
-  /** Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable checkpoint. */
+  /** Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable checkpoint, counted from the genesis. */
   constructor(dir: string, savedSeq: () => SequenceNumber) {
     this.#dir = dir;
     this.#savedSeq = savedSeq;
