@@ -25,6 +25,7 @@ const MANUAL = [
   }),
   group("Operate", {
     Deployment: "/deployment",
+    "systemd, containers and Kubernetes": "/containers",
     "A gateway behind a proxy": "/proxy",
     Security: "/repository/SECURITY",
     Monitoring: "/monitoring",

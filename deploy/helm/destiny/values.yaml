@@ -1,0 +1,30 @@
+# Each machine M gets a stateful set, a service and a volume, all named RELEASE-M, and needs a secret of that name (docs/containers.md).
+# A single stateful set would have to give every pod the keys of all replicas.
+machines: [0, 1, 2, 3]
+
+image:
+  # No image is published. Build deploy/docker/Dockerfile, and push it to your own registry.
+  repository: destiny
+  # The chart's appVersion if empty.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The path of your service's module in the image; the key-value store if empty.
+program: ""
+
+storage:
+  size: 20Gi
+  # The default class if empty. Every vote waits for this disk.
+  className: ""
+
+resources:
+  requests: { cpu: "1", memory: 1Gi }
+
+# No two replicas on one value of this label. Empty allows it, for trials.
+topologyKey: kubernetes.io/hostname
+nodeSelector: {}
+tolerations: []
+
+# Makes a PodMonitor for the Prometheus operator.
+podMonitor: false

@@ -1,0 +1,277 @@
+# Each alert has series that must raise it, and similar series that must not.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: DestinyReplicaDown fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaDown",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyReplicaDown stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaDown",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyReplicaNotReady fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_ready{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaNotReady",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyReplicaNotReady stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_ready{job="destiny",instance="a"}', values: 1x28 0x2 1x30 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaNotReady",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyClusterUnavailable fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x60 }
+      - { series: 'destiny_ready{job="destiny",instance="a"}', values: 0x60 }
+      - { series: 'up{job="destiny",instance="b"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyClusterUnavailable",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyClusterUnavailable stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x60 }
+      - { series: 'destiny_ready{job="destiny",instance="a"}', values: 1x60 }
+      - { series: 'up{job="destiny",instance="b"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyClusterUnavailable",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyNoProgress fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_executed_slots{job="destiny",instance="a"}', values: 7x60 }
+      - { series: 'destiny_queued_bytes{job="destiny",instance="a"}', values: 100x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyNoProgress",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyNoProgress stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_executed_slots{job="destiny",instance="a"}', values: 7x60 }
+      - { series: 'destiny_queued_bytes{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyNoProgress",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyCheckpointsNotStable fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_taken_checkpoint{job="destiny",instance="a"}', values: 128x60 }
+      - { series: 'destiny_stable_checkpoint{job="destiny",instance="a"}', values: 64x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyCheckpointsNotStable",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyCheckpointsNotStable stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_taken_checkpoint{job="destiny",instance="a"}', values: 128+64x60 }
+      - { series: 'destiny_stable_checkpoint{job="destiny",instance="a"}', values: 64+64x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyCheckpointsNotStable",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyReplicaLags fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_lag_slots{job="destiny",instance="a"}', values: 1000x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaLags",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyReplicaLags stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_lag_slots{job="destiny",instance="a"}', values: 3x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaLags",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyLinkDown fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_mesh_linked{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyLinkDown",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyLinkDown stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_mesh_linked{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyLinkDown",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyPeerMisbehaves fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_refused_input_total{job="destiny",instance="a",peer="2"}', values: 0+5x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyPeerMisbehaves",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyPeerMisbehaves stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_refused_input_total{job="destiny",instance="a",peer="2"}', values: 5x60 }
+      - { series: 'destiny_refused_input_total{job="destiny",instance="a",peer="-"}', values: 0+5x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyPeerMisbehaves",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyFrequentViewChanges fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_view_changes_total{job="destiny",instance="a"}', values: 0+5x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyFrequentViewChanges",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyFrequentViewChanges stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_view_changes_total{job="destiny",instance="a"}', values: 0x30 3x30 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyFrequentViewChanges",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinySlowDisk fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_store_sync_seconds_bucket{job="destiny",instance="a",le="0.05"}', values: 0x60 }
+      - { series: 'destiny_store_sync_seconds_bucket{job="destiny",instance="a",le="0.5"}', values: 0+9x60 }
+      - { series: 'destiny_store_sync_seconds_bucket{job="destiny",instance="a",le="+Inf"}', values: 0+9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinySlowDisk",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinySlowDisk stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_store_sync_seconds_bucket{job="destiny",instance="a",le="0.05"}', values: 0+9x60 }
+      - { series: 'destiny_store_sync_seconds_bucket{job="destiny",instance="a",le="+Inf"}', values: 0+9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinySlowDisk",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyOverloaded fires
+    interval: 1m
+    input_series:
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="destiny",instance="a"}', values: 0.2x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyOverloaded",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyOverloaded stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="destiny",instance="a"}', values: 0.01x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyOverloaded",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyClocksDisagree fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_clocks_disagree{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyClocksDisagree",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyClocksDisagree stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_clocks_disagree{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyClocksDisagree",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyChangeStuck fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_change_pending{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyChangeStuck",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyChangeStuck stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_change_pending{job="destiny",instance="a"}', values: 0x20 1x10 0x30 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyChangeStuck",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }

@@ -1,0 +1,95 @@
+# Tested by: promtool test rules alerts.test.yml
+groups:
+  - name: destiny
+    rules:
+      - alert: DestinyReplicaDown
+        expr: up{job=~"destiny.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica does not answer
+          description: Start the replica, or replace it if its machine is lost. Until then the cluster tolerates one fault fewer.
+      - alert: DestinyReplicaNotReady
+        expr: destiny_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica is not ready
+          description: GET /readyz of the replica gives the reasons.
+      - alert: DestinyClusterUnavailable
+        expr: max by (job) (up{job=~"destiny.*"} == 0 or destiny_ready) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No replica is ready
+          description: The cluster has no quorum. Run destiny status.
+      - alert: DestinyNoProgress
+        expr: changes(destiny_executed_slots[2m]) == 0 and min_over_time(destiny_queued_bytes[2m]) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Commands wait, and nothing executes
+          description: Run destiny status, which shows who orders and what is awaited.
+      - alert: DestinyCheckpointsNotStable
+        expr: destiny_taken_checkpoint > destiny_stable_checkpoint and changes(destiny_stable_checkpoint[2m]) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Checkpoints do not become stable
+          description: Too few replicas reach the same state. destiny status shows which replicas agree.
+      - alert: DestinyReplicaLags
+        expr: destiny_lag_slots > 256
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica is far behind its peers
+          description: The replica cannot keep up, or a faulty peer reports false progress.
+      - alert: DestinyLinkDown
+        expr: destiny_mesh_linked == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica has no link to a peer
+          description: The peer is down, or the network between the two replicas is cut.
+      - alert: DestinyPeerMisbehaves
+        expr: rate(destiny_refused_input_total{peer=~"[0-9]+"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A peer keeps sending input that is refused
+          description: The peer is faulty, misconfigured or attacked. The label reason says what it sends.
+      - alert: DestinyFrequentViewChanges
+        expr: sum by (job, instance) (increase(destiny_view_changes_total[10m])) > 20
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Views change often
+          description: A replica or a link is slow or unsteady.
+      - alert: DestinySlowDisk
+        expr: histogram_quantile(0.99, rate(destiny_store_sync_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Writes take more than 50 ms to become durable
+          description: Every vote waits for the disk.
+      - alert: DestinyOverloaded
+        expr: nodejs_eventloop_lag_p99_seconds{job=~"destiny.*"} > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica has too little processor time
+          description: The event loop is more than 50 ms late.
+      - alert: DestinyClocksDisagree
+        expr: destiny_clocks_disagree == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Commands wait for an agreed time
+          description: Too few clocks of replicas agree. Check NTP on every machine.
+      - alert: DestinyChangeStuck
+        expr: max by (job) (destiny_change_pending) == 1
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: A change of members or versions has not taken effect
+          description: destiny change says who is not ready and why.
