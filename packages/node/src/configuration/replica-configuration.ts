@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openShareSigner, type SchemeKeys, shareKeyOf, shareKeysOf } from "@destiny/crypto/certificates/keys";
@@ -11,10 +12,12 @@ import { sha256 } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
+import { readEpochs } from "../epochs/chain-files.ts";
 import { checkSecretFile } from "../files/secret-file.ts";
+import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
-import { readGenesis } from "../genesis/read-genesis.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
+import { listenAfterMoves } from "./moved-listeners.ts";
 import { type ListenAddresses, type LogLevel, type ReplicaLimits, readSettings } from "./replica-settings.ts";
 
 /** Names of the files in a replica's folder. */
@@ -31,8 +34,14 @@ export const FILES = {
 export interface ReplicaConfiguration {
   /** The replica's folder, absolute. */
   readonly directory: string;
+  /** The replica's position in `genesis`. */
   readonly id: ReplicaId;
+  /** The number by which operators and the store know the replica: `id` in `replica.json`. */
+  readonly member: number;
+  /** The newest epoch of which the replica is a member. For a joining machine: the description of the pending change. */
   readonly genesis: Genesis;
+  /** All epochs that the folder knows, from the genesis on. */
+  readonly epochs: readonly Genesis[];
   readonly preamble: Preamble;
   /** This replica's entry in the genesis. */
   readonly self: GenesisReplica;
@@ -57,29 +66,51 @@ export interface ReplicaConfiguration {
   readonly acceptsChangedResults?: boolean;
 }
 
-/** Reads a replica's folder. Throws {@link ConfigurationError} that says what is wrong in which file, and what to do. */
+/**
+ * Reads a replica's folder, and gives the newest epoch of which the replica is a member. Throws {@link ConfigurationError} that says
+ * what is wrong in which file, and what to do.
+ */
 export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
   const directory = resolve(folder);
+  const epochs = readEpochs(directory);
+  const configuration = configurationIn(directory, epochs);
+  if (configuration !== null) return configuration;
+  const { id } = readSettings(join(directory, FILES.settings));
+  const { length } = present(epochs[0], "the genesis").replicas;
+  if (epochs.length > 1 || id < length) throw wrongSecret("hostSeed", directory);
+  throw new ConfigurationError(
+    `${join(directory, FILES.settings)}: "id" is ${id}, but the genesis has ` +
+      `${length} replicas: give one from 0 to ${length - 1}`,
+  );
+}
+
+/**
+ * The configuration for the newest of `epochs` that names the folder's host key; null if none does. `pending` is the description of a
+ * change that is not in force yet, and counts as the newest. Throws {@link ConfigurationError}.
+ */
+export function configurationIn(
+  directory: string,
+  epochs: readonly Genesis[],
+  pending?: Genesis,
+): ReplicaConfiguration | null {
   const settings = readSettings(join(directory, FILES.settings));
-  const genesis = readGenesis(resolve(directory, settings.genesis));
-  const self = genesis.replicas[settings.id];
-  if (self === undefined) {
-    throw new ConfigurationError(
-      `${join(directory, FILES.settings)}: "id" is ${settings.id}, but the genesis has ` +
-        `${genesis.replicas.length} replicas: give one from 0 to ${genesis.replicas.length - 1}`,
-    );
-  }
   const secrets = readReplicaKey(join(directory, FILES.key));
-  checkSeed(secrets.hostSeed, self.hostKey, "hostSeed", directory);
-  checkSeed(secrets.gatewaySeed, self.gatewayKey, "gatewaySeed", directory);
+  const hostKey = publicKeyOf(secrets.hostSeed);
+  const entryIn = ({ replicas }: Genesis): GenesisReplica | undefined =>
+    replicas.find((replica) => replica.hostKey === hostKey && memberOf(replica) === settings.id);
+  const known = pending === undefined ? epochs : [...epochs, pending];
+  const genesis = known.findLast((epoch) => entryIn(epoch) !== undefined);
+  const self = genesis && entryIn(genesis);
+  if (genesis === undefined || self === undefined) return null;
+  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecret("gatewaySeed", directory);
   const signerDirectory = resolve(directory, settings.signer);
+  const entries = known
+    .slice(0, known.indexOf(genesis) + 1)
+    .flatMap(({ replicas }) => replicas.filter((replica) => memberOf(replica) === settings.id));
   return {
-    directory,
-    id: settings.id,
-    genesis,
+    ...{ directory, id: self.id, member: settings.id, genesis, epochs, self, secrets },
     preamble: preambleOf(genesis),
-    self,
-    listen: settings.listen,
+    listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
     hostNames: settings.hostNames ?? [],
     dataDirectory: resolve(directory, settings.data),
@@ -87,7 +118,6 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
     signerSocketPath: socketPathFor(signerDirectory),
     logLevel: settings.logLevel,
     limits: settings.limits,
-    secrets,
     tlsKeyPem: readTlsKey(join(directory, FILES.tlsKey), self),
   };
 }
@@ -149,9 +179,8 @@ function socketPathFor(signerDirectory: string): string {
   return join(tmpdir(), `destiny-${process.getuid?.() ?? ""}-${name}`, "socket");
 }
 
-function checkSeed(seed: string, publicKey: string, field: keyof ReplicaSecrets, directory: string): void {
-  const made = openEd25519().publicKeyFromSeed(Buffer.from(seed, "hex"));
-  if (Buffer.from(made).toString("hex") !== publicKey) throw wrongSecret(field, directory);
+function publicKeyOf(seed: string): string {
+  return Buffer.from(openEd25519().publicKeyFromSeed(Buffer.from(seed, "hex"))).toString("hex");
 }
 
 function wrongSecret(field: keyof ReplicaSecrets, directory: string): ConfigurationError {

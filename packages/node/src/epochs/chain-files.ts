@@ -1,0 +1,67 @@
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { decodeHandover } from "@destiny/core/wire/handover";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { syncDirectory } from "@destiny/system/files/writing";
+import { readSettings } from "../configuration/replica-settings.ts";
+import { replaceFile } from "../files/replace-file.ts";
+import { genesisAfter } from "../genesis/description.ts";
+import { clusterOf, type Genesis } from "../genesis/genesis.ts";
+import { readGenesis } from "../genesis/read-genesis.ts";
+import { withAdvice } from "../store/opening-errors.ts";
+
+/** The folder of the handovers. It lies outside `data/`, so that a replica whose data is deleted still knows its epoch. */
+const FOLDER = "epochs";
+const CHECKSUM_BYTES = 32;
+
+/** The encoded handovers in a replica's folder. The one at index i ends epoch i. Throws {@link ConfigurationError} for a damaged file. */
+export function readHandovers(directory: string): Uint8Array[] {
+  const handovers: Uint8Array[] = [];
+  for (let path = pathOf(directory, 1); existsSync(path); path = pathOf(directory, handovers.length + 1)) {
+    const file = withAdvice(path, () => readFileSync(path));
+    const handover = Uint8Array.from(file.subarray(CHECKSUM_BYTES));
+    if (!checksumOf(handover).equals(file.subarray(0, CHECKSUM_BYTES))) throw damaged(path);
+    handovers.push(handover);
+  }
+  return handovers;
+}
+
+/** The configuration of every epoch that a replica's folder knows, from the genesis on. Throws {@link ConfigurationError}. */
+export function readEpochs(directory: string): Genesis[] {
+  const settings = readSettings(join(directory, "replica.json"));
+  const genesis = readGenesis(resolve(directory, settings.genesis));
+  const later = readHandovers(directory).map((bytes, ended) => {
+    const handover = unlessMalformed(() => decodeHandover(bytes, digestOf));
+    const next = handover === null ? null : genesisAfter(handover);
+    if (next?.epoch !== ended + 1 || clusterOf(next) !== clusterOf(genesis))
+      throw damaged(pathOf(directory, ended + 1));
+    return next;
+  });
+  return [genesis, ...later];
+}
+
+/** Saves, durably and atomically, the verified handover that begins `epoch`. */
+export function saveHandover(directory: string, epoch: number, handover: Uint8Array): void {
+  const path = pathOf(directory, epoch);
+  withAdvice(path, () => {
+    mkdirSync(join(directory, FOLDER), { recursive: true });
+    syncDirectory(directory);
+    replaceFile(path, Buffer.concat([checksumOf(handover), handover]));
+  });
+}
+
+function pathOf(directory: string, epoch: number): string {
+  return join(directory, FOLDER, `${epoch}.handover`);
+}
+
+function checksumOf(handover: Uint8Array): Buffer {
+  return Buffer.from(digestOf(handover), "latin1");
+}
+
+function damaged(path: string): ConfigurationError {
+  return new ConfigurationError(
+    `${path} is damaged, or belongs to another cluster: copy the file of this name from another replica's folder`,
+  );
+}
