@@ -1,9 +1,10 @@
 import { connect } from "destiny";
 import { expect, test } from "vitest";
+import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
-test("destiny compact gives back the space of deleted keys, and the cluster goes on with the others", async () => {
+test("destiny compact gives back the space of deleted keys, and the cluster goes on with the others and its history", async () => {
   const cluster = await TestCluster.start({ replicas: 3, checkpointPeriod: 4 });
   const { local } = cluster;
   try {
@@ -29,6 +30,8 @@ test("destiny compact gives back the space of deleted keys, and the cluster goes
     expect([await db.get("kept"), await db.get("large-0")]).toEqual(["round 8", undefined]);
     for (let round = 1; round <= 8; round += 1) await db.put("later", `round ${round}`);
     await cluster.converged();
+    // The history's files have survived: 20 puts, 20 deletions and 16 rounds.
+    expect((await followAndAudit(local.directory)).commands).toBeGreaterThanOrEqual(56);
   } finally {
     await cluster.close();
   }

@@ -1,6 +1,7 @@
 import { statusAddressOf, urlOf } from "@destiny/node/cluster/fetch-status";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { expect, test } from "vitest";
+import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";
 import { EditableService } from "./support/editable-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -37,6 +38,10 @@ test("replicas that disagree are not ready, and a roll-back with a corrected ser
     await again.start();
     for (let calls = 19; calls < 32; calls += 1) expect(await service.call(client, "count")).toBe(calls);
     await until("new checkpoints are stable", async () => (await again.status(0)).stable >= 28);
+    // The replicas have replaced their records of the disagreement by the corrected results.
+    expect(
+      (await followAndAudit(directory, "--program", service.plan.module)).stateThrough,
+    ).toBeGreaterThanOrEqual(28);
     await again.stop();
     expect(await destiny("inspect", again.replicaDirectory(0))).toMatchObject({ code: 0 });
   } finally {

@@ -1,0 +1,14 @@
+import { join } from "node:path";
+import type { AuditReport } from "@destiny/node/history/audit";
+import { expect } from "vitest";
+import { destiny } from "./command.ts";
+
+/** Follows the running cluster in a folder up to its present end, and expects that the audit holds. */
+export async function followAndAudit(directory: string, ...auditOptions: string[]): Promise<AuditReport> {
+  const out = join(directory, "..", "history");
+  expect(await destiny("follow", "--dir", directory, "--out", out, "--once")).toMatchObject({ code: 0 });
+  const { stdout } = await destiny("audit", out, "--dir", directory, "--json", ...auditOptions);
+  const report = JSON.parse(stdout) as AuditReport;
+  expect(report.finding).toBeNull();
+  return report;
+}
