@@ -1,6 +1,7 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { DIGEST_BYTES, type Digest, REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
 import { toDigest } from "@destiny/core/wire/reader";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
@@ -26,8 +27,18 @@ export interface ReplicaAddress {
 export interface ClusterDescription {
   /** SHA-256 of the genesis. */
   readonly cluster: Digest;
-  /** Number of the configuration, which is part of every signed statement. */
+  /** Part of every statement that a client signs or verifies. It is 0 in every epoch. */
   readonly configuration: number;
+  /** The number of the epoch. This and the next two members are absent in the files of versions that had no epochs. */
+  readonly epoch?: number | undefined;
+  /** The number of slots before this epoch. */
+  readonly slotsBefore?: number | undefined;
+  /** The Ed25519 public keys, in hex, of which `threshold` must approve the next epoch. */
+  readonly administrators?: { readonly keys: readonly string[]; readonly threshold: number } | undefined;
+  /** The keys that certify the end of this epoch, if replies are plain. Otherwise those of `replyScheme` do. */
+  readonly handoverScheme?: SchemeKeys | undefined;
+  /** The epochs that directly precede this one, oldest first. Their proofs are verified with these keys. */
+  readonly earlier?: readonly EarlierEpoch[] | undefined;
   /** The replicas, indexed by id. */
   readonly replicas: readonly ReplicaAddress[];
   readonly faults: FaultModel;
@@ -39,6 +50,11 @@ export interface ClusterDescription {
   readonly pipeline: number;
 }
 
+/** What is needed to verify the proofs of an ended epoch. */
+export type EarlierEpoch = Pick<ClusterDescription, "faults" | "replyScheme" | "checkpointScheme"> & {
+  readonly slotsBefore: number;
+};
+
 /** A cluster description is invalid. The message names the field and the expected value. */
 export class ClusterDescriptionError extends Error {
   override readonly name = "ClusterDescriptionError";
@@ -47,6 +63,7 @@ export class ClusterDescriptionError extends Error {
 const PORT_MAX = 65_535;
 const PIPELINE_MAX = 4096;
 const CONFIGURATION_MAX = 0xffff_ffff;
+const SLOT_MAX = 2 ** 48 - 1;
 
 /** Reads a description from what `JSON.parse` gave. Throws {@link ClusterDescriptionError}. */
 export function parseClusterDescription(json: unknown): ClusterDescription {
@@ -61,16 +78,27 @@ export function parseClusterDescription(json: unknown): ClusterDescription {
 /** The description as a JSON value, which {@link parseClusterDescription} reads. */
 export function clusterDescriptionToJson(description: ClusterDescription): Record<string, unknown> {
   const { cluster, configuration, replicas, faults, replyScheme, checkpointScheme, pipeline } = description;
-  const { kind, n, f, c } = faults;
+  const { epoch, slotsBefore, administrators, handoverScheme, earlier = [] } = description;
   return {
     cluster: toHex(cluster),
     configuration,
+    ...(epoch !== undefined && { epoch }),
+    ...(slotsBefore !== undefined && { slotsBefore }),
     replicas,
-    faults: { kind, n, f, c },
+    faults: faultsToJson(faults),
     replyScheme,
     ...(checkpointScheme !== undefined && { checkpointScheme }),
+    ...(handoverScheme !== undefined && { handoverScheme }),
+    ...(administrators !== undefined && { administrators }),
     pipeline,
+    ...(earlier.length > 0 && {
+      earlier: earlier.map((each) => ({ ...each, faults: faultsToJson(each.faults) })),
+    }),
   };
+}
+
+function faultsToJson({ kind, n, f, c }: FaultModel): Record<string, unknown> {
+  return { kind, n, f, c };
 }
 
 function readDescription(shape: Shape): ClusterDescription {
@@ -80,13 +108,65 @@ function readDescription(shape: Shape): ClusterDescription {
     cluster: toDigest(fromHex(shape.hex("cluster", DIGEST_BYTES))),
     configuration: shape.integer("configuration", 0, CONFIGURATION_MAX),
     replicas,
+    ...readProofKeys(shape, faults),
+    pipeline: shape.integer("pipeline", 1, PIPELINE_MAX),
+    ...(shape.has("epoch") && readEpoch(shape, faults)),
+  };
+}
+
+function readProofKeys(shape: Shape, faults: FaultModel): Omit<EarlierEpoch, "slotsBefore"> {
+  return {
     faults,
     replyScheme: readReplyScheme(shape.field("replyScheme"), faults),
     ...(shape.has("checkpointScheme") && {
       checkpointScheme: readKeys(shape.field("checkpointScheme"), faults.quorum),
     }),
-    pipeline: shape.integer("pipeline", 1, PIPELINE_MAX),
   };
+}
+
+function readEpoch(shape: Shape, faults: FaultModel): Partial<ClusterDescription> {
+  const epoch = shape.integer("epoch", 0, CONFIGURATION_MAX);
+  return {
+    epoch,
+    ...(shape.has("slotsBefore") && { slotsBefore: shape.integer("slotsBefore", 0, SLOT_MAX) }),
+    administrators: readAdministrators(shape.field("administrators")),
+    ...(shape.has("handoverScheme") && {
+      handoverScheme: readKeys(shape.field("handoverScheme"), faults.oneCorrect),
+    }),
+    ...(shape.has("earlier") && { earlier: shape.list("earlier", epoch).map(readEarlier) }),
+  };
+}
+
+function readEarlier(shape: Shape): EarlierEpoch {
+  const model = shape.field("faults");
+  const faults = readFaults(model, model.integer("n", 1, REPLICAS_MAX));
+  return { slotsBefore: shape.integer("slotsBefore", 0, SLOT_MAX), ...readProofKeys(shape, faults) };
+}
+
+/**
+ * Completes a description that has no epoch from the genesis of its cluster, as JSON. The caller must have compared the digest of the
+ * genesis with `cluster`. Throws `ShapeError`.
+ */
+export function withGenesis(description: ClusterDescription, json: unknown): ClusterDescription {
+  const genesis = new Shape("the genesis", json);
+  const { faults, replyScheme } = description;
+  const hosts = genesis.list("replicas", REPLICAS_MAX).map((each) => each.hex("hostKey", PUBLIC_KEY_BYTES));
+  return {
+    ...description,
+    epoch: 0,
+    slotsBefore: genesis.has("start") ? genesis.field("start").integer("slot", 0, SLOT_MAX) : 0,
+    administrators: genesis.has("administrators")
+      ? readAdministrators(genesis.field("administrators"))
+      : { keys: hosts, threshold: faults.available },
+    ...(replyScheme.kind === "plain" && {
+      handoverScheme: readKeys(genesis.field("schemes").field("replies"), faults.oneCorrect),
+    }),
+  };
+}
+
+function readAdministrators(shape: Shape): NonNullable<ClusterDescription["administrators"]> {
+  const keys = shape.hexes("keys", PUBLIC_KEY_BYTES, ADMINISTRATORS_MAX);
+  return { keys, threshold: shape.integer("threshold", 1, keys.length) };
 }
 
 function readReplica(shape: Shape, place: number): ReplicaAddress {

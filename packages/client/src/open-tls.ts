@@ -1,5 +1,11 @@
 import type { Socket } from "node:net";
-import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from "node:tls";
 import { openSocket, type Target } from "./open-socket.ts";
 
 /** Callbacks for the outcome of a connection attempt. Exactly one of them is called. */
@@ -8,6 +14,20 @@ export interface TlsOutcome {
   readonly secured: (socket: TLSSocket) => void;
   /** `reached` is true if the TCP connection had been established. */
   readonly failed: (error: Error, reached: boolean) => void;
+}
+
+let context: SecureContext | undefined;
+
+/** The TLS context of all clients of the process. Creating a context takes milliseconds, and a context holds nothing of a cluster. */
+export function clientContext(): SecureContext {
+  context ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
+  return context;
+}
+
+/** The fingerprint of the peer's certificate, as a description writes it. A resumed session has none; clients offer none to resume. */
+export function fingerprintOf(socket: TLSSocket): string | undefined {
+  if (socket.isSessionReused()) return undefined;
+  return socket.getPeerX509Certificate()?.fingerprint256.replaceAll(":", "").toLowerCase();
 }
 
 /** Connects to a host by {@link openSocket} and makes the connection secure, unless the signal aborts it. */

@@ -1,4 +1,5 @@
 import type { TLSSocket } from "node:tls";
+import { FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
 import { NOTICE_PROTOCOLS, READ_PROTOCOL } from "@destiny/client/replica-link";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
@@ -53,6 +54,8 @@ export class ClientConnection {
   readonly takesNotices: boolean;
   /** Whether the client knows certified reads. */
   readonly takesReads: boolean;
+  /** Whether the client knows notices of the epoch. */
+  readonly followsEpochs: boolean;
   /** Bytes of this connection's requests that are still being verified. */
   underWayBytes = 0;
   readonly #socket: TLSSocket;
@@ -71,8 +74,9 @@ export class ClientConnection {
   constructor(socket: TLSSocket, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#owner = owner;
-    this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
-    this.takesReads = socket.alpnProtocol === READ_PROTOCOL;
+    this.followsEpochs = socket.alpnProtocol === FOLLOWING_PROTOCOL;
+    this.takesNotices = this.followsEpochs || NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
+    this.takesReads = this.followsEpochs || socket.alpnProtocol === READ_PROTOCOL;
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));
@@ -149,11 +153,16 @@ export class ClientConnection {
 
   /** Sends a refusal, without a guarantee of delivery, and closes the connection. */
   refuse(refusal: Refusal, fault: ClientFault): void {
+    this.endWith(encodeReplicaMessage(refusal), fault);
+  }
+
+  /** Sends a last message, without a guarantee of delivery, and closes the connection. */
+  endWith(message: Uint8Array, fault?: ClientFault): void {
     if (this.#closed) return;
     this.#replies.flush();
-    this.#socket.end(encodeFrame(encodeReplicaMessage(refusal)));
+    this.#socket.end(encodeFrame(message));
     // Keep reading and discarding input. Unread data would cause a TCP reset, which could discard the
-    // refusal.
+    // message.
     this.#socket.resume();
     this.#shut(fault);
     this.#deadline = new Countdown(FAREWELL_MILLIS, () => this.#socket.destroy());

@@ -1,14 +1,12 @@
-import { constants, randomInt } from "node:crypto";
-import type { TLSSocket, TlsOptions } from "node:tls";
+import { randomInt } from "node:crypto";
+import type { TLSSocket } from "node:tls";
 import {
   CLIENTS_PER_CONNECTION_MAX,
   ConnectionLimit,
   refusalAtLimit,
 } from "@destiny/client/connection-limits";
-import { CLIENT_PROTOCOLS } from "@destiny/client/replica-link";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { present } from "@destiny/core/kernel/invariant";
 import { encodeNotice, HEARTBEAT, isHeartbeat } from "@destiny/core/wire/client-link";
 import {
   type ClientMessage,
@@ -21,9 +19,8 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { runningMillis } from "@destiny/system/time/running-time";
-import { Listener } from "../mesh/listener.ts";
-import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
+import { ClientPort } from "./client-port.ts";
 import { ClientReads } from "./client-reads.ts";
 import { ClientRegistry } from "./client-registry.ts";
 import { FrameBudget } from "./frame-budget.ts";
@@ -77,14 +74,19 @@ export class ClientServer {
    * hello.
    */
   readonly #onAuthenticated = new WeakMap<ClientConnection, () => void>();
-  #listener: Listener | undefined;
-  #sweep: NodeJS.Timeout | undefined;
+  readonly #port: ClientPort;
+  readonly #ownsPort: boolean;
+  readonly #epoch: number;
+  readonly #sweep: NodeJS.Timeout;
   #accepted = 0;
   /** Bytes of replies that wait for all connections together. */
   #backlogBytes = 0;
   #closed = false;
 
-  private constructor(options: ClientServerOptions) {
+  private constructor(options: ClientServerOptions, port: ClientPort, ownsPort: boolean) {
+    this.#port = port;
+    this.#ownsPort = ownsPort;
+    this.#epoch = port.epoch;
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
     this.#reads = new ClientReads(options.reads);
@@ -102,20 +104,24 @@ export class ClientServer {
       onClosed: (connection, fault) => this.#onClosed(connection, fault),
       onGone: (connection) => void this.#connections.delete(connection),
     };
+    this.#sweep = setInterval(() => {
+      this.#closeOverdue();
+      if (options.noticeFor(NOBODY).crowded) this.#askSomeToLeave();
+    }, SWEEP_MILLIS);
+    port.serve((socket, admitted) => this.#onSecure(socket, admitted));
   }
 
   /**
-   * Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable.
+   * Starts to serve the machine's newest epoch, on a port that outlives the server or else on a port of its own. Throws
+   * `ConfigurationError` if the key, the certificate or the port is unusable.
    */
-  static async open(options: ClientServerOptions): Promise<ClientServer> {
-    const server = new ClientServer(options);
-    await server.#start();
-    return server;
+  static async open(options: ClientServerOptions, port?: ClientPort): Promise<ClientServer> {
+    return new ClientServer(options, port ?? (await ClientPort.open(options)), port === undefined);
   }
 
   /** The port that we listen on. */
   get port(): number {
-    return present(this.#listener, "an open server listens").port;
+    return this.#port.port;
   }
 
   /**
@@ -137,39 +143,27 @@ export class ClientServer {
     return { connections, clients, underWayBytes, accepted: this.#accepted, ...this.#owner.traffic };
   }
 
-  /** Closes all connections and the port. No callback comes after it has returned. */
+  /**
+   * Closes all connections, and the port if it is the server's own. If the machine knows a later epoch by now, the clients are told so.
+   * No callback comes after it has returned.
+   */
   async close(): Promise<void> {
+    if (!this.#closed) this.#port.serve(undefined);
     this.#closed = true;
     clearInterval(this.#sweep);
-    for (const connection of [...this.#connections]) connection.close();
-    await this.#listener?.close();
-  }
-
-  async #start(): Promise<void> {
-    const { pendingMax, pendingPerAddressMax } = this.#limits;
-    this.#listener = await openListener({
-      listen: this.#options.listen,
-      tls: tlsOptions(this.#options, this.#limits),
-      limits: { ...DEFAULT_LIMITS, pendingMax, pendingPerAddressMax },
-      onSecure: (socket, admitted) => this.#onSecure(socket, admitted),
-      onFault: (fault) => this.#report(faultOfListener(fault), undefined),
-    });
-    this.#sweep = setInterval(() => {
-      this.#closeOverdue();
-      if (this.#options.noticeFor(NOBODY).crowded) this.#askSomeToLeave();
-    }, SWEEP_MILLIS);
+    const { epoch } = this.#port;
+    for (const connection of [...this.#connections]) {
+      if (epoch > this.#epoch && connection.followsEpochs) connection.endWith(encodeEpochNotice(epoch));
+      else connection.close();
+    }
+    if (this.#ownsPort) await this.#port.close();
   }
 
   #onSecure(socket: TLSSocket, admitted: () => void): void {
-    if (this.#closed || !CLIENT_PROTOCOLS.includes(socket.alpnProtocol || "")) {
-      socket.on("error", () => undefined); // The socket has no other error listener.
-      socket.destroy();
-      this.#report("handshake", undefined);
-      return;
-    }
     const connection = new ClientConnection(socket, this.#owner);
     this.#connections.add(connection);
     this.#onAuthenticated.set(connection, admitted);
+    if (connection.followsEpochs) connection.send(encodeEpochNotice(this.#epoch));
   }
 
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
@@ -322,36 +316,4 @@ export class ClientServer {
 
 function refusalOf(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
   return { type: "refusal", client, timestamp: 0, code, coordinator: 0 };
-}
-
-/**
- * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not
- * by certificates.
- */
-function tlsOptions(options: ClientServerOptions, limits: ClientLimits): TlsOptions {
-  return {
-    cert: options.certPem,
-    key: options.keyPem,
-    minVersion: "TLSv1.3",
-    maxVersion: "TLSv1.3",
-    ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",
-    honorCipherOrder: true,
-    secureOptions: constants.SSL_OP_NO_TICKET,
-    handshakeTimeout: limits.handshakeTimeoutMillis,
-    ALPNProtocols: [...CLIENT_PROTOCOLS],
-  };
-}
-
-function openListener(options: Parameters<typeof Listener.open>[0]): Promise<Listener> {
-  return Listener.open(options).catch((error: unknown) => {
-    if (error instanceof ConfigurationError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new ConfigurationError(
-      `the key does not fit the certificate (${reason}): restore both from the same \`destiny init\``,
-    );
-  });
-}
-
-function faultOfListener(fault: MeshFault): ClientFault {
-  return fault === "crowded" || fault === "deadline" ? fault : "handshake";
 }

@@ -1,3 +1,4 @@
+import type { EpochSource } from "@destiny/client/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Notice } from "@destiny/core/wire/client-link";
@@ -49,6 +50,8 @@ export interface ClientLimits {
   readonly underWayBytesMax: number;
   /** Like `underWayBytesMax`, for all connections together. */
   readonly underWayBytesTotalMax: number;
+  /** Maximum bytes of unread answers about epochs. Above this limit the oldest of their connections are closed. */
+  readonly epochBytesMax: number;
 }
 
 const MEBIBYTE = 1_048_576;
@@ -69,6 +72,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   incompleteBytesMax: 64 * MEBIBYTE,
   underWayBytesMax: 4 * MEBIBYTE,
   underWayBytesTotalMax: 64 * MEBIBYTE,
+  epochBytesMax: 32 * MEBIBYTE,
 };
 
 /**
@@ -113,15 +117,23 @@ export interface ReadHandler {
   cancel(read: ClientRead): void;
 }
 
-/** Options of the client server. */
-export interface ClientServerOptions {
-  readonly replica: ReplicaId;
-  readonly cluster: Digest;
+/** Options of the port for clients. */
+export interface ClientPortOptions {
   /** Port 0 takes any free one. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly certPem: string;
   readonly keyPem: string;
   readonly limits?: Partial<ClientLimits>;
+  /** What the port tells about epochs. Without a source, the port behaves like that of a version without epochs. */
+  readonly epochs?: EpochSource | undefined;
+  /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
+  readonly report: (fault: ClientFault, client: Digest | undefined) => void;
+}
+
+/** Options of the client server. */
+export interface ClientServerOptions extends ClientPortOptions {
+  readonly replica: ReplicaId;
+  readonly cluster: Digest;
   /** Returns the client's current coordinator, which is sent in the welcome. */
   readonly coordinatorOf: (client: Digest) => ReplicaId;
   /**
@@ -141,8 +153,6 @@ export interface ClientServerOptions {
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
   /** Certified reads are refused if absent. */
   readonly reads?: ReadHandler;
-  /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
-  readonly report: (fault: ClientFault, client: Digest | undefined) => void;
 }
 
 /** Current values, and totals since the server opened. */

@@ -1,3 +1,4 @@
+import type { EpochSource } from "@destiny/client/epoch-messages";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { SlotReport } from "../live/live-report.ts";
@@ -36,6 +37,8 @@ export interface GatewayBackend extends StatusBackend {
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
   readonly relays: ClientRelays;
+  /** What `GET /epochs` serves. */
+  readonly epochs?: EpochSource | undefined;
   service(): ServiceFacts;
   readonly events: GatewayEvents;
   /** The responses that stream events. */

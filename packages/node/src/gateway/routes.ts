@@ -4,6 +4,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type Answer, BYTES, JSON_TYPE, json, notAllowed, read } from "./answer.ts";
 import type { GatewayBackend, RouteContext, StatusBackend } from "./backend.ts";
 import { callRoute } from "./call-routes.ts";
+import { EPOCHS, epochsRoute } from "./epochs-route.ts";
 import { eventsRoute } from "./event-routes.ts";
 import { helpText } from "./help-text.ts";
 import { HttpError } from "./http-error.ts";
@@ -65,6 +66,7 @@ export async function route(request: IncomingMessage, context: RouteContext): Pr
   const path = pathOf(request);
   if (isStorePath(path)) return storeRoute(request, path, context);
   if (path === EVENTS && backend.service().kind !== "store") return eventsRoute(request, context);
+  if (path === EPOCHS && backend.epochs !== undefined) return epochsRoute(request, backend.epochs);
   refuseQuery(request);
   if (path.startsWith(CALLS)) return callRoute(request, keyOf(path, CALLS), context);
   if (path.startsWith(PROOF)) return read(request, provenEntry(keyOf(path, PROOF), backend));
@@ -96,7 +98,7 @@ async function describing(request: IncomingMessage, path: string, backend: Gatew
 export function touchesData({ method, url = "" }: IncomingMessage): boolean {
   if (method !== "GET" && method !== "HEAD") return true;
   const [path = ""] = url.split("?", 1);
-  return isStorePath(path) || path === EVENTS || path.startsWith(PROOF);
+  return isStorePath(path) || path === EVENTS || path === EPOCHS || path.startsWith(PROOF);
 }
 
 /** `POST /relay` with a client's hello opens a relay; `POST /relay/NAME` sends through it. */

@@ -1,6 +1,8 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { withEarlier } from "@destiny/client/epochs/vouching";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
+import { administratorsOf } from "./epoch.ts";
 import { type Genesis, preambleOf } from "./genesis.ts";
 
 /** Extracts the part of a genesis that clients need, which is stored in `client.json`. */
@@ -9,6 +11,9 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
   const faults = faultsOfGenesis(genesis);
   return {
     ...lastingOf(preambleOf(genesis)),
+    epoch: genesis.epoch ?? 0,
+    slotsBefore: genesis.start?.slot ?? 0,
+    administrators: administratorsOf(genesis),
     replicas: genesis.replicas.map(({ id, client, certificate }) => ({
       id,
       clientHost: client.host,
@@ -18,6 +23,12 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     faults,
     replyScheme: proves ? genesis.schemes.replies : { kind: "plain" },
     ...(proves && faults.kind === "byzantine" && { checkpointScheme: genesis.schemes.commits }),
+    ...(!proves && { handoverScheme: genesis.schemes.replies }),
     pipeline: genesis.parameters.pipeline,
   };
+}
+
+/** The `client.json` of the last of these consecutive epochs, with the keys that verify the proofs of the others. */
+export function describeEpochs(epochs: readonly Genesis[]): ClusterDescription {
+  return epochs.map(describeCluster).reduce((previous, next) => withEarlier(next, previous));
 }

@@ -1,0 +1,57 @@
+import type { Check, ClientCheck } from "@destiny/core/wire/check";
+import { statementOf } from "@destiny/core/wire/claim";
+import { fromDigest } from "@destiny/core/wire/reader";
+import { approvalStatement, type Preamble } from "@destiny/core/wire/statement";
+import type { Hash } from "@destiny/core/wire/value";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { openBls } from "@destiny/crypto/bls/open";
+import { openScheme, type SchemeKeys } from "@destiny/crypto/certificates/keys";
+import type { Claim } from "@destiny/crypto/certificates/scheme";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ClusterDescription } from "../cluster-description.ts";
+
+/** The cryptography that a chain of epochs needs. A simulation gives its own. */
+export interface ChainCryptography {
+  readonly hash: Hash;
+  /**
+   * Performs the checks of a handover as a replica's driver does: returns whether the certificate holds under the keys of the epoch
+   * that has `ended`, and stores the verdict on each approval in its `subject`.
+   */
+  verify(checks: readonly Check[], ended: ClusterDescription): boolean | Promise<boolean>;
+}
+
+/** SHA-256, Ed25519 and BLS. */
+export const REAL_CRYPTOGRAPHY: ChainCryptography = {
+  hash: digestOf,
+  async verify(checks, ended) {
+    const keys = ended.replyScheme.kind === "plain" ? ended.handoverScheme : ended.replyScheme;
+    for (const check of checks) {
+      if (check.type === "client") check.subject.valid = isApproval(check, ended);
+      else if (check.type !== "certificate" || keys === undefined) return false;
+      else {
+        const statement = statementOf(check.claim, ended, digestOf);
+        if (!(await isCertificate(keys, { statement, certificate: check.aggregate }))) return false;
+      }
+    }
+    return true;
+  },
+};
+
+function isApproval({ client, statement, signature }: ClientCheck, preamble: Preamble): boolean {
+  if (statement.type !== "approval") return false;
+  const message = approvalStatement(preamble, statement.change);
+  return openEd25519().verify({ publicKey: fromDigest(client), message, signature });
+}
+
+/** Verifies one certificate under keys that are opened for this purpose alone. Throws `ConfigurationError` for invalid keys. */
+export async function isCertificate(keys: SchemeKeys, claim: Claim): Promise<boolean> {
+  const backend = openBls(() => undefined);
+  try {
+    const scheme = await openScheme(backend, new CheckQueue(backend), keys);
+    const [holds] = await scheme.verify([claim]);
+    return holds === true;
+  } finally {
+    await backend.close();
+  }
+}

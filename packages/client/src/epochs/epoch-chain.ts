@@ -1,0 +1,148 @@
+import { invariant } from "@destiny/core/kernel/invariant";
+import { ShapeError } from "@destiny/core/kernel/json-shape";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import {
+  decodeHandover,
+  type Epoch,
+  endsEpoch,
+  type Handover,
+  handoverChecks,
+} from "@destiny/core/wire/handover";
+import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import {
+  type ClusterDescription,
+  ClusterDescriptionError,
+  parseClusterDescription,
+  withGenesis,
+} from "../cluster-description.ts";
+import { fromHex } from "../hex.ts";
+import { type ChainCryptography, REAL_CRYPTOGRAPHY } from "./chain-cryptography.ts";
+import { HandoverError } from "./errors.ts";
+import { vouchersOf, withEarlier } from "./vouching.ts";
+
+/** What leads from one epoch to later ones. Nothing in it is trusted. */
+export interface EpochEvidence {
+  /** The bytes whose digest is the cluster's identity. Needed only for a description that names no administrators. */
+  readonly identity?: Uint8Array | undefined;
+  /** Encoded handovers, oldest first. */
+  readonly handovers: readonly Uint8Array[];
+}
+
+/**
+ * The epochs that follow from one trusted description. Each handover is verified against the epoch before it: the next number, f + 1
+ * shares under that epoch's keys, and the approvals of that epoch's administrators. The chain has no IO.
+ */
+export class EpochChain {
+  readonly #cryptography: ChainCryptography;
+  readonly #first: number;
+  /** By epoch, from the first. Only the newest keeps its list of earlier epochs. */
+  readonly #descriptions: ClusterDescription[];
+  readonly #handovers: Uint8Array[] = [];
+
+  constructor(first: ClusterDescription, cryptography: ChainCryptography = REAL_CRYPTOGRAPHY) {
+    this.#cryptography = cryptography;
+    this.#first = first.epoch ?? 0;
+    this.#descriptions = [first];
+  }
+
+  /** The number of the newest epoch. */
+  get epoch(): number {
+    return this.#first + this.#handovers.length;
+  }
+
+  /** The description of the newest epoch, with the keys of the earlier ones: the content of a new `client.json`. */
+  get current(): ClusterDescription {
+    return this.#descriptions[this.#handovers.length] as ClusterDescription;
+  }
+
+  /** The verified handovers, encoded. The first ends the epoch with which the chain began. */
+  get handovers(): readonly Uint8Array[] {
+    return this.#handovers;
+  }
+
+  /** The description of an epoch; undefined if the epoch is before the first or after the newest. */
+  describe(epoch: number): ClusterDescription | undefined {
+    return this.#descriptions[epoch - this.#first];
+  }
+
+  /** The epoch that has ordered a slot, which is counted from the genesis; undefined if the slot is before all known epochs. */
+  epochOfSlot(slot: number): number | undefined {
+    return vouchersOf(this.current).findLast(({ slotsBefore }) => slot > slotsBefore)?.epoch;
+  }
+
+  /**
+   * Verifies and appends the handovers, and skips those of known epochs. Rejects with {@link HandoverError} at the first handover that
+   * does not hold; the chain keeps those before it. Calls may overlap.
+   */
+  async extend({ identity, handovers }: EpochEvidence): Promise<void> {
+    for (const bytes of handovers) await this.#follow(bytes, identity);
+  }
+
+  async #follow(bytes: Uint8Array, identity: Uint8Array | undefined): Promise<void> {
+    const { hash } = this.#cryptography;
+    const handover = unlessMalformed(() => decodeHandover(bytes, hash));
+    if (handover === null) throw new HandoverError("a handover cannot be decoded");
+    const { epoch } = handover.approved.change;
+    if (epoch <= this.epoch) return;
+    if (epoch > this.epoch + 1)
+      throw new HandoverError(`the handover that ends epoch ${this.epoch} is missing`);
+    if (this.current.administrators === undefined) this.#complete(identity);
+    if (!(await this.#cryptography.verify(handoverChecks(handover, hash), this.current)))
+      throw new HandoverError(`the members of epoch ${epoch - 1} have not certified epoch ${epoch}`);
+    if (epoch > this.epoch) this.append(handover, bytes);
+  }
+
+  /**
+   * Appends a handover whose `handoverChecks` have held under the keys of {@link current}. For drivers that perform checks themselves.
+   * Throws {@link HandoverError}.
+   */
+  append(handover: Handover, bytes: Uint8Array): void {
+    const { current, epoch } = this;
+    if (!endsEpoch(handover, epochOf(current), this.#cryptography.hash))
+      throw new HandoverError(
+        `the administrators of epoch ${epoch} have not approved the handover that ends it`,
+      );
+    const next = readNext(handover);
+    if (next.cluster !== current.cluster || next.epoch !== epoch + 1)
+      throw new HandoverError(`the handover that ends epoch ${epoch} describes another cluster or epoch`);
+    const { earlier: _, ...ended } = current;
+    this.#descriptions.splice(-1, 1, ended, withEarlier({ ...next, slotsBefore: handover.slot }, current));
+    this.#handovers.push(bytes);
+  }
+
+  /** Takes what a `client.json` of a version without epochs lacks from the genesis. */
+  #complete(identity: Uint8Array | undefined): void {
+    const { current } = this;
+    try {
+      if (identity === undefined || this.#cryptography.hash(identity) !== current.cluster)
+        throw new ShapeError(
+          "the genesis that came with the handover does not have the digest in client.json",
+        );
+      this.#descriptions[0] = withGenesis(
+        current,
+        unlessMalformed(() => decodeJson(identity)),
+      );
+    } catch (error) {
+      if (!(error instanceof ShapeError)) throw error;
+      throw new HandoverError(
+        `the cluster has a later epoch, which this client.json cannot verify (${error.message}): fetch a new client.json from the cluster's operator`,
+      );
+    }
+  }
+}
+
+function epochOf({ epoch = 0, slotsBefore = 0, administrators }: ClusterDescription): Epoch {
+  invariant(administrators !== undefined, "a description that is followed names its administrators");
+  const keys = administrators.keys.map((key) => toDigest(fromHex(key)));
+  return { number: epoch, slotsBefore, administrators: { keys, threshold: administrators.threshold } };
+}
+
+function readNext({ approved: { change } }: Handover): ClusterDescription {
+  const json = unlessMalformed(() => decodeJson(change.description)) as { readonly client?: unknown } | null;
+  try {
+    return parseClusterDescription(json?.client);
+  } catch (error) {
+    if (!(error instanceof ClusterDescriptionError)) throw error;
+    throw new HandoverError(`this version of the client cannot read epoch ${change.epoch}: ${error.message}`);
+  }
+}

@@ -1,0 +1,67 @@
+import { DecodeError } from "@destiny/core/wire/reader";
+import type { EpochSource, MachineReport } from "../epoch-messages.ts";
+import { isMachineReport } from "./report-shape.ts";
+
+/** The ALPN name of a connection to the client port that carries one question for handovers, and one page in answer. */
+export const EPOCH_PROTOCOL = "destiny-epochs/1";
+/** The length of the question: the epoch that the asker knows, as an unsigned 32-bit little-endian integer. */
+export const QUESTION_BYTES = 4;
+/** The longest page that a client reads. */
+export const PAGE_BYTES_MAX: number = 16 * 1_048_576;
+/** A page ends with the handover that brings its handovers above this size. */
+const HANDOVER_BYTES_PER_PAGE = 262_144;
+
+/** What a machine says about epochs. Nothing in it is verified. */
+export interface EpochPage {
+  /** The bytes whose digest is the cluster's identity. */
+  readonly identity: Uint8Array;
+  /** The number of handovers that the machine has, which is the newest epoch that it knows. */
+  readonly epoch: number;
+  /** Encoded handovers, beginning with the one that ends the epoch `after`. */
+  readonly handovers: readonly Uint8Array[];
+  readonly report: MachineReport;
+}
+
+/** The page with the handovers that follow the epoch `after`, as JSON with bytes in base64. */
+export function writeEpochPage(source: EpochSource, after: number): string {
+  const all = source.handovers();
+  const handovers: string[] = [];
+  let bytes = 0;
+  for (const handover of all.slice(after)) {
+    handovers.push(toBase64(handover));
+    bytes += handover.length;
+    if (bytes > HANDOVER_BYTES_PER_PAGE) break;
+  }
+  const identity = toBase64(source.identity);
+  return `${JSON.stringify({ epoch: all.length, report: source.report(), handovers, identity })}\n`;
+}
+
+/** Reads what {@link writeEpochPage} wrote. Throws `DecodeError`. */
+export function readEpochPage(text: string): EpochPage {
+  const { epoch, report, handovers, identity } = parse(text) ?? {};
+  const isList = Array.isArray(handovers) && handovers.every((each) => typeof each === "string");
+  if (!isList || typeof identity !== "string" || !Number.isSafeInteger(epoch) || !isMachineReport(report))
+    throw new DecodeError("the answer is no list of epochs");
+  return {
+    identity: fromBase64(identity),
+    epoch: epoch as number,
+    handovers: handovers.map(fromBase64),
+    report,
+  };
+}
+
+function parse(text: string): Record<string, unknown> | null {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+}
+
+function fromBase64(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64"));
+}

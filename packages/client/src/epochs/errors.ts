@@ -1,0 +1,22 @@
+/** A handover does not prove the next epoch, or cannot be verified with what the client knows. */
+export class HandoverError extends Error {
+  override readonly name = "HandoverError";
+}
+
+/** The machine runs a version of Destiny that has no epochs. */
+export class OldEngineError extends Error {
+  override readonly name = "OldEngineError";
+
+  constructor() {
+    super("it runs a version of Destiny that cannot change epochs");
+  }
+}
+
+/** The machine at an address does not have the expected certificate. */
+export class OtherCertificateError extends Error {
+  override readonly name = "OtherCertificateError";
+
+  constructor() {
+    super("its certificate is not the one in the cluster's description");
+  }
+}

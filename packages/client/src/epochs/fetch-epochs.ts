@@ -1,0 +1,85 @@
+import { isIP } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
+import { DecodeError } from "@destiny/core/wire/reader";
+import { Writer } from "@destiny/core/wire/writer";
+import type { Target } from "../open-socket.ts";
+import { clientContext, fingerprintOf, openTls } from "../open-tls.ts";
+import { CLIENT_PROTOCOL } from "../replica-link.ts";
+import {
+  EPOCH_PROTOCOL,
+  type EpochPage,
+  PAGE_BYTES_MAX,
+  QUESTION_BYTES,
+  readEpochPage,
+} from "./epoch-page.ts";
+import { OldEngineError, OtherCertificateError } from "./errors.ts";
+
+/** The most bytes of handovers that {@link fetchEpochs} collects. */
+const HANDOVER_BYTES_MAX = 256 * 1_048_576;
+
+/** Options of {@link fetchEpochs}. */
+export interface FetchEpochsOptions {
+  /** The epoch that the caller knows. The first handover of the answer ends this epoch. */
+  readonly after: number;
+  /** The certificate that the machine must have. Handovers prove themselves, but a report is worth nothing without this. */
+  readonly fingerprint?: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Asks the machine at a client port for the cluster's identity, all handovers after an epoch, and its report. An `EpochChain` verifies
+ * the handovers. Rejects with {@link OldEngineError}, {@link OtherCertificateError}, `DecodeError`, an error of the network, or the
+ * signal's reason.
+ */
+export async function fetchEpochs(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
+  const handovers: Uint8Array[] = [];
+  let bytes = 0;
+  for (;;) {
+    const page = await fetchEpochPage(address, { ...options, after: options.after + handovers.length });
+    for (const handover of page.handovers) {
+      handovers.push(handover);
+      bytes += handover.length;
+    }
+    if (page.handovers.length === 0 || options.after + handovers.length >= page.epoch)
+      return { ...page, handovers };
+    if (bytes > HANDOVER_BYTES_MAX) throw new DecodeError("the machine sends too many handovers");
+  }
+}
+
+/** Like {@link fetchEpochs}, but gives only the first page of handovers. */
+export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
+  const tls = {
+    secureContext: clientContext(),
+    // An engine without epochs chooses the second protocol, and is recognised by that choice.
+    ALPNProtocols: [EPOCH_PROTOCOL, CLIENT_PROTOCOL],
+    rejectUnauthorized: false,
+    ...(isIP(address.host) === 0 && { servername: address.host }),
+  };
+  return new Promise<string>((resolve, reject) => {
+    openTls(address, tls, options.signal, {
+      failed: reject,
+      secured: (socket) => void ask(socket, options).then(resolve, reject),
+    });
+  }).then(readEpochPage);
+}
+
+function ask(socket: TLSSocket, { after, fingerprint, signal }: FetchEpochsOptions): Promise<string> {
+  const abort = (): void => void socket.destroy(signal.reason);
+  signal.addEventListener("abort", abort, { once: true });
+  return new Promise<string>((resolve, reject) => {
+    socket.on("error", reject);
+    socket.once("close", () => reject(new Error("the machine closed the connection without an answer")));
+    if (fingerprint !== undefined && fingerprintOf(socket) !== fingerprint) throw new OtherCertificateError();
+    if (socket.alpnProtocol !== EPOCH_PROTOCOL) throw new OldEngineError();
+    const parser = new FrameParser(PAGE_BYTES_MAX, (frame) => resolve(new TextDecoder().decode(frame)));
+    socket.on("data", (chunk: Buffer) => {
+      if (!parser.push(chunk)) reject(new DecodeError("the answer is no list of epochs"));
+    });
+    socket.setNoDelay(true);
+    socket.write(encodeFrame(new Writer(QUESTION_BYTES).u32(after).finish()));
+  }).finally(() => {
+    signal.removeEventListener("abort", abort);
+    socket.destroy();
+  });
+}

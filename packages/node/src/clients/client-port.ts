@@ -1,0 +1,148 @@
+import { constants } from "node:crypto";
+import type { TLSSocket, TlsOptions } from "node:tls";
+import { encodeEpochNotice, FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
+import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
+import { CLIENT_PROTOCOLS } from "@destiny/client/replica-link";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { encodeFrame } from "@destiny/core/wire/frame-parser";
+import { Countdown } from "@destiny/system/time/running-time";
+import { Listener } from "../mesh/listener.ts";
+import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
+import { EpochDesk } from "./epoch-desk.ts";
+import {
+  type ClientFault,
+  type ClientLimits,
+  type ClientPortOptions,
+  DEFAULT_CLIENT_LIMITS,
+} from "./options.ts";
+
+/** Takes a client's connection. It calls `admitted` after a valid hello. */
+type Receiver = (socket: TLSSocket, admitted: () => void) => void;
+
+/**
+ * A machine's port for clients. The port answers questions about epochs itself, also while no replica runs, and gives all other
+ * connections to the `ClientServer` of the running replica. If the port stays open from one epoch to the next, clients that connect in
+ * between wait for the next server, and are welcomed as soon as that server opens.
+ */
+export class ClientPort {
+  readonly #options: ClientPortOptions;
+  readonly #limits: ClientLimits;
+  readonly #desk: EpochDesk | undefined;
+  /** The connections that wait for a server, each with the function that passes it on. They count as pending. */
+  readonly #waiting = new Map<TLSSocket, (receiver: Receiver) => void>();
+  #receiver: Receiver | undefined;
+  #listener: Listener | undefined;
+  #closed = false;
+
+  private constructor(options: ClientPortOptions) {
+    this.#options = options;
+    this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
+    this.#desk =
+      options.epochs && new EpochDesk(options.epochs, this.#limits, (fault) => this.#report(fault));
+  }
+
+  /** Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable. */
+  static async open(options: ClientPortOptions): Promise<ClientPort> {
+    const port = new ClientPort(options);
+    await port.#listen();
+    return port;
+  }
+
+  /** The number of the port. */
+  get port(): number {
+    return present(this.#listener, "an open port listens").port;
+  }
+
+  /** The newest epoch that this machine knows. */
+  get epoch(): number {
+    return this.#options.epochs?.handovers().length ?? 0;
+  }
+
+  /** Gives the waiting and all later connections of clients to a server. After a call without one, connections wait. */
+  serve(receiver: Receiver | undefined): void {
+    this.#receiver = receiver;
+    if (receiver !== undefined) for (const pass of [...this.#waiting.values()]) pass(receiver);
+  }
+
+  /** Closes the port and all its connections. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#listener?.close();
+  }
+
+  async #listen(): Promise<void> {
+    const { pendingMax, pendingPerAddressMax } = this.#limits;
+    this.#listener = await openListener({
+      listen: this.#options.listen,
+      tls: tlsOptions(this.#options, this.#limits),
+      limits: { ...DEFAULT_LIMITS, pendingMax, pendingPerAddressMax },
+      onSecure: (socket, admitted) => this.#onSecure(socket, admitted),
+      onFault: (fault) => this.#report(faultOfListener(fault)),
+    });
+  }
+
+  #onSecure(socket: TLSSocket, admitted: () => void): void {
+    const protocol = socket.alpnProtocol || "";
+    socket.on("error", () => socket.destroy());
+    if (this.#closed || !ALL_PROTOCOLS.includes(protocol)) {
+      socket.destroy();
+      this.#report("handshake");
+    } else if (protocol === EPOCH_PROTOCOL) this.#desk?.answer(socket);
+    else if (this.#receiver === undefined) this.#hold(socket, admitted);
+    else this.#receiver(socket, admitted);
+  }
+
+  #hold(socket: TLSSocket, admitted: () => void): void {
+    const deadline = new Countdown(this.#limits.handshakeTimeoutMillis, () => socket.destroy());
+    const forget = (): void => {
+      deadline.stop();
+      this.#waiting.delete(socket);
+    };
+    socket.once("close", forget);
+    this.#waiting.set(socket, (receiver) => {
+      forget();
+      if (!socket.destroyed) receiver(socket, admitted);
+    });
+    if (socket.alpnProtocol === FOLLOWING_PROTOCOL) socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
+  }
+
+  #report(fault: ClientFault): void {
+    if (!this.#closed) this.#options.report(fault, undefined);
+  }
+}
+
+/** In the order of preference. A port without a source of epochs does not offer the first two. */
+const ALL_PROTOCOLS = [EPOCH_PROTOCOL, FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS];
+
+/**
+ * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not
+ * by certificates.
+ */
+function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOptions {
+  return {
+    cert: options.certPem,
+    key: options.keyPem,
+    minVersion: "TLSv1.3",
+    maxVersion: "TLSv1.3",
+    ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",
+    honorCipherOrder: true,
+    secureOptions: constants.SSL_OP_NO_TICKET,
+    handshakeTimeout: limits.handshakeTimeoutMillis,
+    ALPNProtocols: options.epochs === undefined ? [...CLIENT_PROTOCOLS] : ALL_PROTOCOLS,
+  };
+}
+
+function openListener(options: Parameters<typeof Listener.open>[0]): Promise<Listener> {
+  return Listener.open(options).catch((error: unknown) => {
+    if (error instanceof ConfigurationError) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new ConfigurationError(
+      `the key does not fit the certificate (${reason}): restore both from the same \`destiny init\``,
+    );
+  });
+}
+
+function faultOfListener(fault: MeshFault): ClientFault {
+  return fault === "crowded" || fault === "deadline" ? fault : "handshake";
+}

@@ -1,0 +1,68 @@
+import type { TLSSocket } from "node:tls";
+import type { EpochSource } from "@destiny/client/epoch-messages";
+import { QUESTION_BYTES, writeEpochPage } from "@destiny/client/epochs/epoch-page";
+import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
+import { Reader } from "@destiny/core/wire/reader";
+import { Countdown } from "@destiny/system/time/running-time";
+import type { ClientFault, ClientLimits } from "./options.ts";
+
+/**
+ * Answers questions about epochs. A connection gets one page for its handshake, has a deadline, and counts as pending until it closes.
+ */
+export class EpochDesk {
+  readonly #source: EpochSource;
+  readonly #limits: ClientLimits;
+  readonly #report: (fault: ClientFault) => void;
+  /** The connections that have been given a page, oldest first, each with the page's length. */
+  readonly #answered = new Map<TLSSocket, number>();
+  #bytes = 0;
+
+  constructor(source: EpochSource, limits: ClientLimits, report: (fault: ClientFault) => void) {
+    this.#source = source;
+    this.#limits = limits;
+    this.#report = report;
+  }
+
+  answer(socket: TLSSocket): void {
+    const refuse = (fault: ClientFault): void => {
+      socket.destroy();
+      this.#report(fault);
+    };
+    let deadline = new Countdown(this.#limits.handshakeTimeoutMillis, () => refuse("deadline"));
+    let isAsked = false;
+    const parser = new FrameParser(QUESTION_BYTES, (frame) => {
+      parser.stop();
+      if (frame.length < QUESTION_BYTES) return;
+      isAsked = true;
+      deadline.stop();
+      deadline = new Countdown(this.#limits.stallTimeoutMillis, () => refuse("stalled"));
+      this.#send(socket, new Reader(frame).u32());
+    });
+    socket.setNoDelay(true);
+    socket.on("data", (chunk: Buffer) => {
+      if (isAsked || (!parser.push(chunk) && !isAsked)) refuse("malformed");
+    });
+    socket.once("close", () => {
+      deadline.stop();
+      this.#forget(socket);
+    });
+  }
+
+  #send(socket: TLSSocket, after: number): void {
+    const page = encodeFrame(Buffer.from(writeEpochPage(this.#source, after)));
+    for (const oldest of this.#answered.keys()) {
+      if (this.#bytes + page.length <= this.#limits.epochBytesMax) break;
+      this.#forget(oldest);
+      oldest.destroy();
+      this.#report("slow-reader");
+    }
+    this.#answered.set(socket, page.length);
+    this.#bytes += page.length;
+    socket.end(page);
+  }
+
+  #forget(socket: TLSSocket): void {
+    this.#bytes -= this.#answered.get(socket) ?? 0;
+    this.#answered.delete(socket);
+  }
+}

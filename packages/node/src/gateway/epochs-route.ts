@@ -1,0 +1,19 @@
+import type { IncomingMessage } from "node:http";
+import type { EpochSource } from "@destiny/client/epoch-messages";
+import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
+import { type Answer, JSON_TYPE, read } from "./answer.ts";
+import { HttpError } from "./http-error.ts";
+
+export const EPOCHS = "/epochs";
+
+/** `GET /epochs?after=N`: one page of the handovers that follow epoch N, with the cluster's identity and the machine's report. */
+export function epochsRoute(request: IncomingMessage, source: EpochSource): Answer {
+  const query = /^[^?]*(?:\?(?:after=(\d{1,10}))?)?$/.exec(request.url ?? "");
+  if (query === null)
+    throw new HttpError(400, "bad-query", "The only parameter is after, the number of an epoch.");
+  return read(request, {
+    status: 200,
+    headers: JSON_TYPE,
+    body: writeEpochPage(source, Number(query[1] ?? 0)),
+  });
+}
