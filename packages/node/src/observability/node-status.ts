@@ -3,7 +3,7 @@ import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
 import type { ClientServerStatistics } from "../clients/options.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
-import type { StoreStatistics } from "../store/store.ts";
+import type { StoreStatistics } from "../store/store-types.ts";
 
 /** The status of a running replica, for operators, metrics and tests. */
 export interface NodeStatus {

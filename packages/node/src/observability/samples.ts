@@ -3,7 +3,7 @@ import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { ClientServerStatistics } from "../clients/options.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
-import type { StoreStatistics } from "../store/store.ts";
+import type { StoreStatistics } from "../store/store-types.ts";
 import type { NodeStatus } from "./node-status.ts";
 
 /** The state that a scrape looks at. */

@@ -5,7 +5,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { commitCompaction, draftDirectory, finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
-import { METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
+import { logRange, METADATA_KEYS, parseLogKey } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import { KeptTail } from "./log/recall.ts";
 import { Retention } from "./log/retention.ts";
@@ -93,7 +93,8 @@ async function copyStore(
   try {
     const writer = new RecordWriter(copy);
     let stable = 0;
-    for (const key of database.keys(RANGES.log.start, RANGES.log.end)) {
+    const log = logRange(opening.epochIn(database));
+    for (const key of database.keys(log.start, log.end)) {
       if (retention.isRetired(present(parseLogKey(key), "a key that the account covers"))) continue;
       const value = valueAt(database, key);
       stable = Math.max(stable, stableSeqIn(value));

@@ -7,6 +7,8 @@ import { syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {
+  EPOCH_FORMAT,
+  epochOfLogKey,
   FORMAT,
   KIND_MAX,
   keyChecksum,
@@ -19,7 +21,14 @@ import {
 } from "./file/layout.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
 import type { Retention, Retirement, Span, Watermark } from "./log/retention.ts";
-import { type Account, accountAfter, type Progress, type StoredAccount, unitOf } from "./log/unit.ts";
+import {
+  type Account,
+  accountAfter,
+  type Change,
+  type Progress,
+  type StoredAccount,
+  unitOf,
+} from "./log/unit.ts";
 import { openingError, withAdvice } from "./opening-errors.ts";
 import { NodeFile } from "./state/node-file.ts";
 
@@ -28,7 +37,10 @@ export interface Identity {
   readonly format: number;
   /** Digest of the cluster's configuration, in hexadecimal. */
   readonly cluster: string;
+  /** The member number. */
   readonly replica: ReplicaId;
+  /** Absent in epoch 0. */
+  readonly epoch?: number | undefined;
 }
 
 /** Path of LMDB's file in a store's directory. */
@@ -148,8 +160,10 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
   const refuse = (what: string): never => {
     throw new ConfigurationError(`The store in ${dir} ${what}. Give this replica its own directory.`);
   };
-  if (found.format !== expected.format) {
-    refuse(`has format ${found.format}, and this version of Destiny reads format ${expected.format} only`);
+  if (found.format !== FORMAT && found.format !== EPOCH_FORMAT) {
+    refuse(
+      `has format ${found.format}, and this version of Destiny reads formats ${FORMAT} and ${EPOCH_FORMAT} only`,
+    );
   }
   if (found.cluster !== expected.cluster) {
     throw new ConfigurationError(
@@ -168,6 +182,20 @@ export function identityIn(database: SealedDatabase, dir: string): Identity {
   return found;
 }
 
+/** The epoch of the store's log. */
+export function epochIn(database: SealedDatabase): number {
+  return database.readJson<Identity>(METADATA_KEYS.identity)?.epoch ?? 0;
+}
+
+/** The changes that give a store a later epoch, and with it the format that earlier versions refuse. */
+export function epochChanges(identity: Identity, epoch: number): Change[] {
+  const next: Identity = { ...identity, format: EPOCH_FORMAT, epoch };
+  return [
+    { key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(next)) },
+    { key: METADATA_KEYS.watermarks, value: Buffer.from("[]") },
+  ];
+}
+
 /**
  * Rebuilds the retention state from the stored keys, and returns the account (key count and checksum).
  * @throws ConfigurationError when the keys do not match the account: records are missing or unexpected
@@ -182,13 +210,15 @@ export function restore(database: SealedDatabase, dir: string, retention: Retent
   );
   let keys = 0;
   let checksum = 0;
-  for (const bytes of database.keys(RANGES.counted.start, RANGES.counted.end)) {
-    if (METADATA_KEYS.account.equals(bytes)) continue;
+  const epoch = epochIn(database);
+  const count = (bytes: Buffer): void => {
+    if (METADATA_KEYS.account.equals(bytes)) return;
     keys += 1;
     checksum = (checksum + keyChecksum(bytes)) >>> 0;
-    const key = parseLogKey(bytes);
+    const key = epochOfLogKey(bytes) === epoch ? parseLogKey(bytes) : null;
     if (key !== null && !retention.isRetired(key)) retention.add(key, null);
-  }
+  };
+  for (const { start, end } of RANGES.counted) for (const bytes of database.keys(start, end)) count(bytes);
   const account = database.readJson<Account>(METADATA_KEYS.account);
   if (account?.keys !== keys || account.checksum !== checksum) {
     throw damaged(dataPath(dir), `it holds ${keys} records and should hold ${account?.keys} others`);
@@ -199,24 +229,21 @@ export function restore(database: SealedDatabase, dir: string, retention: Retent
 /** Keys of an instance's records of a span, of all kinds but those to skip. */
 export function* keysOfSpan(
   database: SealedDatabase,
-  span: Span,
+  span: Span & { readonly epoch: number },
   isSkipped: (kind: number) => boolean,
 ): Generator<Buffer> {
-  const { instance, first, last } = span;
-  const end = instanceEnd(instance);
+  const { instance, first, last, epoch } = span;
+  const keyOf = (kind: number, seq: number): Buffer => logKey({ instance, kind, seq }, epoch);
+  const end = after(keyOf(KIND_MAX, COUNTER_MAX));
   let kind = 0;
   while (kind <= KIND_MAX) {
-    const next = database.firstKey(logKey({ instance, kind, seq: 0 }), end);
+    const next = database.firstKey(keyOf(kind, 0), end);
     const found: LogKey | null = next === undefined ? null : parseLogKey(next);
     if (found === null) return;
-    if (!isSkipped(found.kind)) yield* keysOfKind(database, { instance, kind: found.kind, first, last });
+    if (!isSkipped(found.kind))
+      yield* database.keys(keyOf(found.kind, first), after(keyOf(found.kind, last)));
     kind = found.kind + 1;
   }
-}
-
-function keysOfKind(database: SealedDatabase, lane: Span & { readonly kind: number }): Generator<Buffer> {
-  const { instance, kind, first, last } = lane;
-  return database.keys(logKey({ instance, kind, seq: first }), after(logKey({ instance, kind, seq: last })));
 }
 
 /** The first key that sorts after this one. */
@@ -235,10 +262,6 @@ export function readingErrors<T>(dir: string, read: () => T): T {
  */
 export function checkDataFile(dir: string): boolean {
   return withAdvice(dataPath(dir), () => DataFile.check(dataPath(dir)));
-}
-
-function instanceEnd(instance: number): Buffer {
-  return after(logKey({ instance, kind: KIND_MAX, seq: COUNTER_MAX }));
 }
 
 function messageOf(error: unknown): string {

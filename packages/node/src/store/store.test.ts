@@ -345,6 +345,7 @@ test("an inspection counts what there is and finds no damage", async () => {
   expect(await inspectStore(dir)).toEqual({
     auditLog: { bytes: 0, runs: [], damage: [] },
     cluster: "63".repeat(32),
+    epoch: 0,
     replica: 1,
     records: [
       { instance: 0, kind: 1, records: 3, bytes: 300, firstSeq: 4, lastSeq: 9 },

@@ -1,14 +1,8 @@
 import { realpathSync } from "node:fs";
-import {
-  COUNTER_MAX,
-  type Digest,
-  type InstanceId,
-  type ReplicaId,
-  type SequenceNumber,
-} from "@destiny/core/kernel/ids";
+import { setTimeout as sleep } from "node:timers/promises";
+import { COUNTER_MAX, type InstanceId, type SequenceNumber } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
 import { AuditLog } from "./audit/audit-log.ts";
 import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
@@ -16,57 +10,21 @@ import { DirectoryLock } from "./file/directory-lock.ts";
 import { releaseFilePages } from "./file/file-pages.ts";
 import { type LogKey, logKey, METADATA_KEYS, parseLogKey, retirementKey } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
+import { Eviction } from "./log/eviction.ts";
 import { GroupCommit, type KeptRun } from "./log/group-commit.ts";
 import { KeptTail } from "./log/recall.ts";
-import { Retention, type Retirement, type Watermark } from "./log/retention.ts";
+import { Retention, type Watermark } from "./log/retention.ts";
 import { type Change, type Unit, unitOf } from "./log/unit.ts";
 import * as opening from "./opening.ts";
 import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./state/checkpoint.ts";
 import type { NodeFile } from "./state/node-file.ts";
 import { NodeTable } from "./state/node-table.ts";
-import type { StoreFailure } from "./store-errors.ts";
+import type { StoredRecord, StoreOptions, StoreStatistics } from "./store-types.ts";
 
-/** What opening a store takes. */
-export interface StoreOptions {
-  /** The store's own directory; created if it does not exist. */
-  readonly dir: string;
-  readonly cluster: Digest;
-  readonly replica: ReplicaId;
-  /** Disk space that retired records may take before the oldest are deleted. */
-  readonly historyBytesMax: number;
-  /** Kinds whose sequence number is not a slot. Such records are never retired, only overwritten. */
-  readonly keptKinds?: readonly number[];
-  /** Called at most once, when the disk has failed. The replica must stop. */
-  readonly failed: (failure: StoreFailure) => void;
-  /**
-   * Starts the keeper (the signer's journal), which makes records durable sooner than the store's file and
-   * returns the records that the file lacks after a crash. Called after the directory is locked.
-   */
-  readonly keeper?: (() => Promise<RecordKeeper>) | undefined;
-  /** Called after each group is synced to the file, with its number of records and its duration. */
-  readonly synced?: (records: number, seconds: number) => void;
-}
-
-/** A log record as it was appended. */
-export interface StoredRecord {
-  readonly key: LogKey;
-  readonly value: Uint8Array;
-}
-
-/** What a store has and does, for metrics. */
-export interface StoreStatistics {
-  readonly liveRecords: number;
-  readonly historyBytes: number;
-  readonly pendingBytes: number;
-  readonly fileBytes: number;
-  /** Groups made durable since the store was opened: transactions, each with its sync. */
-  readonly groups: number;
-}
+export type { StoreOptions };
 
 /** Interval at which mapped pages of the file are released to the operating system. */
 const RELEASE_MILLIS = 250;
-/** Log records deleted in one go, so that no turn of the event loop takes long. */
-const EVICTION_RECORDS = 1_024;
 
 /**
  * Maximum number of queued checkpoints and retirements. Beyond it, all are written at once, and commands wait
@@ -81,15 +39,16 @@ const WRITING_PAGES_MAX = 4;
  * in order off the event loop; tree nodes go through `NodeTable`. Reads see only units in the file.
  */
 export class Store {
-  readonly #dir: string;
+  readonly #options: StoreOptions;
   readonly #lock: DirectoryLock;
   readonly #database: SealedDatabase;
   readonly #file: DataFile;
-  readonly #retention: Retention;
+  #epoch: number;
+  #retention: Retention;
   readonly #commit: GroupCommit;
   /** Position of the newest retirement. Eviction waits until the file has all units up to it. */
   #retiredAt = 0;
-  #eviction: { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null = null;
+  #eviction: Eviction;
   #evictionAt = 0;
   readonly #release: NodeJS.Timeout;
   readonly #checkpoints: Checkpoints;
@@ -109,11 +68,13 @@ export class Store {
     { database, nodeFile }: { readonly database: SealedDatabase; readonly nodeFile: NodeFile },
     kept: KeptRun | null,
   ) {
-    this.#dir = options.dir;
+    this.#options = options;
     this.#lock = lock;
     this.#database = database;
     this.#retention = new Retention(options.historyBytesMax, options.keptKinds ?? []);
     const account = opening.restore(database, options.dir, this.#retention);
+    this.#epoch = opening.epochIn(database);
+    this.#eviction = new Eviction(database, this.#retention, this.#epoch);
     this.#file = new DataFile(opening.dataPath(options.dir));
     const { failed, synced = () => undefined } = options;
     this.#commit = new GroupCommit({ database, file: this.#file, account }, { failed, synced }, kept);
@@ -176,12 +137,45 @@ export class Store {
     return this.#nodes;
   }
 
+  /** The epoch of the log and the checkpoints. Their slots count from its beginning. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /**
+   * Waits for all queued writes. For a later epoch it then drops, in one transaction, the log and all checkpoints but the newest, which
+   * becomes that of slot 0. With the current epoch it drops nothing. In both cases {@link nodes} is afterwards as after an opening.
+   * Nothing may be written meanwhile. Rejects with {@link StoreFailure}.
+   */
+  async beginEpoch(epoch: number): Promise<void> {
+    invariant(epoch >= this.#epoch, "a store never returns to an earlier epoch");
+    this.#nodes.hurry();
+    while (this.#writing.length > 0) await Promise.all([this.#commit.flush(), sleep(1)]);
+    const free = epoch > this.#epoch ? this.#enter(epoch) : [];
+    await this.#commit.flush();
+    this.#nodes.remove(free);
+    this.#checkpoints.listLeftNodes();
+  }
+
+  /** Adds the unit that begins an epoch, and returns the nodes that it frees. The old records are deleted later, by the eviction. */
+  #enter(epoch: number): readonly number[] {
+    const { cluster, replica, historyBytesMax, keptKinds = [] } = this.#options;
+    const { changes, free } = this.#checkpoints.relabel();
+    const labels = opening.epochChanges(opening.identityOf(cluster, replica), epoch);
+    this.#commit.add(unitOf([...labels, ...this.#eviction.end(), ...changes]), false);
+    this.#evictionAt = this.#commit.position;
+    this.#epoch = epoch;
+    this.#retention = new Retention(historyBytesMax, keptKinds);
+    this.#eviction = new Eviction(this.#database, this.#retention, epoch);
+    return free;
+  }
+
   /**
    * Adds a record to the current group, or replaces the record under its key. The value must not change until
    * it is durable. A record at or below a retired watermark is dropped. `wanted` makes the write urgent.
    */
   append(key: LogKey, value: Uint8Array, wanted = true): void {
-    const bytes = logKey(key);
+    const bytes = this.#key(key);
     const retired = this.#retention.isRetired(key);
     const isNew = !retired && this.#retention.add(key, value.byteLength);
     this.#commit.add(unitOf(retired ? [] : [{ key: bytes, value, isNew }]), wanted);
@@ -237,7 +231,13 @@ export class Store {
   openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
     const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);
     const failed = (reason: unknown): void => this.#commit.fail(reason);
-    this.#audit ??= new AuditLog({ dir: this.#dir, bytesMax, restored, stored: () => this.#write(), failed });
+    this.#audit ??= new AuditLog({
+      dir: this.#options.dir,
+      bytesMax,
+      restored,
+      stored: () => this.#write(),
+      failed,
+    });
     this.#audit.skip(restored);
     return this.#audit;
   }
@@ -269,10 +269,10 @@ export class Store {
    * @throws DamagedRecordError at a record whose checksum does not match
    */
   *records(from?: LogKey): Generator<StoredRecord> {
-    const start = from === undefined ? Buffer.alloc(0) : logKey(from);
+    const start = from === undefined ? Buffer.alloc(0) : this.#key(from);
     for (const { instance, kind, firstSeq } of this.#retention.lanes()) {
-      const first = logKey({ instance, kind, seq: firstSeq });
-      const end = opening.after(logKey({ instance, kind, seq: COUNTER_MAX }));
+      const first = this.#key({ instance, kind, seq: firstSeq });
+      const end = opening.after(this.#key({ instance, kind, seq: COUNTER_MAX }));
       yield* this.#stored(start.compare(first) > 0 ? start : first, end);
     }
   }
@@ -291,8 +291,8 @@ export class Store {
     const records: { seq: SequenceNumber; value: Uint8Array }[] = [];
     if (fromSeq > toSeq) return records;
     let bytes = 0;
-    const end = opening.after(logKey({ ...lane, seq: toSeq }));
-    for (const { key, value } of this.#stored(logKey({ ...lane, seq: fromSeq }), end)) {
+    const end = opening.after(this.#key({ ...lane, seq: toSeq }));
+    for (const { key, value } of this.#stored(this.#key({ ...lane, seq: fromSeq }), end)) {
       bytes += value.byteLength;
       if (records.length > 0 && bytes > bytesMax) break;
       records.push({ seq: key.seq, value });
@@ -311,7 +311,7 @@ export class Store {
 
   /** Runs only after the earlier checkpoints are written, because until then a restart needs the records. */
   *#retirement(watermarks: readonly Watermark[]): Generator<null, Unit | null> {
-    const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(logKey(key)));
+    const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(this.#key(key)));
     if (retired === null) return null;
     const { number, ...content } = retired.piece;
     const changes: Change[] = [
@@ -349,7 +349,7 @@ export class Store {
 
   /** Makes all writes durable, then unlocks the directory. No write may follow. */
   async close(): Promise<void> {
-    invariant(!this.#closed, `the store in ${this.#dir} is closed once`);
+    invariant(!this.#closed, `the store in ${this.#options.dir} is closed once`);
     if (!this.#commit.hasFailed) this.#write(true);
     this.#closed = true;
     clearInterval(this.#release);
@@ -359,6 +359,10 @@ export class Store {
     await this.#database.close();
     await this.#file.close();
     this.#lock.release();
+  }
+
+  #key(key: LogKey): Buffer {
+    return logKey(key, this.#epoch);
   }
 
   /** Yields the log records in a key range, and skips records that are deleted during the scan. */
@@ -372,35 +376,13 @@ export class Store {
     }
   }
 
-  /** Deletes a batch of excess history once the newest retirement is stored. Called after each group. */
+  /** Deletes a batch of old records once the newest retirement is stored. Called after each group. */
   #evict(): void {
     const stored = this.#commit.storedPosition;
     if (this.#closed || stored < this.#retiredAt || stored < this.#evictionAt) return;
-    this.#eviction ??= this.#nextEviction();
-    if (this.#eviction === null) return;
-    const { piece, keys } = this.#eviction;
-    const changes: Change[] = [];
-    while (changes.length < EVICTION_RECORDS) {
-      const next = keys.next();
-      if (next.done === true) break;
-      changes.push({ key: next.value, value: null });
-    }
-    if (changes.length < EVICTION_RECORDS) {
-      changes.push({ key: retirementKey(piece.number), value: null });
-      this.#eviction = null;
-    }
-    this.#commit.add(unitOf(changes), false);
+    const unit = this.#eviction.next();
+    if (unit === null) return;
+    this.#commit.add(unit, false);
     this.#evictionAt = this.#commit.position;
-  }
-
-  #nextEviction(): { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null {
-    const piece = this.#retention.takeExcess();
-    return piece === null ? null : { piece, keys: this.#keysOf(piece) };
-  }
-
-  *#keysOf(piece: Retirement): Generator<Buffer> {
-    for (const span of this.#retention.evict(piece)) {
-      yield* opening.keysOfSpan(this.#database, span, (kind) => this.#retention.isKept(kind));
-    }
   }
 }

@@ -6,7 +6,7 @@ import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { finishCompaction } from "../compaction-files.ts";
 import { DirectoryLock } from "../file/directory-lock.ts";
-import { parseLogKey, RANGES } from "../file/layout.ts";
+import { logRange, parseLogKey, RANGES } from "../file/layout.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
 import { Retention } from "../log/retention.ts";
 import * as opening from "../opening.ts";
@@ -31,6 +31,8 @@ export interface Inspection {
   /** Digest of the cluster's configuration, in hexadecimal. */
   readonly cluster: string;
   readonly replica: ReplicaId;
+  /** The epoch of the log and the checkpoint. Their slots count from its beginning. */
+  readonly epoch: number;
   /** In key order; history too. */
   readonly records: readonly InspectedRecords[];
   readonly checkpoint: {
@@ -68,24 +70,25 @@ export async function inspectStore(dir: string): Promise<Inspection> {
 }
 
 function inspect(database: SealedDatabase, dir: string): Inspection {
-  const { cluster, replica } = opening.identityIn(database, dir);
+  const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
   attempt(damage, () => opening.restore(database, dir, new Retention(0, [])));
-  const records = inspectRecords(database, damage);
+  const records = inspectRecords(database, epoch, damage);
   const file = opening.openNodes(dir, true);
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
     attempt(damage, () => opening.checkNodes(dir, file));
     const auditLog = inspectAuditLog(dir, checkpoint?.seq ?? 0);
-    return { cluster, replica, records, checkpoint, auditLog, damage };
+    return { cluster, replica, epoch, records, checkpoint, auditLog, damage };
   } finally {
     file.close();
   }
 }
 
-function inspectRecords(database: SealedDatabase, damage: string[]): InspectedRecords[] {
+function inspectRecords(database: SealedDatabase, epoch: number, damage: string[]): InspectedRecords[] {
   const lanes: InspectedRecords[] = [];
-  for (const bytes of database.keys(RANGES.log.start, RANGES.log.end)) {
+  const { start, end } = logRange(epoch);
+  for (const bytes of database.keys(start, end)) {
     const key = parseLogKey(bytes);
     if (key === null) continue;
     const valueBytes = attempt(damage, () => database.read(bytes)?.byteLength) ?? 0;

@@ -12,8 +12,10 @@ export interface LogKey {
   readonly seq: SequenceNumber;
 }
 
-/** Version of this layout. A store of any other version is refused. */
+/** Version of the layout in epoch 0. */
 export const FORMAT = 3;
+/** Version of the layout once a store has begun a later epoch. A store of any third version is refused. */
+export const EPOCH_FORMAT = 4;
 /** Largest kind of a log record. */
 export const KIND_MAX = 0xff;
 
@@ -25,10 +27,14 @@ const LOG = 1;
 const PAGE = 2;
 const NODE = 3;
 const PLACES = 4;
+/** The logs of later epochs. Each has keys of its own, so that the previous log can be deleted while the next one is written. */
+const EPOCH_LOG = 5;
+/** Bytes of instance, kind and sequence number, with which the key of a log record ends. */
+const LOG_KEY_BYTES = 9;
 
 /** Keys of the single records that describe the store itself. */
 export const METADATA_KEYS: {
-  /** Format, cluster and replica: written once. */
+  /** Format, cluster, replica and epoch. */
   readonly identity: Buffer;
   /**
    * How many other keys there are, and the sum of their checksums: rewritten with every group.
@@ -62,23 +68,49 @@ export function retirementNumber(key: Uint8Array): number {
   return asBuffer(key).readUIntBE(2, 6);
 }
 
-export function logKey(key: LogKey): Buffer {
+export function logKey(key: LogKey, epoch = 0): Buffer {
   invariant(within(key.instance, INSTANCE_MAX), "an instance id has 16 bits");
   invariant(within(key.kind, KIND_MAX), "a record's kind has 8 bits");
   invariant(within(key.seq, COUNTER_MAX), "a sequence number has 48 bits");
-  const bytes = Buffer.alloc(10);
-  bytes.writeUInt8(LOG, 0);
-  bytes.writeUInt16BE(key.instance, 1);
-  bytes.writeUInt8(key.kind, 3);
-  bytes.writeUIntBE(key.seq, 4, 6);
+  const bytes = beginLogKey(epoch, LOG_KEY_BYTES);
+  const at = bytes.length - LOG_KEY_BYTES;
+  bytes.writeUInt16BE(key.instance, at);
+  bytes.writeUInt8(key.kind, at + 2);
+  bytes.writeUIntBE(key.seq, at + 3, 6);
   return bytes;
+}
+
+/** The bytes with which all keys of an epoch's log begin, and `room` zeroes. */
+function beginLogKey(epoch: number, room: number): Buffer {
+  const bytes = Buffer.alloc((epoch === 0 ? 1 : 7) + room);
+  bytes.writeUInt8(epoch === 0 ? LOG : EPOCH_LOG, 0);
+  if (epoch > 0) bytes.writeUIntBE(epoch, 1, 6);
+  return bytes;
+}
+
+/** The keys of an epoch's log. */
+export function logRange(epoch: number): KeyRange {
+  return { start: beginLogKey(epoch, 0), end: epoch === 0 ? Buffer.of(PAGE) : beginLogKey(epoch + 1, 0) };
+}
+
+/** The keys of the logs of all epochs before this one. */
+export function earlierLogs(epoch: number): readonly KeyRange[] {
+  return epoch === 0 ? [] : [logRange(0), { start: Buffer.of(EPOCH_LOG), end: beginLogKey(epoch, 0) }];
+}
+
+/** The epoch of the log that has this key; null if it is not the key of a log record. */
+export function epochOfLogKey(bytes: Uint8Array): number | null {
+  if (bytes[0] === LOG && bytes.length === 1 + LOG_KEY_BYTES) return 0;
+  return bytes[0] === EPOCH_LOG && bytes.length === 7 + LOG_KEY_BYTES
+    ? asBuffer(bytes).readUIntBE(1, 6)
+    : null;
 }
 
 /** The log key in these bytes, or null when they are not one: a damaged key. */
 export function parseLogKey(bytes: Uint8Array): LogKey | null {
-  if (bytes.length !== 10 || bytes[0] !== LOG) return null;
-  const key = asBuffer(bytes);
-  return { instance: key.readUInt16BE(1), kind: key.readUInt8(3), seq: key.readUIntBE(4, 6) };
+  if (epochOfLogKey(bytes) === null) return null;
+  const [key, at] = [asBuffer(bytes), bytes.length - LOG_KEY_BYTES];
+  return { instance: key.readUInt16BE(at), kind: key.readUInt8(at + 2), seq: key.readUIntBE(at + 3, 6) };
 }
 
 /** Key of the version of a page that the checkpoint at `seq` saved. Versions of one page sort by `seq`. */
@@ -138,17 +170,18 @@ export const RANGES: {
   /**
    * The keys that the account covers. Tree nodes are excluded, because their parents' digests verify them.
    */
-  readonly counted: KeyRange;
+  readonly counted: readonly KeyRange[];
   readonly retirements: KeyRange;
-  readonly log: KeyRange;
   readonly pages: KeyRange;
   readonly nodes: KeyRange;
   readonly placeGroups: KeyRange;
   readonly placeChanges: KeyRange;
 } = {
-  counted: { start: Buffer.of(METADATA), end: Buffer.of(NODE) },
+  counted: [
+    { start: Buffer.of(METADATA), end: Buffer.of(NODE) },
+    { start: Buffer.of(EPOCH_LOG), end: Buffer.of(EPOCH_LOG + 1) },
+  ],
   retirements: { start: Buffer.of(METADATA, 0x10), end: Buffer.of(METADATA, 0x11) },
-  log: { start: Buffer.of(LOG), end: Buffer.of(PAGE) },
   pages: { start: Buffer.of(PAGE), end: Buffer.of(PAGE + 1) },
   nodes: { start: Buffer.of(NODE), end: Buffer.of(NODE + 1) },
   placeGroups: { start: Buffer.of(PLACES, 0), end: Buffer.of(PLACES, 1) },

@@ -70,8 +70,8 @@ export class GroupCommit {
   /** Number of watchdog checks since the pending commit started. */
   #checks = 0;
   #failure: StoreFailure | null = null;
-  /** Called at the end of each group. */
-  #ended: () => void = () => {};
+  /** Are called once, when the current group ends or the disk fails. */
+  readonly #ended: (() => void)[] = [];
 
   constructor(
     { database, file, account }: { database: SealedDatabase; file: DataFile; account: Account },
@@ -152,16 +152,23 @@ export class GroupCommit {
     this.#listeners.push(listener);
   }
 
+  /** Resolves when the units added so far are in the file; rejects with {@link StoreFailure} if they never will be. */
+  async flush(): Promise<void> {
+    const position = this.#position;
+    while (this.#stored < position && this.#failure === null) await this.#nextGroup();
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Writes the added units to the file without delay, and resolves when the next group has ended. */
+  #nextGroup(): Promise<void> {
+    this.#wanted = this.#position;
+    this.#schedule();
+    return new Promise((resolve) => this.#ended.push(resolve));
+  }
+
   /** Waits until all added units are in the file, or the disk has failed. */
   async close(): Promise<void> {
-    while (this.#stored < this.#position && this.#failure === null) {
-      this.#wanted = this.#position;
-      const ended = new Promise<void>((resolve) => {
-        this.#ended = resolve;
-      });
-      this.#schedule();
-      await ended;
-    }
+    while (this.#stored < this.#position && this.#failure === null) await this.#nextGroup();
     clearInterval(this.#watchdog);
     if (this.#leisure !== null) clearTimeout(this.#leisure);
   }
@@ -254,7 +261,7 @@ export class GroupCommit {
     this.#ahead?.stored(this.#stored);
     this.#schedule();
     this.#advance();
-    this.#ended();
+    for (const ended of this.#ended.splice(0)) ended();
   }
 
   /**
@@ -289,7 +296,7 @@ export class GroupCommit {
     clearInterval(this.#watchdog);
     for (const waiter of this.#waiters) waiter.reject(failure);
     this.#waiters = [];
-    this.#ended();
+    for (const ended of this.#ended.splice(0)) ended();
     this.#told.failed(failure);
   }
 

@@ -65,6 +65,11 @@ export class Retention {
     return this.#historyBytes;
   }
 
+  /** The pieces of history whose eviction has not begun, oldest first. */
+  get history(): readonly Retirement[] {
+    return this.#history;
+  }
+
   get liveRecords(): number {
     let count = 0;
     for (const lane of this.#live.values()) count += lane.size;

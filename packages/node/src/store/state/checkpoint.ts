@@ -22,6 +22,15 @@ interface CheckpointHeader {
   readonly nodesEnd?: number | undefined;
 }
 
+/**
+ * A header as it is stored. Pages and garbage are filed under numbers that grow across epochs, so that a new epoch rewrites neither:
+ * `seq` is such a number, and the checkpoint's slot is `seq` − `offset`.
+ */
+interface StoredHeader extends CheckpointHeader {
+  /** The same in all headers. Absent in epoch 0. */
+  readonly offset?: number | undefined;
+}
+
 /** Key of the record that lists nodes to be deleted later. No real node has number 0. */
 const GARBAGE_KEY: Buffer = nodeKey(0);
 
@@ -52,7 +61,7 @@ export interface StoredCheckpoint extends CheckpointHeader {
    * @throws DamagedRecordError when the page's checksum does not match
    */
   page(index: number): Uint8Array | undefined;
-  /** The sequence number of the checkpoint that wrote this version of the page. */
+  /** A number that is equal for two checkpoints if they share this version of the page. */
   version(index: number): SequenceNumber | undefined;
 }
 
@@ -73,7 +82,7 @@ export class Checkpoints {
   /** Keys of the pages of a checkpoint whose saving was interrupted. */
   readonly #leftovers: Buffer[] = [];
   /** The checkpoint headers, oldest first, including changes that are not durable yet. */
-  #headers: readonly CheckpointHeader[];
+  #headers: readonly StoredHeader[];
   readonly #nodes: NodeTable;
   readonly #garbage: NodeGarbage;
 
@@ -82,18 +91,38 @@ export class Checkpoints {
     this.#database = database;
     this.#nodes = nodes;
     this.#garbage = NodeGarbage.decode(database.read(GARBAGE_KEY) ?? new Uint8Array(0));
-    this.#headers = database.readJson<readonly CheckpointHeader[]>(METADATA_KEYS.checkpoints) ?? [];
+    this.#headers = database.readJson<readonly StoredHeader[]>(METADATA_KEYS.checkpoints) ?? [];
     // Read the newest checkpoint now, so that damage is detected before the store is used.
     this.newest();
     const newest = this.#headers.at(-1)?.seq ?? -1;
-    const end = Math.max(1, ...this.#headers.map(({ nodesEnd = 1 }) => nodesEnd));
-    nodes.startFrom(end, this.#garbage.loose);
+    this.listLeftNodes();
     for (const key of database.keys(RANGES.pages.start, RANGES.pages.end)) {
       const page = parsePageKey(key);
       if (page === null) continue;
       if (page.seq > newest) this.#leftovers.push(key);
       else this.#versions.restore(page.index, page.seq);
     }
+  }
+
+  /** Tells the table of nodes which of them no checkpoint has. */
+  listLeftNodes(): void {
+    const end = Math.max(1, ...this.#headers.map(({ nodesEnd = 1 }) => nodesEnd));
+    this.#nodes.startFrom(end, this.#garbage.loose);
+  }
+
+  /**
+   * Makes the newest checkpoint that of slot 0, and drops the others. Returns the changes, and the nodes that may be deleted once the
+   * changes are stored.
+   */
+  relabel(): { readonly changes: readonly Change[]; readonly free: readonly number[] } {
+    this.#headers = this.#headers.slice(-1).map((header) => ({ ...header, cut: [], offset: header.seq }));
+    const free = this.#garbage.take([]);
+    const changes: Change[] = [
+      ...this.#versions.prune(this.#headers).map((key) => ({ key, value: null })),
+      { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(this.#headers)) },
+      { key: GARBAGE_KEY, value: this.#garbage.encode(this.#nodes.doomed.concat(free)), isNode: true },
+    ];
+    return { changes, free };
   }
 
   /** Returns a unit that deletes the pages of an interrupted checkpoint; null if there are no such pages. */
@@ -108,11 +137,13 @@ export class Checkpoints {
    * the missing nodes are written to the database in the last unit.
    */
   *save(checkpoint: NewCheckpoint, mayWait: () => boolean): Generator<Unit | null, Unit | null> {
-    const { seq, nodes, kept = [] } = checkpoint;
+    const { nodes, kept = [] } = checkpoint;
+    const offset = this.#headers.at(-1)?.offset;
+    const seq = checkpoint.seq + (offset ?? 0);
     invariant(seq >= (this.#headers.at(-1)?.seq ?? 0), "checkpoints are saved in their order");
     if (nodes !== undefined) while (mayWait() && !this.#nodes.has(nodes.end)) yield null;
-    const others = this.#headers.filter((header) => header.seq < seq && kept.includes(header.seq));
-    const changes = yield* this.#change(checkpoint, others);
+    const others = this.#headers.filter((header) => header.seq < seq && kept.includes(slotOf(header)));
+    const changes = yield* this.#change({ ...checkpoint, seq, offset }, others);
     if (nodes === undefined) return unitOf(changes);
     for (const operation of this.#nodes.missing(nodes.end)) changes.push({ ...operation, isNode: true });
     this.#garbage.add(seq, nodes, () => this.#nodes.numbers());
@@ -125,13 +156,18 @@ export class Checkpoints {
   }
 
   /** Yields full pieces of changed pages, and returns the remaining changes, which include the header. */
-  *#change(checkpoint: NewCheckpoint, others: readonly CheckpointHeader[]): Generator<Unit, Change[]> {
-    const { seq, cut, pageCount, meta, pages, nodes } = checkpoint;
+  *#change(
+    checkpoint: NewCheckpoint & StoredHeader,
+    others: readonly StoredHeader[],
+  ): Generator<Unit, Change[]> {
+    const { seq, offset, cut, pageCount, meta, pages, nodes } = checkpoint;
+    // A checkpoint of the same slot has its pages under the same keys, so they must be replaced at once.
+    const pieceBytes = this.#headers.at(-1)?.seq === seq ? Number.POSITIVE_INFINITY : PIECE_BYTES;
     let changes: Change[] = [];
     let size = 0;
     for (const { index, bytes } of pages) {
       invariant(index < pageCount, "a saved page lies within the state");
-      if (size > 0 && size + bytes.length > PIECE_BYTES) {
+      if (size > 0 && size + bytes.length > pieceBytes) {
         yield unitOf(changes);
         changes = [];
         size = 0;
@@ -139,7 +175,7 @@ export class Checkpoints {
       changes.push({ key: pageKey(index, seq), value: bytes, isNew: this.#versions.add(index, seq) });
       size += bytes.length;
     }
-    this.#headers = [...others, { seq, cut, pageCount, nodesEnd: nodes?.end }];
+    this.#headers = [...others, { seq, cut, pageCount, nodesEnd: nodes?.end, offset }];
     for (const key of this.#versions.prune(this.#headers)) changes.push({ key, value: null });
     changes.push({ key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(this.#headers)) });
     changes.push({ key: METADATA_KEYS.checkpointMeta, value: meta });
@@ -148,7 +184,7 @@ export class Checkpoints {
 
   /** Forgets the checkpoints after a slot. Their pages and nodes count as leftovers when the store is opened again. */
   discardAfter(seq: SequenceNumber): Unit {
-    this.#headers = this.#headers.filter((header) => header.seq <= seq);
+    this.#headers = this.#headers.filter((header) => slotOf(header) <= seq);
     this.#garbage.rollBack(rangeOf(this.#headers.at(-1) ?? { seq: 0, cut: [], pageCount: 0 }));
     return unitOf([
       { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(this.#headers)) },
@@ -158,7 +194,7 @@ export class Checkpoints {
 
   /** The newest durable checkpoint, if there is one. */
   newest(): Checkpoint | undefined {
-    const headers = this.#database.readJson<readonly CheckpointHeader[]>(METADATA_KEYS.checkpoints) ?? [];
+    const headers = this.#database.readJson<readonly StoredHeader[]>(METADATA_KEYS.checkpoints) ?? [];
     const header = headers.at(-1);
     const meta = this.#database.read(METADATA_KEYS.checkpointMeta);
     if (header === undefined || meta === undefined) return undefined;
@@ -168,7 +204,7 @@ export class Checkpoints {
 
   /** A page of a checkpoint that is kept and durable; else undefined. */
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
-    const header = this.#headers.find((kept) => kept.seq === seq);
+    const header = this.#headers.find((kept) => slotOf(kept) === seq);
     return header === undefined ? undefined : this.#read(header, index);
   }
 
@@ -177,7 +213,7 @@ export class Checkpoints {
    * be used afterwards.
    */
   needed(stable: SequenceNumber): NeededCheckpoints {
-    const first = this.#headers.findLastIndex(({ seq }) => seq <= stable);
+    const first = this.#headers.findLastIndex((header) => slotOf(header) <= stable);
     const headers = this.#headers.slice(Math.max(0, first));
     const unneeded = [...this.#leftovers, ...this.#versions.prune(headers)];
     const dropped = new Set(unneeded.map((key) => key.toString("hex")));
@@ -194,15 +230,20 @@ export class Checkpoints {
     };
   }
 
-  #stored(header: CheckpointHeader): StoredCheckpoint {
+  #stored(header: StoredHeader): StoredCheckpoint {
     const version = (index: number): SequenceNumber | undefined => this.#versions.find(header, index);
-    return { ...header, version, page: (index) => this.#read(header, index) };
+    const { offset: _, ...fields } = header;
+    return { ...fields, seq: slotOf(header), version, page: (index) => this.#read(header, index) };
   }
 
   #read(header: CheckpointHeader, index: number): Uint8Array | undefined {
     const version = this.#versions.find(header, index);
     return version === undefined ? undefined : this.#database.read(pageKey(index, version));
   }
+}
+
+function slotOf({ seq, offset = 0 }: StoredHeader): SequenceNumber {
+  return seq - offset;
 }
 
 function rangeOf({ seq, nodesEnd = 0 }: CheckpointHeader): NodeRange {

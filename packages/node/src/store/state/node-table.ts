@@ -192,13 +192,15 @@ export class NodeTable implements NodeStore {
   }
 
   /**
-   * Called once on opening. No checkpoint refers to nodes from `end` on or to the `loose` nodes; such nodes
+   * Called on opening, and before a new tree uses the table. No checkpoint refers to nodes from `end` on or to the `loose` nodes; such nodes
    * are reported by {@link left}. New nodes are numbered above all existing ones.
    */
   startFrom(end: number, loose: readonly number[]): void {
-    const isThere = (id: number): boolean => this.#places.get(id) !== undefined || this.#inDatabase.has(id);
+    const others = [this.#inDatabase, this.#written, this.#waiting];
+    const isThere = (id: number): boolean =>
+      this.#places.get(id) !== undefined || others.some((ids) => ids.has(id));
     this.#left = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
-    this.#end = Math.max(end, this.#places.end, (this.#left.at(-1) ?? 0) + 1);
+    this.#end = Math.max(this.#end, end, this.#places.end, (this.#left.at(-1) ?? 0) + 1);
   }
 
   /**

@@ -1,0 +1,71 @@
+import { earlierLogs, retirementKey } from "../file/layout.ts";
+import type { SealedDatabase } from "../file/sealed-database.ts";
+import { keysOfSpan } from "../opening.ts";
+import type { Retention, Retirement } from "./retention.ts";
+import { type Change, type Unit, unitOf } from "./unit.ts";
+
+/** Log records deleted in one go, so that no turn of the event loop takes long. */
+const EVICTION_RECORDS = 1_024;
+
+/** Deletes, a batch at a time, the logs of earlier epochs and the history that exceeds its limit in this epoch. */
+export class Eviction {
+  readonly #database: SealedDatabase;
+  readonly #retention: Retention;
+  readonly #epoch: number;
+  readonly #earlier: Iterator<Buffer>;
+  #current: { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null = null;
+
+  constructor(database: SealedDatabase, retention: Retention, epoch: number) {
+    this.#database = database;
+    this.#retention = retention;
+    this.#epoch = epoch;
+    this.#earlier = this.#earlierKeys();
+  }
+
+  /** The next batch of deletions, or null if there is none. The file must have the previous batch, and all retirements. */
+  next(): Unit | null {
+    const earlier = batchOf(this.#earlier);
+    if (earlier.length > 0) return unitOf(earlier);
+    this.#current ??= this.#nextPiece();
+    if (this.#current === null) return null;
+    const changes = batchOf(this.#current.keys);
+    if (changes.length < EVICTION_RECORDS) {
+      changes.push({ key: retirementKey(this.#current.piece.number), value: null });
+      this.#current = null;
+    }
+    return unitOf(changes);
+  }
+
+  /** The deletions of all retirements that remain, for the end of the epoch. */
+  end(): Change[] {
+    const pieces = [...(this.#current === null ? [] : [this.#current.piece]), ...this.#retention.history];
+    return pieces.map(({ number }) => ({ key: retirementKey(number), value: null }));
+  }
+
+  #nextPiece(): { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null {
+    const piece = this.#retention.takeExcess();
+    return piece === null ? null : { piece, keys: this.#keysOf(piece) };
+  }
+
+  *#keysOf(piece: Retirement): Generator<Buffer> {
+    for (const span of this.#retention.evict(piece)) {
+      yield* keysOfSpan(this.#database, { ...span, epoch: this.#epoch }, (kind) =>
+        this.#retention.isKept(kind),
+      );
+    }
+  }
+
+  *#earlierKeys(): Generator<Buffer> {
+    for (const { start, end } of earlierLogs(this.#epoch)) yield* this.#database.keys(start, end);
+  }
+}
+
+function batchOf(keys: Iterator<Buffer>): Change[] {
+  const changes: Change[] = [];
+  while (changes.length < EVICTION_RECORDS) {
+    const next = keys.next();
+    if (next.done === true) break;
+    changes.push({ key: next.value, value: null });
+  }
+  return changes;
+}

@@ -1,0 +1,42 @@
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { LogKey } from "./file/layout.ts";
+import type { StoreFailure } from "./store-errors.ts";
+
+/** What opening a store takes. */
+export interface StoreOptions {
+  /** The store's own directory; created if it does not exist. */
+  readonly dir: string;
+  readonly cluster: Digest;
+  /** The member number, which does not change with the position. */
+  readonly replica: ReplicaId;
+  /** Disk space that retired records may take before the oldest are deleted. */
+  readonly historyBytesMax: number;
+  /** Kinds whose sequence number is not a slot. Such records are never retired, only overwritten. */
+  readonly keptKinds?: readonly number[];
+  /** Called at most once, when the disk has failed. The replica must stop. */
+  readonly failed: (failure: StoreFailure) => void;
+  /**
+   * Starts the keeper (the signer's journal), which makes records durable sooner than the store's file and
+   * returns the records that the file lacks after a crash. Called after the directory is locked.
+   */
+  readonly keeper?: (() => Promise<RecordKeeper>) | undefined;
+  /** Called after each group is synced to the file, with its number of records and its duration. */
+  readonly synced?: (records: number, seconds: number) => void;
+}
+
+/** A log record as it was appended. */
+export interface StoredRecord {
+  readonly key: LogKey;
+  readonly value: Uint8Array;
+}
+
+/** What a store has and does, for metrics. */
+export interface StoreStatistics {
+  readonly liveRecords: number;
+  readonly historyBytes: number;
+  readonly pendingBytes: number;
+  readonly fileBytes: number;
+  /** Groups made durable since the store was opened: transactions, each with its sync. */
+  readonly groups: number;
+}
