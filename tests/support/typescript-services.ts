@@ -47,7 +47,7 @@ export async function loadTypeScriptServices(node: string): Promise<readonly str
       `import { loadService } from "${LOADER.href}";
       for (const path of process.argv.slice(2)) {
         const refused = ({ message }) => "refused at " + (/\\w+\\.ts:\\d+/.exec(message) ?? message);
-        console.log(path + ": " + (await loadService(path).then(({ id }) => id.name, refused)));
+        console.log(path + ": " + (await loadService(path).then(({ name }) => name, refused)));
       }`,
     );
     return (await run(folder, node, "main.mjs", ...CASES.map(([path]) => path))).trim().split("\n");

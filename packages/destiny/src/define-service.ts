@@ -5,7 +5,7 @@ import type {
   NoFunctions,
   QueriesOver,
 } from "@destiny/core/service/call-types";
-import type { CollectionKinds } from "@destiny/core/service/collection";
+import type { CollectionKinds, Collections } from "@destiny/core/service/collection";
 import {
   type AnyDefinition,
   type CollectionsDefinition,
@@ -31,7 +31,12 @@ export type Calls<Functions> = {
 };
 
 /** A service: replicas run it, and clients call it through a connection, `await ledger(db).transfer({ … })`. */
-export type Service<Commands, Queries, Events = AnyEvents> = DefinedService<Commands, Queries, Events> &
+export type Service<Commands, Queries, Events = AnyEvents, State = unknown> = DefinedService<
+  Commands,
+  Queries,
+  Events,
+  State
+> &
   ((connection: Pick<Connection, "execute">, options?: CallOptions) => Calls<Commands> & Calls<Queries>);
 
 /**
@@ -47,18 +52,20 @@ export function defineService<
   Queries extends object = NoFunctions,
   Events extends EventKinds = EventKinds,
   Founding = unknown,
+  Old = unknown,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding>,
-): Service<Commands, Queries, EventsOf<Events, "output">>;
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old>,
+): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
   Commands extends object,
   Queries extends object = NoFunctions,
   Events extends EventKinds = EventKinds,
   Founding = unknown,
+  Old = unknown,
 >(
-  definition: ServiceDefinition<State, Commands, Queries, Events, Founding>,
-): Service<Commands, Queries, EventsOf<Events, "output">>;
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old>,
+): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
   const defined = define(definition as Exclude<AnyDefinition, { collections: unknown }>);
   const commands = Object.keys(definition.commands);

@@ -1,18 +1,28 @@
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { OpenValues } from "./open-values.ts";
-import { PagedMap } from "./paged-map.ts";
+
+/** Where the entries of collections are kept. */
+export interface EntryMap {
+  get(name: string): Uint8Array | undefined;
+  put(name: string, value: Uint8Array): void;
+  delete(name: string): void;
+}
 
 /**
  * The entries of all collections of a service, by entry name. A command's writes are buffered until the
  * command succeeds, so a command that throws changes nothing.
  */
 export class CollectionChanges {
-  readonly saved: PagedMap = new PagedMap();
+  readonly #saved: EntryMap;
   /** The buffered writes of the running command. Null marks a deletion. */
   readonly #changes = new Map<string, Uint8Array | null>();
   /** Null unless a command is running that may change values in place. */
   open: OpenValues | null = null;
   #writable = false;
+
+  constructor(saved: EntryMap) {
+    this.#saved = saved;
+  }
 
   /**
    * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
@@ -24,8 +34,8 @@ export class CollectionChanges {
       const result = run();
       open?.save();
       for (const [name, value] of this.#changes) {
-        if (value === null) this.saved.delete(name);
-        else this.saved.put(name, value);
+        if (value === null) this.#saved.delete(name);
+        else this.#saved.put(name, value);
       }
       return result;
     } finally {
@@ -37,7 +47,7 @@ export class CollectionChanges {
 
   has(name: string): boolean {
     const changed = this.#changes.get(name);
-    return changed === undefined ? this.saved.get(name) !== undefined : changed !== null;
+    return changed === undefined ? this.#saved.get(name) !== undefined : changed !== null;
   }
 
   /** Decodes the value. Every call returns a new copy. */
@@ -49,7 +59,7 @@ export class CollectionChanges {
   /** The encoded value, as a view that must not be changed or kept. */
   bytes(name: string): Uint8Array | undefined {
     const changed = this.#changes.get(name);
-    return changed === undefined ? this.saved.get(name) : (changed ?? undefined);
+    return changed === undefined ? this.#saved.get(name) : (changed ?? undefined);
   }
 
   /** Buffers a write. `bytes` must encode plain data, and is retained without copying. */

@@ -1,11 +1,12 @@
 import { sameBytes } from "../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
-import { CollectionChanges } from "./collection-changes.ts";
+import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
 import type { HeldState } from "./held-state.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
 import { OpenValues } from "./open-values.ts";
+import { PagedMap } from "./paged-map.ts";
 import type { PagedState } from "./service.ts";
 
 /** Selects the entries to iterate over. An empty range selects all entries. */
@@ -66,13 +67,21 @@ export type Collections<Kinds extends CollectionKinds> = {
  */
 export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
-  readonly #changes: CollectionChanges = new CollectionChanges();
+  readonly #changes: CollectionChanges;
   readonly #collections: State;
   plainReferences: boolean;
 
-  constructor(names: readonly string[], plainReferences: boolean, initial?: (collections: State) => void) {
+  /** A conversion gives `entries`, which then hold the collections in place of the pages. */
+  constructor(
+    names: readonly string[],
+    plainReferences: boolean,
+    initial?: (collections: State) => void,
+    entries?: EntryMap,
+  ) {
     this.plainReferences = plainReferences;
-    this.pages = this.#changes.saved;
+    const map = new PagedMap();
+    this.pages = map;
+    this.#changes = new CollectionChanges(entries ?? map);
     const collections = names.map((name) => [name, new StoredCollection(name, this.#changes)]);
     this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
     if (initial !== undefined) this.change(initial);

@@ -18,15 +18,25 @@ import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
+import { PLAIN_SNAPSHOTS, type StoredForm } from "./versions/conversion.ts";
+import { checkSuccession, type ServiceVersion } from "./versions/versions.ts";
+
+/** A version of a service whose functions get this state. */
+export interface Holding<State> extends ServiceVersion {
+  /** Exists only for type inference, and is never set. */
+  readonly stateType?: State;
+}
 
 /** What both forms of a definition have. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding> {
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
   readonly name: string;
   /**
    * Version of its rules, `1` if absent. Raise it when the same commands would lead to another state or other results: a
-   * cluster runs the version that it was made for.
+   * cluster runs the version that it was made for, until `destiny upgrade` brings a later one into force.
    */
   readonly version?: string | number;
+  /** The version before this one, as `defineService` returned it. A replica runs that version until the cluster is upgraded. */
+  readonly previous?: Holding<Old>;
   /** Checks the founding data (`destiny init --with FILE`). `initial` gets the schema's output. */
   readonly founding?: StandardSchema<unknown, Founding>;
   /** The types of events, each declared by `event<Data>()` or by a schema. A service that declares none may emit any. */
@@ -50,13 +60,19 @@ export interface ServiceDefinition<
   Queries extends object,
   Events extends EventKinds = EventKinds,
   Founding = void,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding> {
+  Old = unknown,
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
   /** The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside `command(…)` and `query(…)`. */
   readonly initial: (founding: Founding) => State;
   /** Needed, with `restore`, for a state that is not plain data. A snapshot is taken after every command. */
   readonly snapshot?: Snapshots<State>["snapshot"];
   readonly restore?: Snapshots<State>["restore"];
+  /** Turns the state of `previous` into this version's, once, at the upgrade. Returns the new state, or changes the old one in place. */
+  readonly convert?: NoInfer<ConvertState<Old, State>>;
 }
+
+// biome-ignore lint/suspicious/noConfusingVoidType: a conversion that works in place has no return statement.
+type ConvertState<Old, State> = (state: Old & Partial<Omit<State, keyof Old>>) => State | void;
 
 /**
  * A service whose state is in collections: maps from text to plain data, which may be larger than memory. The
@@ -68,10 +84,16 @@ export interface CollectionsDefinition<
   Queries extends object,
   Events extends EventKinds = EventKinds,
   Founding = void,
-> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding> {
+  Old = unknown,
+> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old> {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
+  /**
+   * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of both versions, and one that
+   * this version lacks must be empty afterwards. `before` shows the data as it was before the conversion.
+   */
+  readonly convert?: NoInfer<(state: Collections<Kinds> & Omit<Old, keyof Kinds>, before: Old) => void>;
 }
 
 /** Either form of definition, with the type parameters erased. */
@@ -80,7 +102,8 @@ export type AnyDefinition =
   | CollectionsDefinition<CollectionKinds, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>;
 
 /** A service for replicas to run, and the codec for clients to speak to it. `Events` has the data of events by their type. */
-export interface DefinedService<Commands, Queries, Events = AnyEvents> extends ServiceId {
+export interface DefinedService<Commands, Queries, Events = AnyEvents, State = unknown>
+  extends Holding<State> {
   /** A replica's own state machine, in the initial state. Commands run as at the newest feature level until a replica sets another. */
   create(): Service;
   /** The bytes of a command. Throws a TypeError if the arguments are not plain data. */
@@ -102,18 +125,20 @@ export function defineService<
   Queries extends object = NoFunctions,
   Events extends EventKinds = EventKinds,
   Founding = unknown,
+  Old = unknown,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding>,
-): DefinedService<Commands, Queries, EventsOf<Events, "output">>;
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old>,
+): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
   Commands extends object,
   Queries extends object = NoFunctions,
   Events extends EventKinds = EventKinds,
   Founding = unknown,
+  Old = unknown,
 >(
-  definition: ServiceDefinition<State, Commands, Queries, Events, Founding>,
-): DefinedService<Commands, Queries, EventsOf<Events, "output">>;
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old>,
+): DefinedService<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(
   definition: AnyDefinition,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
@@ -131,9 +156,15 @@ export function defineService(
     events,
   };
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
-  return {
+  const version: ServiceVersion = {
     ...id,
     create: () => new TypedService(id, parts),
+    previous: definition.previous,
+    succession: { form: formOf(definition), convert: definition.convert },
+  };
+  checkSuccession(version);
+  return {
+    ...version,
     command: (name, ...args) => encodeCall(name, args),
     query: (name, ...args) => encodeCall(name, args),
     decode: (_name, result) => decodeJson(result) as never,
@@ -159,6 +190,12 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
       return [type, isSchema(kind) ? kind : undefined];
     }),
   );
+}
+
+function formOf(definition: AnyDefinition): StoredForm {
+  if ("collections" in definition) return { kind: "collections", names: Object.keys(definition.collections) };
+  const { snapshot, restore } = definition;
+  return { kind: "snapshot", snapshots: snapshot && restore ? { snapshot, restore } : PLAIN_SNAPSHOTS };
 }
 
 function beginningOf(definition: AnyDefinition): Beginning<object> {

@@ -59,8 +59,10 @@ export interface PagedState {
   /**
    * Tells the service the feature level and the founding data of its cluster, before the first command. Throws a `ConfigurationError` if the
    * service cannot run with these. The method is part of the state so that it also reaches a service that a program has wrapped.
+   * With `continues`, the replica loads the state of an earlier epoch next, so the service need not make a first state. A replica that
+   * cannot make its service anew calls the method again when the level is raised.
    */
-  setFeatureLevel?(featureLevel: number, founding?: Json): void;
+  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
 }
 
 /** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */

@@ -54,7 +54,7 @@ export class SnapshotPages implements PagedState {
 
   /** Throws {@link DecodeError}, and leaves the state as it was, unless these are the pages of a state. */
   load(pages: readonly Uint8Array[]): void {
-    this.#state.restore(join(pages));
+    this.#state.restore(joinPages(pages));
     this.#current = null;
     this.#taken = null;
   }
@@ -75,7 +75,8 @@ function samePage(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-function join(pages: readonly Uint8Array[]): Uint8Array {
+/** The snapshot that was cut into these pages. Throws {@link DecodeError}. */
+export function joinPages(pages: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(pages.reduce((sum, page) => sum + page.length, 0));
   for (const [index, page] of pages.entries()) {
     const full = index < pages.length - 1;

@@ -51,7 +51,7 @@ export class TypedService<State> implements Service {
     this.#held = this.#provisionalState();
     this.#held.plainReferences = true;
     this.state = this.#held.pages;
-    this.state.setFeatureLevel = (featureLevel, founding) => this.#setFeatureLevel(featureLevel, founding);
+    this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
@@ -115,12 +115,14 @@ export class TypedService<State> implements Service {
     return empty();
   }
 
-  #setFeatureLevel(featureLevel: number, founding: Json | undefined): void {
+  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
     this.#hasApplications = hasFeature({ featureLevel }, "applications");
     this.#held.plainReferences = hasFeature({ featureLevel }, "plainReferences");
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
-    if (this.#awaitsFounding || (this.#held.plainReferences && this.#isProvisional)) this.#found(founding);
+    if (continues) this.#awaitsFounding = false;
+    else if (this.#awaitsFounding || (this.#held.plainReferences && this.#isProvisional))
+      this.#found(founding);
     this.#isProvisional = false;
   }
 

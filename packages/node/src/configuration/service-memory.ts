@@ -1,11 +1,18 @@
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Service, ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/service";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
 import { serviceId } from "../genesis/shape.ts";
+import {
+  describeService,
+  describeVersions,
+  isSameService,
+  type Program,
+  versionsOf,
+} from "../service/program.ts";
 import { dataPath } from "../store/opening.ts";
 import type { ReplicaConfiguration } from "./replica-configuration.ts";
 
@@ -47,21 +54,26 @@ export function writeServiceMemory(directory: string, { service, program }: Serv
 }
 
 /**
- * Checks that `service` is the cluster's service, and records it with its program in the replica's folder.
+ * Checks that `service` has the version of the cluster's service, and records that version with the program in the replica's folder.
  * The cluster's service is the one that the genesis names, or else the one already recorded in the folder.
  * Throws {@link ConfigurationError} on a mismatch.
  */
 export function settleService(
   configuration: ReplicaConfiguration,
-  service: Service,
+  service: Program,
   program: string | null,
 ): void {
   const { directory, genesis, dataDirectory } = configuration;
   const before = readServiceMemory(directory);
-  const running = service.id ?? null;
+  const versions = versionsOf(service);
   const expected = genesis.service ?? before?.service;
-  if (expected !== undefined && !isSameService(expected, running))
-    throw wrongService(directory, { expected, running });
+  if (expected !== undefined && !versions.some((each) => isSameService(expected, each))) {
+    throw new ConfigurationError(
+      `the cluster of ${directory} runs ${describeService(expected)}, and this program has ${describeVersions(versions)}: ` +
+        `start the replica with --program FILE, the module that has ${describeService(expected)}`,
+    );
+  }
+  const running = expected ?? versions[0] ?? null;
   // Data from the first release has no service record, so the service that created the data is unknown.
   if (expected === undefined && existsSync(dataPath(dataDirectory))) return;
   if (before !== undefined && isSameService(before.service, running) && before.program === program) return;
@@ -70,26 +82,4 @@ export function settleService(
   } catch {
     // A read-only folder cannot store the record. The operator must then name the program at every start.
   }
-}
-
-/** Whether name and version are equal. Null stands for a service without an id. */
-export function isSameService(one: ServiceId | null, other: ServiceId | null): boolean {
-  return one?.name === other?.name && one?.version === other?.version;
-}
-
-function wrongService(
-  directory: string,
-  { expected, running }: { readonly expected: ServiceId | null; readonly running: ServiceId | null },
-): ConfigurationError {
-  return new ConfigurationError(
-    `the cluster of ${directory} runs ${describeService(expected)}, and this program has ${describeService(running)}: ` +
-      `start the replica with --program FILE, the module that has ${describeService(expected)}`,
-  );
-}
-
-/** Names a service in a message. */
-export function describeService(service: ServiceId | null): string {
-  return service === null
-    ? "a service without an id"
-    : `the service "${service.name}", version ${service.version}`;
 }

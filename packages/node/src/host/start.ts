@@ -5,7 +5,6 @@ import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
-import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -21,7 +20,7 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { applyAccessRules } from "../genesis/access-rules.ts";
+import { ServiceVersions } from "../epochs/service-versions.ts";
 import { protocolOf } from "../genesis/check-genesis.ts";
 import { type Genesis, identityOf, instanceCountOf, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit, checkSubsystem } from "../genesis/open-schemes.ts";
@@ -44,7 +43,7 @@ export interface HostOptions {
   readonly log: HostLog;
   readonly recorder: HostRecorder;
   /** The key-value store if absent. */
-  readonly service?: Service | undefined;
+  readonly services?: ServiceVersions | undefined;
   /** Is notified of each batch's progress. */
   readonly observer?: BatchObserver | undefined;
 }
@@ -57,8 +56,8 @@ export async function startReplica(
   configuration: ReplicaConfiguration,
   options: HostOptions,
 ): Promise<RunningReplica> {
-  const { service = new KeyValue() } = options;
-  applyAccessRules(service, configuration.genesis);
+  const { services = new ServiceVersions(undefined, options) } = options;
+  const service = services.open(configuration.genesis);
   const node = new RunningNode(configuration, options.log);
   try {
     await assemble(node, configuration, { ...options, service });

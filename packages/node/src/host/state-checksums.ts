@@ -59,7 +59,7 @@ export class StateChecksums {
       get pageCount() {
         return state.pageCount;
       },
-      setFeatureLevel: (featureLevel, founding) => state.setFeatureLevel?.(featureLevel, founding),
+      setFeatureLevel: (...given) => state.setFeatureLevel?.(...given),
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

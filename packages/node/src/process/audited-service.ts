@@ -1,10 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
-import { describeService, isSameService } from "../configuration/service-memory.ts";
 import { applyAccessRules } from "../genesis/access-rules.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { guardForGenesis, guardProcess } from "../service/guard-service.ts";
+import { describeService, isSameService, newestOf } from "../service/program.ts";
 import { loadService } from "./load-service.ts";
 import { interceptReplicaProgram } from "./replica-program.ts";
 
@@ -22,7 +22,7 @@ export async function loadAuditedService(
   const service =
     program === undefined
       ? new KeyValue()
-      : await Promise.race([interceptReplicaProgram(), loadService(program)]);
+      : newestOf(await Promise.race([interceptReplicaProgram(), loadService(program)]));
   const given = service.id ?? null;
   if (genesis.service !== undefined && !isSameService(genesis.service, given)) {
     const has = program === undefined ? "" : `, and ${program} has ${describeService(given)}`;

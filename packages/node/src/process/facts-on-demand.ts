@@ -3,9 +3,29 @@ import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
+import type { ServiceVersions } from "../epochs/service-versions.ts";
 import type { ServiceFacts } from "../gateway/service-facts.ts";
+import type { Genesis } from "../genesis/genesis.ts";
 
-/** Gives the facts about a service for a gateway with the key `caller`. The service describes itself at the first call. */
+/** Gives the facts about the service in force for a gateway with the key `caller`. Each service describes itself at the first call. */
+export function factsInForce(
+  services: ServiceVersions,
+  genesis: Genesis,
+  caller: Digest,
+): () => ServiceFacts {
+  let known: { readonly service: Service | null; readonly facts: () => ServiceFacts } | undefined;
+  return () => {
+    const { service = null, genesis: inForce = genesis } = services.current ?? {};
+    if (known?.service !== service)
+      known = {
+        service,
+        facts: factsOnDemand(service ?? services.preview(genesis), caller, inForce.parameters),
+      };
+    return known.facts();
+  };
+}
+
+/** Gives the facts about one service. The service describes itself at the first call. */
 export function factsOnDemand(
   service: Pick<Service, "id" | "describe">,
   caller: Digest,

@@ -26,7 +26,7 @@ test.each([
   ["what a CommonJS module exports", "d.cjs", "module.exports = { limit: 7, [`a`]: define('a') };"],
   ["a CommonJS module that is the service", "e.cjs", "module.exports = define('a');"],
 ])("a program's service is %s", async (_case, name, text) => {
-  expect((await loadService(moduleOf(name, text))).id).toEqual({ name: "a", version: "1" });
+  expect((await loadService(moduleOf(name, text))).create().id).toEqual({ name: "a", version: "1" });
 });
 
 test("several services and no default are refused, by name", async () => {

@@ -3,20 +3,16 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Service, ServiceId } from "@destiny/core/service/service";
+import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { isDefinition } from "../service/program.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 
-/** What `defineService` returns, as far as a replica needs it. */
-interface Definition extends ServiceId {
-  create(): Service;
-}
-
 /**
- * Loads the service of a module: the default export, or else the only export created by `defineService`. A
+ * Loads the service of a module: the default export, or else the only export created by `defineService` that no other export follows. A
  * module that exports no service may run a replica itself by calling `replicaProgram`; this function then
  * never returns. Throws {@link ConfigurationError}.
  */
-export async function loadService(file: string): Promise<Service> {
+export async function loadService(file: string): Promise<ServiceVersion> {
   const path = resolve(file);
   if (!existsSync(path)) {
     throw new ConfigurationError(
@@ -33,7 +29,7 @@ export async function loadService(file: string): Promise<Service> {
       `${path} exports several services (${names}): export the one to run as default`,
     );
   }
-  return definition.create();
+  return definition;
 }
 
 async function importModule(path: string): Promise<Record<string, unknown>> {
@@ -66,21 +62,15 @@ function fileOf(place: string): string {
   return `${file.startsWith("file:") ? fileURLToPath(file) : file}:${line}`;
 }
 
-/** Returns the default export if it is a service, or else all exported services. */
-function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly Definition[] {
+/** Returns the default export if it is a service, or else the newest versions of all exported services. */
+function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly ServiceVersion[] {
   const main = exports["default"];
   if (isDefinition(main)) return [main];
   // The exports of a CommonJS module are the properties of its default export.
   const inside = typeof main === "object" && main !== null ? Object.values(main) : [];
-  return [...new Set([...Object.values(exports), ...inside].filter(isDefinition))];
-}
-
-function isDefinition(value: unknown): value is Definition {
-  if ((typeof value !== "object" && typeof value !== "function") || value === null) return false;
-  const { name, create, command, query, decode } = value as Record<string, unknown>;
-  return (
-    typeof name === "string" && [create, command, query, decode].every((each) => typeof each === "function")
-  );
+  const found = [...new Set([...Object.values(exports), ...inside].filter(isDefinition))];
+  const earlier = new Set(found.flatMap((each) => lineOf(each).slice(0, -1)));
+  return found.filter((each) => !earlier.has(each));
 }
 
 /**

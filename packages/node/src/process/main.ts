@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Service } from "@destiny/core/service/service";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
@@ -26,7 +26,7 @@ function programToRun(args: readonly string[]): string | undefined {
 /**
  * Loads the service of a program. `process.argv` is rewritten as if the program had been started directly.
  */
-async function serviceOf(program: string): Promise<Service> {
+async function serviceOf(program: string): Promise<ServiceVersion> {
   const [runtime = "", , ...args] = process.argv;
   const place = args.findIndex((arg) => arg === "--program" || arg.startsWith("--program="));
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);

@@ -2,12 +2,10 @@ import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Json } from "@destiny/core/service/canonical-json";
-import { KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
 import { Countdown } from "@destiny/system/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
-import { partLog } from "../observability/logger.ts";
-import { guardForGenesis, guardService } from "../service/guard-service.ts";
+import { guardService } from "../service/guard-service.ts";
+import { newestOf, type Program, STORE_PROGRAM } from "../service/program.ts";
 import { endProcess } from "./end-process.ts";
 import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, FOUNDING_ON_STDIN, runReplica } from "./run-replica.ts";
 import { serve } from "./serve.ts";
@@ -19,19 +17,19 @@ const STOP_TIMEOUT_MILLIS = 15_000;
 /** The options that a program's author chooses. All other settings come from the operator's configuration. */
 export interface ReplicaProgramOptions {
   /**
-   * The replicated service in its initial state; the key-value store if absent. Must be the same at every
-   * replica.
+   * The replicated service in its initial state, or what `defineService` returns, which also has the previous versions. The
+   * key-value store if absent. Must be the same at every replica.
    */
-  readonly service?: Service;
+  readonly service?: Program;
 }
 
 /**
  * The main function of a replica's process. `runReplica` loads the folder given by `--config DIRECTORY`; the
- * service is then checked against the cluster's, wrapped by `guardService` and started by `serve`. When the
+ * service is then checked against the cluster's, and started by `serve`. When the
  * replica is told to stop or fails, the process exits with an `ExitCode`. Never returns.
  */
 export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<never> {
-  intercept?.(options.service ?? new KeyValue());
+  intercept?.(options.service ?? STORE_PROGRAM);
   running ??= run(options);
   return running;
 }
@@ -40,10 +38,10 @@ export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<nev
  * The result of the first call. A process runs only one replica, even if `replicaProgram` is called again.
  */
 let running: Promise<never> | undefined;
-let intercept: ((service: Service) => void) | undefined;
+let intercept: ((service: Program) => void) | undefined;
 
 /** Makes `replicaProgram` run no replica in this process. Resolves with the service if a program then calls it. */
-export function interceptReplicaProgram(): Promise<Service> {
+export function interceptReplicaProgram(): Promise<Program> {
   running = new Promise(() => undefined);
   return new Promise((resolve) => {
     intercept = resolve;
@@ -51,10 +49,10 @@ export function interceptReplicaProgram(): Promise<Service> {
 }
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
-  if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return describe(service);
+  if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return describe(service ?? STORE_PROGRAM);
   const { argv } = process;
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
-  const replicated = service ?? new KeyValue();
+  const replicated = service ?? STORE_PROGRAM;
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
@@ -68,22 +66,19 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
     },
     (configuration, log) => {
       settleService(configuration, replicated, program);
-      const logger = partLog(log.logger, "service");
-      const guarded = guardForGenesis(replicated, configuration.genesis, (level, event, fields) =>
-        logger[level](fields, event),
-      );
-      return serve(configuration, log, guarded, parent);
+      return serve(configuration, log, replicated, parent);
     },
   );
   return endProcess(code);
 }
 
 /**
- * Sends the service's id to the parent process, or null if the service has no id, and exits. The id is used
+ * Sends the id of the newest version to the parent process, or null if the service has no id, and exits. The id is used
  * to create a new cluster, so a service that cannot run at the newest feature level or with the founding data
  * throws a `ConfigurationError`.
  */
-async function describe(service: Service = new KeyValue()): Promise<never> {
+async function describe(program: Program): Promise<never> {
+  const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;
   guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL, founding }, () => undefined);

@@ -4,9 +4,10 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { ReplicaLimits } from "../configuration/replica-settings.ts";
+import { readServiceMemory } from "../configuration/service-memory.ts";
+import { ServiceVersions } from "../epochs/service-versions.ts";
 import type { GatewayBackend } from "../gateway/backend.ts";
 import { ClientRelays } from "../gateway/client-relays.ts";
 import { EventStreams } from "../gateway/event-streams.ts";
@@ -26,7 +27,8 @@ import { wallClock } from "../live/wall-clock.ts";
 import { type Log, partLog } from "../observability/logger.ts";
 import { createMetrics, type Metrics } from "../observability/metrics.ts";
 import type { NodeAddresses, StatusReport } from "../observability/status-report.ts";
-import { factsOnDemand } from "./facts-on-demand.ts";
+import { type Program, STORE_PROGRAM } from "../service/program.ts";
+import { factsInForce } from "./facts-on-demand.ts";
 import { OwnStatus } from "./own-status.ts";
 import { WatchedService } from "./watched-service.ts";
 
@@ -49,17 +51,21 @@ export interface Serving {
 export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
-  service: Service = new KeyValue(),
+  program: Program = STORE_PROGRAM,
   parent: number | null = null,
 ): Promise<Serving> {
-  if (service instanceof KeyValue) return serveWith(configuration, log, { service });
-  const watched = new WatchedService(service, {
-    replica: configuration.id,
-    logger: log.logger,
-    parent,
-  });
+  const options = {
+    log: hostLog(log, "service"),
+    assumed: readServiceMemory(configuration.directory)?.service,
+  };
+  if (program === STORE_PROGRAM || program instanceof KeyValue)
+    return serveWith(configuration, log, { services: new ServiceVersions(program, options) });
+  const watched = new WatchedService({ replica: configuration.id, logger: log.logger, parent });
   try {
-    const serving = await serveWith(configuration, log, watched);
+    const serving = await serveWith(configuration, log, {
+      services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
+      onExecuting: (delivery) => watched.onExecuting(delivery),
+    });
     return { ...serving, stop: () => serving.stop().finally(() => watched.close()) };
   } catch (error) {
     await watched.close();
@@ -68,32 +74,32 @@ export async function serve(
 }
 
 /** A service, and an optional callback that is called before the service executes an entry. */
-type Executing = { readonly service: Service } & Pick<BatchObserver, "onExecuting">;
+type Executing = { readonly services: ServiceVersions } & Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
   configuration: ReplicaConfiguration,
   log: Log,
   executing: Executing,
 ): Promise<Serving> {
-  const { service } = executing;
+  const { services } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const { id: self, genesis, listen } = configuration;
   const trace = new BatchTrace({ self, proven: provesReplies(genesis) });
   const live = new LiveView(trace);
-  const keyValue = service.id?.name === KEY_VALUE.name;
+  const keyValue = services.versions[0]?.name === KEY_VALUE.name;
   const own = new OwnStatus({ configuration, metrics, live, keyValue });
   // The status listener opens first, so that a supervisor can see that the replica is starting.
   const statusListener = await openStatusListener(configuration, own, log);
   try {
     const observer = observerOf(listen.http === null ? undefined : trace, executing);
     const replica = await startReplica(configuration, {
-      ...{ log: hostLog(log), recorder: metrics, service, observer },
+      ...{ log: hostLog(log), recorder: metrics, services, observer },
     });
     try {
       own.runs(replica);
       metrics.watch(() => ({ ...replica.status(), ready: own.unreadiness().length === 0 }));
       live.start(() => own.sample(replica));
-      const gateway = await openGateway({ configuration, replica, service, metrics, live, own, log });
+      const gateway = await openGateway({ configuration, replica, services, metrics, live, own, log });
       const stop = async (): Promise<void> => {
         live.stop();
         await gateway?.close();
@@ -161,7 +167,7 @@ function httpLimitsOf({ httpConnectionsMax, httpCommandsMax }: ReplicaLimits): G
 interface GatewayParts {
   readonly configuration: ReplicaConfiguration;
   readonly replica: RunningReplica;
-  readonly service: Service;
+  readonly services: ServiceVersions;
   readonly metrics: Metrics;
   readonly live: LiveView;
   readonly own: OwnStatus;
@@ -217,7 +223,7 @@ async function openGateway(parts: GatewayParts): Promise<OpenGateway | undefined
 }
 
 function backendOf(parts: GatewayParts, client: Client, cluster: ClusterDescription): GatewayBackend {
-  const { configuration, replica, service, live, own, log } = parts;
+  const { configuration, replica, services, live, own, log } = parts;
   const { limits, genesis } = configuration;
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
@@ -232,7 +238,7 @@ function backendOf(parts: GatewayParts, client: Client, cluster: ClusterDescript
     },
     prove: (key) => replica.prove(provableKey(configuration, key)),
     relays: new ClientRelays(cluster),
-    service: factsOnDemand(service, client.id, genesis.parameters),
+    service: factsInForce(services, genesis, client.id),
     events: gatewayEvents(client, cluster.cluster),
     streams: new EventStreams({
       unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
@@ -259,7 +265,7 @@ function withLocalAddress(
   return { ...description, replicas };
 }
 
-function hostLog(log: Log): HostLog {
-  const logger = partLog(log.logger, "host");
+function hostLog(log: Log, part: "host" | "service" = "host"): HostLog {
+  const logger = partLog(log.logger, part);
   return (level, event, fields) => logger[level](fields, event);
 }

@@ -4,6 +4,7 @@ import type { Delivery } from "@destiny/core/ordering/orderer";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
+import { withState } from "@destiny/core/service/with-state";
 import { requestsOf } from "@destiny/core/wire/batch";
 import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -47,8 +48,6 @@ const NAME_LENGTH_MAX = 200;
  * handlers, so a thread watches the calls. A call costs two writes to shared memory: the details are looked up only for a stuck call.
  */
 export class WatchedService {
-  /** To be executed in place of the given service. */
-  readonly service: Service;
   readonly #call: Int32Array = new Int32Array(new SharedArrayBuffer(4));
   readonly #slot: Float64Array = new Float64Array(new SharedArrayBuffer(8));
   readonly #worker: Worker;
@@ -58,15 +57,7 @@ export class WatchedService {
   #body: Uint8Array = new Uint8Array(0);
   #restoreSignals: (() => void) | null = null;
 
-  constructor(service: Service, { replica, parent, logger }: WatchOptions) {
-    this.service = {
-      ...(service.id !== undefined && { id: service.id }),
-      ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
-      apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
-      query: (question, invocation) => this.#run(service, "query", question, invocation),
-      ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
-      state: service.state,
-    };
+  constructor({ replica, parent, logger }: WatchOptions) {
     Reflect.set(globalThis, Symbol.for(HOOK), () => this.#onStuck());
     const logs = logger.isLevelEnabled("error");
     const workerData: WatchdogData = {
@@ -79,6 +70,15 @@ export class WatchedService {
     };
     this.#worker = new Worker(watchdogFile(), { workerData, execArgv: [] });
     this.#worker.on("error", (err) => logger.warn({ err }, "the service is no longer watched")).unref();
+  }
+
+  /** The service to be executed in place of the given one. */
+  watch(service: Service): Service {
+    return {
+      ...withState(service, service.state),
+      apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
+      query: (question, invocation) => this.#run(service, "query", question, invocation),
+    };
   }
 
   /** The commands of this entry execute next. */

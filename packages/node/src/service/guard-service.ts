@@ -14,6 +14,12 @@ interface Level {
   readonly featureLevel?: number | undefined;
 }
 
+/** The arguments of `setFeatureLevel` that say where the state comes from. */
+interface Origin {
+  readonly founding?: Json | undefined;
+  readonly continues?: boolean | undefined;
+}
+
 /** Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both. Returns whether it does. */
 export function guardProcess(parameters: Level): boolean {
   if (!hasFeature(parameters, "guardedCommands")) return false;
@@ -29,14 +35,14 @@ export function guardProcess(parameters: Level): boolean {
  */
 export function guardService(
   service: Service,
-  { featureLevel = 1, founding }: Level & { readonly founding?: Json | undefined },
+  { featureLevel = 1, founding, continues }: Level & Origin,
   log: HostLog,
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
   const isGuarded = guardProcess({ featureLevel });
   const scope = isGuarded ? "guarded service" : "unguarded service";
-  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding));
+  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues));
   const run: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
@@ -55,7 +61,8 @@ export function guardService(
 
 /** The service as the cluster of this genesis runs it: at its feature level, with its founding data, and guarded. Throws as {@link guardService}. */
 export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog): Service {
-  return guardService(service, { ...parametersOf(genesis), founding: genesis.founding }, log);
+  const { founding, start } = genesis;
+  return guardService(service, { ...parametersOf(genesis), founding, continues: start !== undefined }, log);
 }
 
 /** A command may read its entries from the disk, and the replica's store needs the clock and timers for that. */

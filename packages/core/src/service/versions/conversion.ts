@@ -1,0 +1,150 @@
+import { decodeJson, encodeJson, PlainDataError } from "../canonical-json.ts";
+import { type Collection, CollectionsState } from "../collection.ts";
+import type { EntryMap } from "../collection-changes.ts";
+import type { Snapshots } from "../held-state.ts";
+import { OPEN_BYTES_MAX } from "../open-values.ts";
+
+/** What one conversion may touch. Clients wait while a conversion runs. */
+export const CONVERSION_LIMITS: { readonly entriesMax: number; readonly bytesMax: number } = {
+  /** Entries of collections that are read or written. About every fiftieth is a part of the index of keys. */
+  entriesMax: 10_000,
+  /** Bytes that are read, and bytes that are written: 16 MiB each. A state without collections is read and written as a whole. */
+  bytesMax: OPEN_BYTES_MAX,
+};
+
+const ADVICE = "convert large data by ordinary commands of the new version";
+
+/** The user's function. Only a conversion of collections gets `before`. */
+export type Convert = (state: never, before: never) => unknown;
+
+/** How one version stores its state. */
+export type StoredForm =
+  | { readonly kind: "collections"; readonly names: readonly string[] }
+  | { readonly kind: "snapshot"; readonly snapshots: Snapshots<object> };
+
+/** The snapshots of a state of plain data. */
+export const PLAIN_SNAPSHOTS: Snapshots<object> = {
+  snapshot(state) {
+    if (typeof state === "object" && state !== null) return encodeJson(state);
+    throw new PlainDataError("convert must return the new state, which is an object or a list, or nothing");
+  },
+  restore: (bytes) => decodeJson(bytes) as object,
+};
+
+/** Converts a snapshot. Throws what the conversion throws, and beyond the limits. */
+export function convertSnapshot(
+  bytes: Uint8Array,
+  [from, to]: readonly [Snapshots<object>, Snapshots<object>],
+  convert: Convert | undefined,
+): Uint8Array {
+  if (convert === undefined) return bytes;
+  checkSize(bytes.length, "read");
+  const state = from.restore(new Uint8Array(bytes));
+  const returned = synchronous(convert(state as never, undefined as never));
+  const converted = to.snapshot(returned === undefined ? state : (returned as object));
+  checkSize(converted.length, "write");
+  return converted;
+}
+
+/** Converts collections as one command over `entries`. Throws what the conversion throws, and if data would be left without a collection. */
+export function convertCollections(
+  entries: EntryMap,
+  [from, to]: readonly [readonly string[], readonly string[]],
+  convert: Convert | undefined,
+): void {
+  type Named = Readonly<Record<string, Collection<unknown>>>;
+  const before = new CollectionsState<Named>(from, true, undefined, entries).read((named) => named);
+  new CollectionsState<Named>([...new Set([...from, ...to])], true, undefined, entries).change((state) => {
+    synchronous(convert?.(state as never, before as never));
+    const lost = from.find((name) => !to.includes(name) && state[name]?.size !== 0);
+    if (lost === undefined) return;
+    throw new Error(
+      `the new version lacks the collection ${lost}, which is not empty: declare the collection, or delete its keys in convert`,
+    );
+  });
+}
+
+/** The entries of collections as a conversion sees them. Writes stay here until `commit`, and every access counts against the limits. */
+export class PendingEntries implements EntryMap {
+  readonly #saved: EntryMap;
+  readonly #writes = new Map<string, Uint8Array | null>();
+  readonly #touched = new Set<string>();
+  #bytesRead = 0;
+  #bytesWritten = 0;
+  /** The first error of an access. The user's code may have caught the error, so every later access throws it again. */
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(saved: EntryMap) {
+    this.#saved = saved;
+  }
+
+  get(name: string): Uint8Array | undefined {
+    const written = this.#writes.get(name);
+    if (written !== undefined) return written ?? undefined;
+    return this.#access(() => {
+      const value = this.#saved.get(name);
+      if (this.#touch(name)) this.#bytesRead += value?.length ?? 0;
+      checkSize(this.#bytesRead, "read");
+      return value;
+    });
+  }
+
+  put(name: string, value: Uint8Array): void {
+    this.#write(name, value);
+  }
+
+  delete(name: string): void {
+    this.#write(name, null);
+  }
+
+  /** Throws the first error of an access, if there was one. */
+  check(): void {
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  commit(): void {
+    for (const [name, value] of this.#writes) {
+      if (value === null) this.#saved.delete(name);
+      else this.#saved.put(name, value);
+    }
+  }
+
+  #write(name: string, value: Uint8Array | null): void {
+    this.#access(() => {
+      this.#touch(name);
+      this.#bytesWritten += value?.length ?? 0;
+      checkSize(this.#bytesWritten, "write");
+      this.#writes.set(name, value);
+    });
+  }
+
+  /** Returns whether the entry is touched for the first time. */
+  #touch(name: string): boolean {
+    if (this.#touched.has(name)) return false;
+    const { entriesMax } = CONVERSION_LIMITS;
+    if (this.#touched.add(name).size <= entriesMax) return true;
+    throw new Error(`a conversion may touch ${entriesMax} entries of collections: ${ADVICE}`);
+  }
+
+  #access<Result>(run: () => Result): Result {
+    this.check();
+    try {
+      return run();
+    } catch (error) {
+      this.#failure = { error };
+      throw error;
+    }
+  }
+}
+
+function checkSize(bytes: number, verb: "read" | "write"): void {
+  const { bytesMax } = CONVERSION_LIMITS;
+  if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${ADVICE}`);
+}
+
+function synchronous(result: unknown): unknown {
+  if (Object.prototype.toString.call(result) !== "[object Promise]") return result;
+  // The conversion fails in any case, so a rejection must not also end the process.
+  (result as PromiseLike<unknown>).then(undefined, () => undefined);
+  throw new PlainDataError("convert must not be async or return a promise");
+}

@@ -1,0 +1,131 @@
+import { invariant, present } from "../../kernel/invariant.ts";
+import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import type { EntryMap } from "../collection-changes.ts";
+import type { PagedState, Service } from "../service.ts";
+import { joinPages, SnapshotPages } from "../snapshot-pages.ts";
+import { withState } from "../with-state.ts";
+import { convertCollections, convertSnapshot, PendingEntries } from "./conversion.ts";
+import type { ServiceVersion, Succession } from "./versions.ts";
+
+/** Runs one read of the replica's store. */
+export type StoreRead = (read: () => Uint8Array | undefined) => Uint8Array | undefined;
+
+/**
+ * One version of a service, whose data can be converted for later versions. The converted data is checkpointed before the next epoch
+ * begins, so this version must hold data that only a later version can read. The replica calls no function of the service meanwhile.
+ */
+export class Convertible {
+  readonly service: Service;
+  /** The running version, then the later ones. */
+  readonly #line: readonly ServiceVersion[];
+  readonly #own: PagedState;
+  /** The snapshot of a later version; null while the running version holds the state. */
+  #converted: PagedState | null = null;
+
+  constructor(service: Service, line: readonly ServiceVersion[]) {
+    this.#line = line;
+    this.#own = service.state;
+    const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
+    this.service = holdsSnapshots ? this.#holding(service) : service;
+  }
+
+  /**
+   * Runs the conversions up to a later version, and changes nothing. Returns the function that makes the result the state. Throws what a
+   * conversion throws, and beyond the limits.
+   */
+  prepare(version: string, read: StoreRead = (run) => run()): () => void {
+    const line = this.#line.slice(0, this.#line.findIndex((each) => each.version === version) + 1);
+    const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
+    invariant(steps.length > 1, "a later version");
+    if (this.#own.moveInto !== undefined) return prepareCollections(mapOf(this.#own), steps, read);
+    const pages = pagesOf(this.#own);
+    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps));
+    // Throws unless the new version can read the result.
+    line.at(-1)?.create().state.load(pagesOf(converted));
+    return () => {
+      this.#converted = converted;
+    };
+  }
+
+  #holding(service: Service): Service {
+    const current = (): PagedState => this.#converted ?? this.#own;
+    const state: PagedState = {
+      get pageCount() {
+        return current().pageCount;
+      },
+      takeDirty: () => current().takeDirty(),
+      page: (index) => current().page(index),
+      load: (pages) => this.#load(pages),
+      setFeatureLevel: (...given) => this.#own.setFeatureLevel?.(...given),
+    };
+    const ifOwn = (method: "apply" | "query"): Service["apply"] => {
+      return (body, invocation) => {
+        if (this.#converted === null) return service[method](body, invocation);
+        throw new DamagedStateError("the running version of the service cannot read the stored state");
+      };
+    };
+    return { ...withState(service, state), apply: ifOwn("apply"), query: ifOwn("query") };
+  }
+
+  #load(pages: readonly Uint8Array[]): void {
+    try {
+      this.#own.load(pages);
+      this.#converted = null;
+    } catch (error) {
+      if (!this.#line.slice(1).some((later) => canLoad(later, pages))) throw error;
+      this.#converted = heldSnapshot(joinPages(pages));
+    }
+  }
+}
+
+function convertSnapshots(first: Uint8Array, steps: readonly Succession[]): Uint8Array {
+  let bytes = first;
+  for (const [index, { form, convert }] of steps.entries()) {
+    const from = steps[index - 1]?.form;
+    if (from?.kind === "snapshot" && form.kind === "snapshot")
+      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], convert);
+  }
+  return bytes;
+}
+
+function prepareCollections(saved: EntryMap, steps: readonly Succession[], read: StoreRead): () => void {
+  const entries = new PendingEntries({
+    get: (name) => read(() => saved.get(name)),
+    put: (name, value) => saved.put(name, value),
+    delete: (name) => saved.delete(name),
+  });
+  try {
+    for (const [index, { form, convert }] of steps.entries()) {
+      const from = steps[index - 1]?.form;
+      if (from?.kind === "collections" && form.kind === "collections")
+        convertCollections(entries, [from.names, form.names], convert);
+    }
+  } finally {
+    entries.check();
+  }
+  return () => entries.commit();
+}
+
+/** The state of collections is a `PagedMap`, perhaps of another copy of this package. */
+function mapOf(state: PagedState): EntryMap {
+  if ("get" in state && "put" in state && "delete" in state) return state as EntryMap;
+  throw new Error("a service that replaces the state of a defined service cannot be converted");
+}
+
+/** The pages of a state, as views. */
+function pagesOf(state: PagedState): Uint8Array[] {
+  return Array.from({ length: state.pageCount }, (_, index) => state.page(index));
+}
+
+function heldSnapshot(bytes: Uint8Array): PagedState {
+  return new SnapshotPages({ snapshot: () => bytes, restore: () => undefined });
+}
+
+function canLoad(version: ServiceVersion, pages: readonly Uint8Array[]): boolean {
+  try {
+    version.create().state.load(pages);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,44 @@
+import type { Service, ServiceId } from "../service.ts";
+import type { Convert, StoredForm } from "./conversion.ts";
+
+/** How a version takes over the data of the version before. */
+export interface Succession {
+  readonly form: StoredForm;
+  readonly convert: Convert | undefined;
+}
+
+/** One version of a service, as far as a replica needs it. `defineService` returns such an object. */
+export interface ServiceVersion extends ServiceId {
+  create(): Service;
+  /** The version from which a cluster can be upgraded to this one. */
+  readonly previous?: ServiceVersion | undefined;
+  /** For the replica. Absent in a service that an earlier release of `defineService` made. */
+  readonly succession?: Succession | undefined;
+}
+
+/** A version and all that precede it, the oldest first. */
+export function lineOf(newest: ServiceVersion): ServiceVersion[] {
+  return newest.previous === undefined ? [newest] : [...lineOf(newest.previous), newest];
+}
+
+/** Throws a TypeError unless a version can follow the one that it names as `previous`. */
+export function checkSuccession({ name, version, previous, succession }: ServiceVersion): void {
+  const subject = `version ${version} of ${name}`;
+  if (previous === undefined) {
+    if (succession?.convert === undefined) return;
+    throw new TypeError(`${subject} has convert, and needs previous: the version whose data is converted`);
+  }
+  if (previous?.succession === undefined)
+    throw new TypeError(`previous in ${subject} must be what defineService returns`);
+  if (previous.name !== name)
+    throw new TypeError(`${subject} follows a service called ${previous.name}: all versions have one name`);
+  if (lineOf(previous).some((each) => each.version === version))
+    throw new TypeError(`${subject} follows a version with the same number: give each version its own`);
+  if (succession?.convert !== undefined && typeof succession.convert !== "function")
+    throw new TypeError(`convert in ${subject} must be a function`);
+  if (previous.succession.form.kind !== succession?.form.kind) {
+    throw new TypeError(
+      `${subject} and version ${previous.version} must both have collections, or both have none`,
+    );
+  }
+}

@@ -1,0 +1,189 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { KeyValue } from "@destiny/core/service/key-value";
+import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
+import { Convertible } from "@destiny/core/service/versions/convertible";
+import { lineOf } from "@destiny/core/service/versions/versions";
+import { withState } from "@destiny/core/service/with-state";
+import type { Change } from "@destiny/core/wire/change";
+import { applyAccessRules } from "../genesis/access-rules.ts";
+import { decodeDescription } from "../genesis/description.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import type { HostLog } from "../host/types.ts";
+import { guardForGenesis } from "../service/guard-service.ts";
+import { runConversion, tryConversion } from "../service/guarded-conversion.ts";
+import { lastingState } from "../service/lasting-state.ts";
+import {
+  describeService,
+  describeVersions,
+  isInstance,
+  isSameService,
+  type Program,
+  STORE_PROGRAM,
+  versionsOf,
+} from "../service/program.ts";
+
+/** The result of a trial is used again for this many times its duration, so that trials take a small share of a replica's time. */
+const PAUSE_PER_COST = 30;
+
+export interface ServiceVersionsOptions {
+  readonly log: HostLog;
+  /** The version in force where a genesis names no service. The program's oldest version if absent. */
+  readonly assumed?: ServiceId | null | undefined;
+  /** Wraps each service that has code of a user, as `WatchedService` does. */
+  readonly watch?: ((service: Service) => Service) | undefined;
+}
+
+/** The service of the epoch that was opened last. */
+interface Running {
+  readonly genesis: Genesis;
+  /** The index of its version. */
+  readonly place: number;
+  readonly convertible: Convertible;
+  readonly service: Service;
+}
+
+/** The versions of the service that a program has, and the service that runs in each epoch of one process (docs/upgrades.md). */
+export class ServiceVersions {
+  /** The oldest first. Empty if the service has no id. */
+  readonly versions: readonly ServiceId[];
+  readonly #program: Program;
+  readonly #ids: readonly (ServiceId | null)[];
+  readonly #options: ServiceVersionsOptions;
+  /** Set if the program's service cannot be made again. */
+  readonly #lasting: PagedState | undefined;
+  #running: Running | null = null;
+  #failure: string | null = null;
+  #trial: { readonly place: number; readonly failure: string | null; readonly until: number } | null = null;
+
+  /** Without a program, the service is the key-value store. */
+  constructor(program: Program | undefined, options: ServiceVersionsOptions) {
+    this.#program = program ?? STORE_PROGRAM;
+    this.#options = options;
+    this.#ids = versionsOf(this.#program);
+    this.versions = this.#ids.filter((id) => id !== null);
+    this.#lasting = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
+  }
+
+  /** The epoch that was opened last, and its service; null before. */
+  get current(): Pick<Running, "genesis" | "service"> | null {
+    return this.#running;
+  }
+
+  /** The id and the description of an epoch's service, for a machine that does not execute yet. */
+  preview(genesis: Genesis): Pick<Service, "id" | "describe"> {
+    return this.#make(Math.max(0, this.#placeOf(genesis)));
+  }
+
+  /** Why the last conversion in this epoch has failed; null if none has. */
+  get failure(): string | null {
+    return this.#failure;
+  }
+
+  /**
+   * The service for one `Replica` or one replay of an epoch: in the epoch's version, guarded, and with the access rules. The service that
+   * was opened before must no longer be used. Throws {@link ConfigurationError} if the program cannot run the epoch.
+   */
+  open(genesis: Genesis): Service {
+    const { log, watch } = this.#options;
+    const place = this.#placeOf(genesis);
+    if (place < 0) throw this.#lacking(genesis, "the cluster runs");
+    const made = this.#make(place);
+    applyAccessRules(made, genesis);
+    const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
+    const convertible = new Convertible(this.#lasting ? withState(made, this.#lasting) : made, line);
+    let { service } = convertible;
+    if (!(made instanceof KeyValue)) {
+      const guarded = guardForGenesis(service, genesis, log);
+      service = watch?.(guarded) ?? guarded;
+    }
+    this.#running = { genesis, place, convertible, service };
+    this.#failure = null;
+    this.#trial = null;
+    return service;
+  }
+
+  /**
+   * Why this program is not ready for the next epoch, as a sentence for operators; null if it is ready. If the epoch before is open and the
+   * version changes, the conversion is tried on the present state. To be called between events. The call may be repeated.
+   */
+  readiness(next: Genesis): string | null {
+    const place = this.#placeOf(next);
+    if (place < 0) return this.#lacking(next, "the next epoch runs").message;
+    const running = (this.#running?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#running : null;
+    if (running !== null && next.service === undefined && running.genesis.service !== undefined)
+      return "the next epoch names no service, although the cluster has one";
+    if (running !== null && place < running.place) return this.#earlier(place, running);
+    const refusal = this.#refusalOfLevel(place, next);
+    if (refusal !== null || running === null || place === running.place) return refusal;
+    return this.#try(running, place);
+  }
+
+  /** For `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the program cannot convert to the version of the next epoch. */
+  readonly convert = ({ description }: Change): boolean => {
+    const running = present(this.#running ?? undefined, "an open epoch");
+    const next = decodeDescription(description);
+    const place = this.#placeOf(next);
+    if (place < 0) throw this.#lacking(next, "the cluster changes to");
+    if (place < running.place) throw new ConfigurationError(this.#earlier(place, running));
+    this.#failure = place === running.place ? null : runConversion(running.convertible, this.#version(place));
+    if (this.#failure !== null) this.#options.log("error", "the change is cancelled", { why: this.#failure });
+    return this.#failure === null;
+  };
+
+  #try(running: Running, place: number): string | null {
+    const start = performance.now();
+    if (this.#trial?.place !== place || start >= this.#trial.until) {
+      const failure = tryConversion(running.convertible, this.#version(place));
+      const end = performance.now();
+      this.#trial = { place, failure, until: end + PAUSE_PER_COST * (end - start) };
+    }
+    return this.#trial.failure === null ? null : `in a trial, ${this.#trial.failure}`;
+  }
+
+  /** Asks a service whether it runs at the next epoch's feature level. A service that cannot be made again gets its level back. */
+  #refusalOfLevel(place: number, next: Genesis): string | null {
+    const before = this.#running?.genesis;
+    const { featureLevel } = parametersOf(next);
+    const level = before && parametersOf(before).featureLevel;
+    if (place === this.#running?.place && level === featureLevel) return null;
+    try {
+      (this.#lasting ?? this.#make(place).state).setFeatureLevel?.(featureLevel, next.founding, true);
+      return null;
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    } finally {
+      if (level !== undefined) this.#lasting?.setFeatureLevel?.(level, next.founding, true);
+    }
+  }
+
+  #make(place: number): Service {
+    const program = this.#program;
+    return isInstance(program) ? program : present(lineOf(program)[place], "a version").create();
+  }
+
+  /** The index of the version that runs in an epoch, or -1. */
+  #placeOf({ service }: Genesis): number {
+    const id = service ?? this.#options.assumed;
+    return id === undefined ? 0 : this.#ids.findIndex((each) => isSameService(each, id));
+  }
+
+  #version(place: number): string {
+    return present(this.versions[place], "a version").version;
+  }
+
+  #lacking({ service }: Genesis, subject: string): ConfigurationError {
+    const needed = describeService(service ?? this.#options.assumed ?? null);
+    return new ConfigurationError(
+      `${subject} ${needed}, and this program has ${describeVersions(this.#ids)}: ` +
+        `start the replica with --program FILE, the module that has ${needed}`,
+    );
+  }
+
+  #earlier(place: number, running: Running): string {
+    return (
+      `version ${this.#version(place)} precedes version ${this.#version(running.place)}, which is in force: ` +
+      "to go back, make a further version with revertTo, and upgrade to that version"
+    );
+  }
+}

@@ -1,0 +1,77 @@
+import { present } from "@destiny/core/kernel/invariant";
+import type { PagedState } from "@destiny/core/service/service";
+import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
+
+/**
+ * The state of a service that cannot be made again, for one replica after another. The service moves into one map, once. The next
+ * replica's tree then takes the place of that map's content, which to the service is like a state transfer.
+ */
+export function lastingState(state: PagedState): PagedState {
+  const switched = new SwitchedEntries();
+  let hasMoved = false;
+  let level: number | undefined;
+  return {
+    get pageCount() {
+      return state.pageCount;
+    },
+    takeDirty: () => state.takeDirty(),
+    page: (index) => state.page(index),
+    load: (pages) => state.load(pages),
+    setFeatureLevel(featureLevel, ...origin) {
+      if (featureLevel === level) return;
+      level = featureLevel;
+      state.setFeatureLevel?.(featureLevel, ...origin);
+    },
+    ...(state.moveInto && {
+      moveInto(entries: Entries) {
+        switched.switchTo(entries);
+        if (!hasMoved) state.moveInto?.(switched);
+        hasMoved = true;
+      },
+    }),
+    ...(state.copyInto && {
+      copyInto: (entries: Entries, count: number) =>
+        state.copyInto?.(switched.switchTo(entries), count) === true,
+    }),
+  };
+}
+
+class SwitchedEntries implements Entries {
+  tree: TreeView | undefined;
+  #target!: Entries;
+  /** The generations of all earlier targets, so that a generation is never repeated. */
+  #generationsBefore = 0;
+
+  switchTo(target: Entries): this {
+    this.#generationsBefore = this.tree === undefined ? 0 : this.tree.generation() + 1;
+    this.#target = target;
+    // A service may keep the view, so the view stays the same object.
+    if (target.tree !== undefined) this.tree ??= this.#view();
+    return this;
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#target.get(key);
+  }
+
+  put(key: Uint8Array, value: Uint8Array): boolean {
+    return this.#target.put(key, value);
+  }
+
+  delete(key: Uint8Array): boolean {
+    return this.#target.delete(key);
+  }
+
+  entries(): ReturnType<Entries["entries"]> {
+    return this.#target.entries();
+  }
+
+  #view(): TreeView {
+    const tree = (): TreeView => present(this.#target.tree, "a tree in every epoch");
+    return {
+      hash: (...parts) => tree().hash(...parts),
+      generation: () => this.#generationsBefore + tree().generation(),
+      scan: (position) => tree().scan(position),
+    };
+  }
+}
