@@ -1,4 +1,5 @@
 import type { Outbox } from "../effects/port.ts";
+import type { Digest } from "../kernel/ids.ts";
 import type { BatchObserver, OrderingProtocol } from "../ordering/orderer.ts";
 import type { ExecutionStateOptions, StateHooks } from "./execution-state.ts";
 import type { HistoryObserver } from "./history-observer.ts";
@@ -11,6 +12,11 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
   readonly ordering: OrderingProtocol;
   /** The protocol's own style, which `parameters.replies` overrides. */
   readonly replies: ExecutionStateOptions["replies"];
+  /**
+   * Whether a client may lack the keys of proofs, because an upgrade has turned the cluster's plain replies into proven ones. Such a client
+   * gets a plain reply from every replica, beside the proven one. The answer need not be equal at all replicas.
+   */
+  readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
   readonly outbox: Outbox;
   readonly observer?: BatchObserver | undefined;
   /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */

@@ -319,7 +319,7 @@ export class Replica {
 
   // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
   #execute(ordered: Delivery): void {
-    const { self, hash } = this.#options;
+    const { self, hash, needsPlainReplies } = this.#options;
     if (this.#epoch.hasEnded) return;
     const delivery = fromGenesis(ordered, this.#epoch);
     const execution = this.#state.executor.execute(delivery);
@@ -328,6 +328,7 @@ export class Replica {
       const waiting = this.#handler.onExecuted(execution.answered);
       if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
       else this.#proofs.onExecuted(delivery, execution, waiting);
+      if (needsPlainReplies !== undefined) this.#handler.answerPlainly(execution.answered, needsPlainReplies);
     }
     this.reads.onExecuted();
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));

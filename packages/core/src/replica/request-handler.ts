@@ -263,6 +263,14 @@ export class RequestHandler {
     for (const { client, reply } of answered) if (reply !== null) this.#options.reply(plain(client, reply));
   }
 
+  /** Sends a reply without a proof to some clients of a cluster with proven replies, whichever replica their coordinator is. */
+  answerPlainly(answered: readonly Answered[], needs: (client: Digest) => boolean): void {
+    for (const { client, timestamp, reply } of answered) {
+      const kept = needs(client) ? (reply ?? this.#options.clients.reply(client, timestamp)) : undefined;
+      if (kept !== undefined) this.#options.reply(plain(client, kept));
+    }
+  }
+
   /** Sends each client a reply with the proof (linear-hybster.md 5). */
   onProven(proof: ExecProof, answered: readonly Answered[]): void {
     for (const { client, timestamp, reply } of answered) {

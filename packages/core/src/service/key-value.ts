@@ -86,7 +86,7 @@ export class KeyValue implements Service {
     const { entries } = this.state;
     if (entries?.tree === undefined) {
       const needs = "ranges, transactions and leases need the state as a tree";
-      throw new StoreRefusal("UNSUPPORTED", `${needs}: set the parameter treeFrom of the genesis`);
+      throw new StoreRefusal("UNSUPPORTED", `${needs}: run destiny upgrade`);
     }
     this.#plainGeneration = -1;
     const { caller } = invocation;

@@ -137,6 +137,12 @@ export class ClientServer {
     }
   }
 
+  /** Whether a client is connected through a released library, which does not follow epochs and so keeps its first `client.json`. */
+  hasOldLibrary(client: Digest): boolean {
+    for (const connection of this.#registry.of(client)) if (!connection.followsEpochs) return true;
+    return false;
+  }
+
   statistics(): ClientServerStatistics {
     const { connections, clients } = this.#registry;
     const underWayBytes = this.#budget.total;
