@@ -5,6 +5,7 @@ import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { Command, Option } from "commander";
+import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
@@ -36,7 +37,8 @@ The genesis names the service of --program and its version: no replica starts wi
 where the program is; on a machine that has it elsewhere, name it once with destiny start --program.
 
 Copy each replica-N folder, and nothing else, to its machine, and run it there with destiny start. Clients need
-client.json; client.key is a key that the genesis admits.`;
+client.json; client.key is a key that the genesis admits. admin.key approves changes of members, keys and versions: keep
+it safe, and off the replicas' machines.`;
 
 const MIB = 1_048_576;
 const { eventsKept, eventBytesKept } = DEFAULT_RETENTION;
@@ -51,6 +53,8 @@ interface InitOptions extends FoundingOptions {
   readonly dir: string;
   readonly name: string;
   readonly access?: string;
+  readonly admins?: readonly string[];
+  readonly threshold?: number;
   readonly hostTemplate?: string;
   readonly basePort?: number;
   readonly http: HttpExposure;
@@ -74,6 +78,11 @@ export function initCommand(): Command {
     .addOption(withOption())
     .addOption(clientsOption())
     .addOption(accessOption())
+    .option(
+      "--admins <ids...>",
+      "administrators' ids, or files that list them (default: a new key, admin.key)",
+    )
+    .addOption(thresholdOption())
     .option("--keep-events <count>", "how many of the newest events are kept", whole(1, 2 ** 40), eventsKept)
     .option(
       "--keep-events-mib <size>",
@@ -115,6 +124,7 @@ async function init(options: InitOptions): Promise<void> {
     ...(await foundingPlan(options)),
     program,
     access: options.access === undefined ? undefined : readAccessFile(options.access),
+    administrators: readAdministrators(options.admins ?? [], options.threshold),
     hostTemplate,
     basePort,
     http,

@@ -3,4 +3,5 @@ export const CLUSTER_FILES = {
   genesis: "genesis.json",
   client: "client.json",
   clientKey: "client.key",
+  adminKey: "admin.key",
 } as const;

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { hasFeature } from "@destiny/core/kernel/features";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Parameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
@@ -14,7 +15,7 @@ import {
 } from "@destiny/crypto/certificates/keys";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { faultsOf, protocolOf } from "../genesis/check-genesis.ts";
-import { GENESIS_FORMAT, type Genesis } from "../genesis/genesis.ts";
+import { GENESIS_FORMAT, type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { createReplicaCertificate } from "../identity/certificates.ts";
 import type { ReplicaAddresses } from "./addresses.ts";
 import type { ReplicaSecrets } from "./key-files.ts";
@@ -50,6 +51,8 @@ export interface DealtCluster {
   readonly replicas: readonly DealtReplica[];
   /** Ed25519 seed of the default client, in hex. */
   readonly clientSeed: string;
+  /** Ed25519 seed of the only administrator, in hex, if the dealer has drawn one. */
+  readonly adminSeed?: string | undefined;
 }
 
 interface KeyPair {
@@ -114,6 +117,19 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
         : { type: "list", clients: [...new Set([...clients, ...plan.admitted])] },
   };
   return { genesis, replicas: dealt.map(({ replica }) => replica), clientSeed: client.seed };
+}
+
+/**
+ * The cluster with these administrators, or else with one whose key is drawn now. A genesis of an earlier feature level gets none by
+ * default, because released versions must read it.
+ */
+export function withAdministrators(cluster: DealtCluster, named: Genesis["administrators"]): DealtCluster {
+  const { genesis } = cluster;
+  if (named !== undefined) return { ...cluster, genesis: { ...genesis, administrators: named } };
+  if (!hasFeature(parametersOf(genesis), "applications")) return cluster;
+  const { seed, publicKey } = drawKeyPair();
+  const administrators = { keys: [publicKey], threshold: 1 };
+  return { ...cluster, genesis: { ...genesis, administrators }, adminSeed: seed };
 }
 
 function hasFastPath({ protocol }: DealPlan): boolean {

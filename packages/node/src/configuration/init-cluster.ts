@@ -19,7 +19,7 @@ import { parseGenesis } from "../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from "./addresses.ts";
 import { CLUSTER_FILES } from "./cluster-files.ts";
-import { type DealtCluster, type DealtReplica, dealCluster } from "./deal.ts";
+import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { writeClientKey, writeReplicaKey } from "./key-files.ts";
 import { FILES } from "./replica-configuration.ts";
 import {
@@ -72,6 +72,8 @@ export interface ClusterPlan {
   readonly admission?: "anyone" | readonly string[] | undefined;
   /** Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may read and write every key. */
   readonly access?: readonly GenesisAccessRule[] | undefined;
+  /** The public keys that approve changes, and how many of them must. If absent, one key is drawn and written to `admin.key`. */
+  readonly administrators?: Genesis["administrators"];
   readonly parameters?: Partial<Parameters> | undefined;
   /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
   readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
@@ -139,7 +141,10 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   };
   const usesBls = Object.values(kinds).some((kind) => kind !== "list");
   const cluster = await withBackend(usesBls ? log : () => undefined, async (backend) =>
-    withAccessRules(await dealCluster(dealPlan, backend), plan.access),
+    withAdministrators(
+      withAccessRules(await dealCluster(dealPlan, backend), plan.access),
+      plan.administrators,
+    ),
   );
   // Validate the genesis now, as every replica will at startup.
   parseGenesis(cluster.genesis);
@@ -202,12 +207,13 @@ async function writeCluster(
   { logLevel = "info", origins = [], service, program }: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const { genesis, replicas, clientSeed } = cluster;
+  const { genesis, replicas, clientSeed, adminSeed } = cluster;
   const genesisText = toJsonText(genesis);
   writeNewFile(join(directory, CLUSTER_FILES.genesis), genesisText, 0o644);
   const description = clusterDescriptionToJson(describeCluster(genesis));
   writeNewFile(join(directory, CLUSTER_FILES.client), toJsonText(description), 0o644);
   writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
+  if (adminSeed !== undefined) writeClientKey(join(directory, CLUSTER_FILES.adminKey), adminSeed);
   for (const [id, replica] of replicas.entries()) {
     // Writing a replica's folder blocks on the disk several times, so yield to let a Ctrl-C be handled.
     await setImmediate();

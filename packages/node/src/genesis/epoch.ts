@@ -27,6 +27,7 @@ export function memberOf({ id, member }: GenesisReplica): number {
   return member ?? id;
 }
 
-function digestOfHex(hex: string): Digest {
+/** A key or digest of a file, as the core holds it. */
+export function digestOfHex(hex: string): Digest {
   return toDigest(Buffer.from(hex, "hex"));
 }
