@@ -24,7 +24,7 @@ import { clusterOf } from "../genesis/genesis.ts";
 import { readGenesis } from "../genesis/read-genesis.ts";
 import { planAddresses } from "./addresses.ts";
 import { type InitialCluster, initCluster } from "./init-cluster.ts";
-import { readClientKey } from "./key-files.ts";
+import { readClientId, readClientKey } from "./key-files.ts";
 import { loadReplicaConfiguration, openReplyShares } from "./replica-configuration.ts";
 
 const backend = openBls(() => undefined);
@@ -50,6 +50,7 @@ function edit(path: string, change: (content: Record<string, unknown>) => void):
 
 test("every folder has all that its replica needs, and secrets are private", () => {
   expect(readdirSync(cluster.directory).sort()).toEqual([
+    "admin.key",
     "client.json",
     "client.key",
     "genesis.json",
@@ -74,6 +75,8 @@ test("every folder has all that its replica needs, and secrets are private", () 
     expect(statSync(folder).mode & 0o777).toBe(0o700);
   }
   expect(readClientKey(join(cluster.directory, "client.key"))).toHaveLength(32);
+  const keys = [readClientId(join(cluster.directory, "admin.key"))];
+  expect(cluster.genesis.administrators).toEqual({ keys, threshold: 1 });
 });
 
 test("a replica coordinates its own gateway", () => {
@@ -146,7 +149,7 @@ test("an empty volume takes a cluster, and stays the same folder: one that is mo
   const made = await initCluster({ replicas: 3, directory }, () => undefined);
   expect(statSync(directory).ino).toBe(before);
   expect(readdirSync(directory).sort()).toEqual([
-    ...["client.json", "client.key", "genesis.json", "lost+found"],
+    ...["admin.key", "client.json", "client.key", "genesis.json", "lost+found"],
     ...["replica-0", "replica-1", "replica-2"],
   ]);
   expect(readGenesis(join(directory, "genesis.json"))).toEqual(made.genesis);
