@@ -12,6 +12,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   demo: async () => (await import("./commands/demo.ts")).demoCommand(),
   init: async () => (await import("./commands/init.ts")).initCommand(),
   key: async () => (await import("./commands/key.ts")).keyCommand(),
+  keys: async () => (await import("./commands/keys.ts")).keysCommand(),
   start: async () => (await import("./commands/start.ts")).startCommand(),
   "roll-back": async () => (await import("./commands/roll-back.ts")).rollBackCommand(),
   put: async () => (await import("./commands/put.ts")).putCommand(),

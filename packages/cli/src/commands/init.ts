@@ -4,11 +4,12 @@ import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
+import { httpOption, statusOption } from "./exposure-options.ts";
 import { clientsOption, type FoundingOptions, foundingPlan, withOption } from "./founding-options.ts";
 import {
   accessOption,
@@ -92,16 +93,8 @@ export function initCommand(): Command {
     )
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
     .addOption(portOption("--base-port <port>", "first port on each host: mesh, clients and HTTP in a row"))
-    .addOption(
-      new Option("--http <who>", "who reaches the HTTP gateways")
-        .choices(["loopback", "exposed", "off"])
-        .default("loopback"),
-    )
-    .addOption(
-      new Option("--status <who>", "who reaches the status listeners, which nobody can write through")
-        .choices(["loopback", "exposed", "off"])
-        .default(undefined, "exposed; off on 127.0.0.1, where the gateways do"),
-    )
+    .addOption(httpOption())
+    .addOption(statusOption())
     .addOption(originOption())
     .addOption(certificatesOption())
     .addOption(jsonOption())

@@ -3,7 +3,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 
 /** Headings of the help, and which commands stand under each. */
 export const COMMAND_GROUPS = {
-  "Run a cluster:": ["up", "demo", "init", "key", "start", "roll-back", "compact", "build-native"],
+  "Run a cluster:": ["up", "demo", "init", "key", "keys", "start", "roll-back", "compact", "build-native"],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],

@@ -59,6 +59,8 @@ export const Purpose = {
   ReadRequest: 22,
   /** An administrator's signature over a change. */
   Approval: 23,
+  /** A machine's signature over its own public keys and addresses. */
+  MemberCard: 25,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 

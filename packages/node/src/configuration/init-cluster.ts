@@ -1,8 +1,7 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { hasFeature } from "@destiny/core/kernel/features";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
@@ -21,13 +20,9 @@ import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from
 import { CLUSTER_FILES } from "./cluster-files.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { writeClientKey, writeReplicaKey } from "./key-files.ts";
+import { checkEmpty, makeDraft, moveContent } from "./new-folder.ts";
 import { FILES } from "./replica-configuration.ts";
-import {
-  DEFAULT_REPLICA_LIMITS,
-  type LogLevel,
-  type ReplicaSettings,
-  SETTINGS_FORMAT,
-} from "./replica-settings.ts";
+import { type LogLevel, newSettings } from "./replica-settings.ts";
 import { writeServiceMemory } from "./service-memory.ts";
 
 /** @public Released programs import the names of the files from here. */
@@ -35,9 +30,6 @@ export { CLUSTER_FILES };
 
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
 const LIST_REPLICAS_MAX = 9;
-
-/** Entries that operating systems create in an otherwise empty volume or folder. */
-const OF_SYSTEM: readonly string[] = ["lost+found", ".DS_Store"];
 
 /** The specification of a new cluster. Every optional field has a default. */
 export interface ClusterPlan {
@@ -106,7 +98,7 @@ export async function initCluster(
   try {
     await writeCluster(draft, dealt, plan, signal);
     if (isNew) renameSync(draft, directory);
-    else moveContent(draft, directory);
+    else moveContent(draft, directory, CLUSTER_FILES.genesis);
   } catch (error) {
     rmSync(draft, { recursive: true, force: true });
     throw error;
@@ -175,32 +167,6 @@ async function withBackend<T>(
   }
 }
 
-/**
- * Creates a temporary folder on the same file system as the target, so that a rename can move the files into
- * place.
- */
-function makeDraft(parent: string, name: string): string {
-  try {
-    mkdirSync(parent, { recursive: true });
-    return mkdtempSync(join(parent, `.${name}-`));
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new ConfigurationError(
-      `nothing can be made in ${parent} (${code}): choose a folder that this user may write to`,
-    );
-  }
-}
-
-/**
- * Moves the files one by one, because an existing folder may be a mount point, which cannot be replaced. The
- * genesis moves last, because it marks the folder as a cluster.
- */
-function moveContent(from: string, to: string): void {
-  const names = readdirSync(from).filter((name) => name !== CLUSTER_FILES.genesis);
-  for (const name of [...names, CLUSTER_FILES.genesis]) renameSync(join(from, name), join(to, name));
-  rmSync(from, { recursive: true });
-}
-
 async function writeCluster(
   directory: string,
   { cluster, addresses }: Dealt,
@@ -223,7 +189,7 @@ async function writeCluster(
     writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
     const listen = addresses[id]?.listen;
     if (listen !== undefined) {
-      const text = toJsonText(settingsOf(id, listen, { logLevel, origins }));
+      const text = toJsonText(newSettings({ id, listen, logLevel, origins }));
       writeNewFile(join(folder, FILES.settings), text, 0o644);
     }
     if (program !== undefined)
@@ -245,40 +211,6 @@ function writeSecrets(folder: string, genesis: Genesis, id: number, replica: Dea
   });
 }
 
-function settingsOf(
-  id: number,
-  listen: ReplicaAddresses["listen"],
-  chosen: Pick<ReplicaSettings, "logLevel" | "origins">,
-): ReplicaSettings {
-  const { genesis, data, signer } = FILES;
-  return {
-    format: SETTINGS_FORMAT,
-    id,
-    genesis,
-    listen,
-    data,
-    signer,
-    ...chosen,
-    limits: DEFAULT_REPLICA_LIMITS,
-  };
-}
-
 function folderOf(id: number): string {
   return `replica-${id}`;
-}
-
-function checkEmpty(directory: string): void {
-  if (!existsSync(directory)) return;
-  let content: readonly string[];
-  try {
-    content = readdirSync(directory);
-  } catch {
-    throw new ConfigurationError(`${directory} is no folder that this user may read: choose another`);
-  }
-  const [first] = content.filter((name) => !OF_SYSTEM.includes(name));
-  if (first !== undefined) {
-    throw new ConfigurationError(
-      `${directory} is not empty, it has ${first}: choose a new folder, a cluster is never overwritten`,
-    );
-  }
 }

@@ -13,22 +13,16 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
 import { readEpochs } from "../epochs/chain-files.ts";
+import { standbyKeyOf } from "../epochs/machine-keys.ts";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
 import { listenAfterMoves } from "./moved-listeners.ts";
+import { FILES } from "./replica-files.ts";
 import { type ListenAddresses, type LogLevel, type ReplicaLimits, readSettings } from "./replica-settings.ts";
 
-/** Names of the files in a replica's folder. */
-export const FILES = {
-  settings: "replica.json",
-  genesis: "genesis.json",
-  key: "replica.key",
-  tlsKey: "tls.key",
-  data: "data",
-  signer: "signer",
-} as const;
+export { FILES };
 
 /** A replica's complete configuration, read from its folder and checked for consistency. */
 export interface ReplicaConfiguration {
@@ -36,7 +30,7 @@ export interface ReplicaConfiguration {
   readonly directory: string;
   /** The replica's position in `genesis`. */
   readonly id: ReplicaId;
-  /** The number by which operators and the store know the replica: `id` in `replica.json`. */
+  /** The number by which operators and the store know the replica. A new machine has it from the first description that names its keys. */
   readonly member: number;
   /** The newest epoch of which the replica is a member. For a joining machine: the description of the pending change. */
   readonly genesis: Genesis;
@@ -76,6 +70,11 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
   const configuration = configurationIn(directory, epochs);
   if (configuration !== null) return configuration;
   const { id } = readSettings(join(directory, FILES.settings));
+  if (id === undefined) {
+    throw new ConfigurationError(
+      `the machine in ${directory} is no member yet: start it, and name its member.json in destiny add or destiny replace`,
+    );
+  }
   const { length } = present(epochs[0], "the genesis").replicas;
   if (epochs.length > 1 || id < length) throw wrongSecret("hostSeed", directory);
   throw new ConfigurationError(
@@ -97,7 +96,9 @@ export function configurationIn(
   const secrets = readReplicaKey(join(directory, FILES.key));
   const hostKey = publicKeyOf(secrets.hostSeed);
   const entryIn = ({ replicas }: Genesis): GenesisReplica | undefined =>
-    replicas.find((replica) => replica.hostKey === hostKey && memberOf(replica) === settings.id);
+    replicas.find(
+      (replica) => replica.hostKey === hostKey && memberOf(replica) === (settings.id ?? memberOf(replica)),
+    );
   const known = pending === undefined ? epochs : [...epochs, pending];
   const genesis = known.findLast((epoch) => entryIn(epoch) !== undefined);
   const self = genesis && entryIn(genesis);
@@ -106,9 +107,9 @@ export function configurationIn(
   const signerDirectory = resolve(directory, settings.signer);
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
-    .flatMap(({ replicas }) => replicas.filter((replica) => memberOf(replica) === settings.id));
+    .flatMap(({ replicas }) => replicas.filter((replica) => memberOf(replica) === memberOf(self)));
   return {
-    ...{ directory, id: self.id, member: settings.id, genesis, epochs, self, secrets },
+    ...{ directory, id: self.id, member: memberOf(self), genesis, epochs, self, secrets },
     preamble: preambleOf(genesis),
     listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
@@ -127,9 +128,12 @@ export function configurationIn(
  * does not match the replica's key in the genesis.
  */
 export function openReplyShares(configuration: ReplicaConfiguration, backend: BlsBackend): ShareSigner {
-  const { genesis, secrets } = configuration;
-  const own = { scheme: genesis.schemes.replies, secret: secrets.replyShareSecret };
-  return openShares(configuration, backend, "replyShareSecret", own);
+  const { genesis, secrets, id } = configuration;
+  const scheme = genesis.schemes.replies;
+  const standby = scheme.kind === "multisig" ? standbyKeyOf(secrets, backend) : undefined;
+  const isStandby = standby !== undefined && standby.member.publicKey === shareKeysOf(scheme)[id];
+  const secret = isStandby ? standby.secret : secrets.replyShareSecret;
+  return openShares(configuration, backend, "replyShareSecret", { scheme, secret });
 }
 
 /**

@@ -4,9 +4,10 @@ import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listenAddress } from "../genesis/shape.ts";
+import { FILES } from "./replica-files.ts";
 
 /** Version of the format of `replica.json`. */
-export const SETTINGS_FORMAT = 1;
+const SETTINGS_FORMAT = 1;
 
 /** How much is logged: pino's levels. */
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
@@ -49,8 +50,8 @@ export interface ListenAddresses {
 export interface ReplicaSettings {
   /** Version of the file's format. */
   readonly format: typeof SETTINGS_FORMAT;
-  /** The replica's number in the genesis. */
-  readonly id: ReplicaId;
+  /** The replica's number in the genesis. A machine that `destiny keys` has made has none. */
+  readonly id?: ReplicaId | undefined;
   /** Path of `genesis.json`. */
   readonly genesis: string;
   /** On which addresses of this machine to listen; port 0 takes any free one. */
@@ -133,7 +134,8 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   id: z
     .int()
     .min(0)
-    .max(REPLICAS_MAX - 1),
+    .max(REPLICAS_MAX - 1)
+    .optional(),
   genesis: path,
   listen: z.strictObject({
     mesh: listenAddress,
@@ -148,6 +150,25 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
   limits: limits.default(DEFAULT_REPLICA_LIMITS),
 });
+
+/** The content of a new `replica.json`. */
+export function newSettings(
+  chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins">,
+): ReplicaSettings {
+  const { id, listen, logLevel, origins } = chosen;
+  const { genesis, data, signer } = FILES;
+  return {
+    format: SETTINGS_FORMAT,
+    id,
+    genesis,
+    listen,
+    data,
+    signer,
+    logLevel,
+    origins,
+    limits: DEFAULT_REPLICA_LIMITS,
+  };
+}
 
 /** Reads a `replica.json`. Throws {@link ConfigurationError} for anything that is not right in it. */
 export function readSettings(file: string): ReplicaSettings {

@@ -12,7 +12,7 @@ import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { ANYONE, accessShape } from "./access-rules.ts";
-import { GENESIS_FORMAT, type Genesis, type HostPort } from "./genesis.ts";
+import { GENESIS_FORMAT, type Genesis, type GenesisReplica, type HostPort } from "./genesis.ts";
 
 const COUNTER_MAX = 2 ** 48 - 1;
 const EPOCH_NUMBER_MAX = 2 ** 32 - 1;
@@ -108,9 +108,10 @@ const serviceText = z
 /** A service's name and version. */
 export const serviceId: z.ZodType<ServiceId> = z.strictObject({ name: serviceText, version: serviceText });
 
-const replica = z.strictObject({
-  id: whole(0, REPLICAS_MAX - 1),
-  member: whole(0, MEMBER_MAX).optional(),
+type MachineFields = Omit<GenesisReplica, "id" | "member">;
+
+/** The schemas of a member's addresses and keys. */
+export const replicaShape: { readonly [Field in keyof MachineFields]: z.ZodType<MachineFields[Field]> } = {
   mesh: hostPort,
   client: hostPort,
   http: hostPort.nullable(),
@@ -119,6 +120,12 @@ const replica = z.strictObject({
   hostKey: ed25519Key,
   signer: z.strictObject({ identityKey: ed25519Key, bootEpoch: whole(0, COUNTER_MAX) }),
   gatewayKey: ed25519Key,
+};
+
+const replica = z.strictObject({
+  id: whole(0, REPLICAS_MAX - 1),
+  member: whole(0, MEMBER_MAX).optional(),
+  ...replicaShape,
 });
 
 /** Validates each field of a genesis separately. {@link checkGenesis} checks consistency between fields. */

@@ -18,7 +18,8 @@ import { type Fingerprint, fingerprintOfPem } from "./fingerprint.ts";
 
 /** The replica that a certificate is issued for, and its host names. */
 export interface CertificateSubject {
-  readonly replica: ReplicaId;
+  /** Absent for keys that are drawn before a description gives them a number. */
+  readonly replica?: ReplicaId;
   /** The cluster's name, 1 to 64 printable characters: for people who read the certificate. */
   readonly cluster: string;
   /** DNS names and IP addresses under which clients reach the replica. */
@@ -50,7 +51,10 @@ export async function createReplicaCertificate(subject: CertificateSubject): Pro
   const certificate = await X509CertificateGenerator.createSelfSigned(
     {
       serialNumber: serialNumber(),
-      name: [{ CN: [`replica-${subject.replica}`] }, { O: [subject.cluster] }],
+      name: [
+        { CN: [subject.replica === undefined ? "replica" : `replica-${subject.replica}`] },
+        { O: [subject.cluster] },
+      ],
       notBefore: VALID_FROM,
       notAfter: VALID_TO,
       keys,
@@ -71,14 +75,14 @@ export async function createReplicaCertificate(subject: CertificateSubject): Pro
 }
 
 function alternativeNames(subject: CertificateSubject): JsonGeneralNames {
-  const identity = `urn:destiny:${encodeURIComponent(subject.cluster)}:replica:${subject.replica}`;
+  const identity = `urn:destiny:${encodeURIComponent(subject.cluster)}:replica:${subject.replica ?? "new"}`;
   const hosts = subject.hosts.map(
     (host) => ({ type: isIP(host) === 0 ? "dns" : "ip", value: host }) as const,
   );
   return [{ type: "url", value: identity }, ...hosts];
 }
 
-function checkSubject({ replica, cluster, hosts }: CertificateSubject): void {
+function checkSubject({ replica = 0, cluster, hosts }: CertificateSubject): void {
   if (!Number.isInteger(replica) || replica < 0 || replica >= REPLICAS_MAX) {
     throw new ConfigurationError(`replica ids go from 0 to ${REPLICAS_MAX - 1}, not ${replica}`);
   }

@@ -1,0 +1,15 @@
+import { Option } from "commander";
+
+const EXPOSURES = ["loopback", "exposed", "off"];
+
+/** `--http`: who reaches the gateways. */
+export function httpOption(): Option {
+  return new Option("--http <who>", "who reaches the HTTP gateways").choices(EXPOSURES).default("loopback");
+}
+
+/** `--status`: who reaches the status listeners. */
+export function statusOption(): Option {
+  return new Option("--status <who>", "who reaches the status listeners, which nobody can write through")
+    .choices(EXPOSURES)
+    .default(undefined, "exposed; off on 127.0.0.1, where the gateways do");
+}

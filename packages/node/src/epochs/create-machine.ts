@@ -1,0 +1,106 @@
+import { existsSync, renameSync, rmSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { syncDirectory } from "@destiny/system/files/writing";
+import { planAddresses } from "../configuration/addresses.ts";
+import type { ClusterPlan } from "../configuration/init-cluster.ts";
+import { checkEmpty, makeDraft, moveContent } from "../configuration/new-folder.ts";
+import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { FILES } from "../configuration/replica-files.ts";
+import { newSettings } from "../configuration/replica-settings.ts";
+import { writeServiceMemory } from "../configuration/service-memory.ts";
+import { toJsonText, writeNewFile } from "../files/secret-file.ts";
+import type { Genesis } from "../genesis/genesis.ts";
+import { readEpochs, saveHandover } from "./chain-files.ts";
+import { drawKeys } from "./draw-keys.ts";
+import { NEXT_FOLDER, readNextKeys, writeNextFolder } from "./machine-keys.ts";
+import { CARD_FILE, type MemberCard } from "./member-card.ts";
+
+/** What a new machine must know of its cluster. `fetchCluster` gets it from the members. */
+export interface KnownCluster {
+  /** The configuration of epoch 0. */
+  readonly genesis: Genesis;
+  /** Verified handovers, encoded. The one at index i ends epoch i. */
+  readonly handovers: readonly Uint8Array[];
+}
+
+/** The specification of a new machine. The optional fields mean what they mean for a new cluster. */
+export interface MachinePlan
+  extends Pick<
+    ClusterPlan,
+    "directory" | "basePort" | "http" | "status" | "origins" | "program" | "logLevel"
+  > {
+  readonly cluster: KnownCluster;
+  /** The name or IP address under which the others reach the machine. */
+  readonly host: string;
+}
+
+/** Keys that were drawn. */
+export interface DrawnKeys {
+  readonly card: MemberCard;
+  /** Where the card is. */
+  readonly cardPath: string;
+}
+
+/**
+ * Makes the folder of a machine that is no member yet. It is a replica's folder whose `replica.json` has no `id`, with the card beside it.
+ * Throws {@link ConfigurationError}, and leaves nothing then.
+ */
+export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
+  const directory = resolve(plan.directory);
+  checkEmpty(directory);
+  const isNew = !existsSync(directory);
+  const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
+  try {
+    const card = await writeMachine(draft, plan);
+    if (isNew) renameSync(draft, directory);
+    else moveContent(draft, directory, FILES.settings);
+    syncDirectory(isNew ? dirname(directory) : directory);
+    return { card, cardPath: join(directory, CARD_FILE) };
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCard> {
+  const {
+    cluster,
+    host,
+    basePort,
+    http = "loopback",
+    status,
+    origins = [],
+    logLevel = "info",
+    program,
+  } = plan;
+  const planned = await planAddresses({ hosts: [host], basePort, http, status });
+  const { listen, reached } = present(planned[0], "the addresses of one host");
+  writeNewFile(join(folder, FILES.settings), toJsonText(newSettings({ listen, logLevel, origins })), 0o644);
+  writeNewFile(join(folder, FILES.genesis), toJsonText(cluster.genesis), 0o644);
+  for (const [ended, handover] of cluster.handovers.entries()) saveHandover(folder, ended + 1, handover);
+  const current = present(readEpochs(folder).at(-1), "a cluster has an epoch");
+  if (program !== undefined)
+    writeServiceMemory(folder, { service: current.service ?? null, program: resolve(program) });
+  const card = await drawKeys(folder, current, reached);
+  syncDirectory(folder);
+  return card;
+}
+
+/**
+ * Draws a member's keys for `rotate` into `next/` of its folder, with its present addresses. Keys that are already there are kept and
+ * returned, because a pending change may name them. Throws {@link ConfigurationError}.
+ */
+export async function drawNextKeys(
+  folder: string,
+): Promise<DrawnKeys & { readonly member: number; readonly isNew: boolean }> {
+  const { directory, genesis, epochs, self, member } = loadReplicaConfiguration(folder);
+  if (genesis !== epochs.at(-1)) {
+    throw new ConfigurationError(
+      `the replica in ${directory} is no longer a member: make a new machine with destiny keys and a new folder`,
+    );
+  }
+  const found = readNextKeys(directory)?.card;
+  const card = found ?? (await writeNextFolder(directory, (draft) => drawKeys(draft, genesis, self)));
+  return { card, cardPath: join(directory, NEXT_FOLDER, CARD_FILE), member, isNew: found === undefined };
+}
