@@ -6,14 +6,11 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "./cluster-description.ts";
+import { EpochProofs } from "./epochs/epoch-proofs.ts";
+import { type OnEpoch, tellEpoch } from "./epochs/on-epoch.ts";
 import { ClosedError, ReadRefusedError } from "./errors.ts";
-import { LinkPool } from "./link-pool.ts";
-import {
-  type OpenProofVerifier,
-  openProofVerifier,
-  type ProofVerifier,
-  withProofs,
-} from "./proof-verifier.ts";
+import { LinkPool, type LinkSource } from "./link-pool.ts";
+import { type ProofVerifier, withProofs } from "./proof-verifier.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
@@ -26,13 +23,15 @@ export interface CertifiedReaderOptions {
   readonly seed?: Uint8Array | undefined;
   readonly key?: Ed25519Key | undefined;
   /** The way to the replicas. A pool has one link for each key and replica, so a `Client` of the same key offers its own `reader`. */
-  readonly links?: Pick<LinkPool, "open"> | undefined;
+  readonly links?: LinkSource | undefined;
   /** Verifies certificates; the caller closes it. Without one, the reader opens its own. */
   readonly proofs?: ProofVerifier | undefined;
   /** Whether `links` lead through gateways. */
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
   readonly first?: ReplicaId | undefined;
+  /** Is given the content of a new `client.json` when the reader has followed the cluster to a later epoch. */
+  readonly onEpoch?: OnEpoch | undefined;
 }
 
 export interface ReadOptions {
@@ -49,27 +48,62 @@ export interface ReadOptions {
   readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
 }
 
+/** A read that has not settled. It starts anew in each epoch, so only the keys of the newest known epoch can answer it. */
+interface Reading {
+  readonly start: (first: ReplicaId) => void;
+  readonly stop: () => void;
+  readonly fail: (error: unknown) => void;
+}
+
 /** Reads what f + 1 replicas certify, from any one replica and without a slot. The reader changes the replica by itself. */
 export class CertifiedReader {
-  readonly cluster: ClusterDescription;
   readonly isRelayed: boolean;
   readonly #links: ReadLinks;
   readonly #closeListeners = new Set<() => void>();
-  /** For each running read, the function that rejects it. */
-  readonly #running = new Set<(error: unknown) => void>();
-  readonly #proofs: ProofVerifier | undefined;
-  #ownProofs: Promise<OpenProofVerifier> | undefined;
+  readonly #running = new Set<Reading>();
+  readonly #proofs: EpochProofs;
+  readonly #stopFollowing: (() => void) | undefined;
+  #cluster: ClusterDescription;
   #replica: ReplicaId;
   #leaveAt = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
-  constructor({ cluster, seed, key, links, proofs, first, isRelayed = false }: CertifiedReaderOptions) {
-    this.cluster = cluster;
+  constructor({
+    cluster,
+    seed,
+    key,
+    links,
+    proofs,
+    first,
+    onEpoch,
+    isRelayed = false,
+  }: CertifiedReaderOptions) {
     this.isRelayed = isRelayed;
     const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
-    this.#links = new ReadLinks(cluster, signer, links ?? new LinkPool(cluster));
-    this.#proofs = proofs;
-    this.#replica = first ?? randomInt(cluster.faults.n);
+    const pool: LinkSource = links ?? new LinkPool(cluster);
+    this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
+    this.#links = new ReadLinks(cluster, signer, pool);
+    this.#proofs = new EpochProofs(cluster, proofs);
+    this.#proofs.enter(this.#cluster);
+    this.#replica = first ?? randomInt(this.#cluster.faults.n);
+    this.#stopFollowing = pool.epochs?.listen({
+      leave: () => {
+        for (const { stop } of this.#running) stop();
+        this.#links.close();
+      },
+      enter: (next) => {
+        this.#cluster = next;
+        this.#proofs.enter(next);
+        this.#replica %= next.faults.n;
+        for (const { start } of this.#running) start(this.#replica);
+        tellEpoch(onEpoch, next);
+      },
+    });
+  }
+
+  /** The description of the newest epoch that the reader knows. */
+  get cluster(): ClusterDescription {
+    return this.#cluster;
   }
 
   /** The replicas that cannot be reached at present, each with the reason. */
@@ -89,32 +123,37 @@ export class CertifiedReader {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       this.#check(request);
+      let running: RunningRead | undefined;
       const end = (): void => {
-        running.stop();
+        running?.stop();
         signal?.removeEventListener("abort", abort);
-        this.#running.delete(fail);
+        this.#running.delete(reading);
       };
       const fail = (error: unknown): void => {
         end();
         reject(error);
       };
       const abort = (): void => fail(signal?.reason);
-      const running = new RunningRead({
-        faults: this.cluster.faults,
-        first: first ?? this.#choose(),
-        onRefusal,
-        poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
-        holds: async (read) =>
-          unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
-        resolve: (read, replica) => {
-          end();
-          this.#replica = replica;
-          resolve(read);
-        },
-        reject: fail,
-      });
+      const start = (position: ReplicaId): void => {
+        running = new RunningRead({
+          faults: this.cluster.faults,
+          first: position,
+          onRefusal,
+          poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
+          holds: async (read) =>
+            unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
+          resolve: (read, replica) => {
+            end();
+            this.#replica = replica;
+            resolve(read);
+          },
+          reject: fail,
+        });
+      };
+      const reading = { start, stop: () => running?.stop(), fail };
+      start(first ?? this.#choose());
       signal?.addEventListener("abort", abort);
-      this.#running.add(fail);
+      this.#running.add(reading);
     });
   }
 
@@ -128,10 +167,10 @@ export class CertifiedReader {
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const listener of this.#closeListeners) listener();
-    for (const fail of this.#running) fail(new ClosedError("the connection was closed"));
+    for (const { fail } of this.#running) fail(new ClosedError("the connection was closed"));
     this.#links.close();
-    const own = await this.#ownProofs?.catch(() => undefined);
-    await own?.close();
+    this.#stopFollowing?.();
+    await this.#proofs.close();
   }
 
   #check(request: Uint8Array): void {
@@ -148,9 +187,7 @@ export class CertifiedReader {
   }
 
   async #verify(topic: number, read: CertifiedRead): Promise<boolean> {
-    if (this.#proofs !== undefined) return this.#proofs.isRead(topic, read);
-    this.#ownProofs ??= openProofVerifier(this.cluster);
-    const { proofs } = await this.#ownProofs;
+    const proofs = await this.#proofs.of(this.#cluster.epoch ?? 0);
     return (await proofs?.isRead(topic, read)) === true;
   }
 }

@@ -1,7 +1,4 @@
-import { randomBytes } from "node:crypto";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -16,13 +13,16 @@ import {
   type SubmitOptions,
   withDefaults,
 } from "./connect-options.ts";
+import { EpochProofs } from "./epochs/epoch-proofs.ts";
+import { type OnEpoch, tellEpoch } from "./epochs/on-epoch.ts";
 import { ConnectError, describeRefusal, UnlistedError } from "./errors.ts";
-import { type Link, LinkPool } from "./link-pool.ts";
-import { drawNearest, findNearer, seedFor } from "./nearest.ts";
+import { type Link, LinkPool, type LinkSource } from "./link-pool.ts";
+import { drawSeed, keepNearest } from "./nearest.ts";
 import { openProofVerifier, type ProofVerifier } from "./proof-verifier.ts";
 import type { LinkEvents } from "./replica-link.ts";
 import { RequestSigner } from "./request-signer.ts";
 import { Session } from "./session.ts";
+import { positionIn, sessionOptionsOf } from "./session-options.ts";
 import type { ProofJob, SessionPort, Settlement } from "./session-port.ts";
 import { SharedLinks } from "./shared-links.ts";
 import { Submission } from "./submission.ts";
@@ -31,13 +31,6 @@ import type { VerifiedReply } from "./verified-reply.ts";
 
 const SEED_BYTES = 32;
 const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
-/** Delay after connecting before a client with a given seed first looks for the nearest replica. */
-const SEEK_MILLIS = 3_000;
-/**
- * Interval between later searches. The nearest replica may have been down, or the client may have left that
- * replica for another reason.
- */
-const SEEK_AGAIN_MILLIS = 600_000;
 
 /** A submission's promise. */
 interface Pending {
@@ -52,7 +45,8 @@ interface ClientParts {
   readonly options: FullOptions;
   readonly key: Ed25519Key;
   readonly proofs: ProofVerifier | null;
-  readonly pool: Pick<LinkPool, "open">;
+  readonly pool: LinkSource;
+  readonly onEpoch: OnEpoch | undefined;
   /** Whether other clients may use the same connections. Closing a link to a shared connection frees nothing at the replica. */
   readonly sharesLinks: boolean;
   /** Releases the resources that were opened for this client alone. */
@@ -75,10 +69,11 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     options.proofs === undefined
       ? await openProofVerifier(cluster, options.log)
       : { proofs: options.proofs, close: async () => undefined };
-  const pool = options.links ?? new LinkPool(cluster);
+  const pool = options.links ?? new LinkPool(cluster, options.pool);
   const shared = {
     cluster,
     pool,
+    onEpoch: options.onEpoch,
     sharesLinks: options.links !== undefined,
     proofs: opened.proofs,
     release: opened.close,
@@ -96,18 +91,6 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   }
 }
 
-/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
-async function drawSeed(
-  cluster: ClusterDescription,
-  { coordinator, connectMillis }: FullOptions,
-): Promise<Uint8Array> {
-  const wanted =
-    coordinator === "nearest"
-      ? await drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)))
-      : coordinator;
-  return typeof wanted === "number" ? seedFor(wanted, cluster.faults.n) : randomBytes(SEED_BYTES);
-}
-
 /**
  * A client of a cluster, created by {@link connect}. Each submission executes at most once, and in the order
  * of submission unless replicas are faulty. Every promise settles by its deadline. The protocol is in {@link
@@ -118,7 +101,12 @@ export class Client {
   readonly id: Digest;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
-  readonly #session: Session;
+  readonly #proofs: EpochProofs;
+  readonly #stopFollowing: (() => void) | undefined;
+  #cluster: ClusterDescription;
+  #session: Session;
+  /** The present position of the coordinator that the options name. */
+  #chosen: ReplicaId | undefined;
   readonly #hello: Uint8Array;
   readonly #links = new Map<ReplicaId, Link>();
   readonly #pending = new Map<number, Pending>();
@@ -127,7 +115,6 @@ export class Client {
   #reader: CertifiedReader | undefined;
   #tickets = 0;
   #timer: NodeJS.Timeout | undefined;
-  #seeking: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
   #onReached: ((error?: Error) => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -137,23 +124,26 @@ export class Client {
   constructor(parts: ClientParts) {
     const { cluster, options, key, pool } = parts;
     const signer = new RequestSigner(cluster, key, new Timestamps());
-    const { coordinator } = options;
     this.id = signer.client;
     this.#parts = parts;
     this.#pool = new SharedLinks(pool);
     this.#hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: signer.client });
-    const session = {
-      faults: cluster.faults,
-      plainReplies: cluster.replyScheme.kind === "plain",
-      firstReplica:
-        typeof coordinator === "number" ? coordinator : defaultCoordinatorOf(signer.client, cluster.faults.n),
-      leavesSlow: options.leavesSlow,
-      pipeline: options.pipeline,
-      queueMax: options.queueMax,
-      retryMicros: options.retryMillis * 1000,
-      retryMaxMicros: options.retryMaxMillis * 1000,
-    };
+    this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
+    this.#proofs = new EpochProofs(cluster, parts.proofs);
+    this.#proofs.enter(this.#cluster);
+    this.#chosen = positionIn(this.#cluster, cluster, options.coordinator);
+    const session = sessionOptionsOf(this.#cluster, options, this.#chosen ?? this.id);
     this.#session = new Session(session, signer, this.#port());
+    this.#stopFollowing = pool.epochs?.listen({
+      leave: () => this.#leave(),
+      enter: (next) => this.#enter(next),
+    });
+    if (this.#cluster !== cluster) tellEpoch(parts.onEpoch, this.#cluster);
+  }
+
+  /** The description of the newest epoch that this client knows. */
+  get cluster(): ClusterDescription {
+    return this.#cluster;
   }
 
   /** The replica that this client believes to be its coordinator. */
@@ -210,9 +200,8 @@ export class Client {
 
   /** Opens the first links. For {@link connect}. */
   start(): void {
-    const { coordinator } = this.#parts.options;
     this.#session.start(now());
-    if (typeof coordinator === "number") this.#session.prefer(coordinator, now());
+    if (this.#chosen !== undefined) this.#session.prefer(this.#chosen, now());
   }
 
   /** Resolves once there are enough links to get an answer. For {@link connect}, right after {@link Client.start}. */
@@ -230,29 +219,39 @@ export class Client {
 
   /** Chooses a coordinator as a new client does, and then looks for a nearer one now and then. For {@link connect}. */
   seekNearest(): void {
-    const { cluster, options } = this.#parts;
-    const { signal } = this.#closed;
-    if (options.coordinator !== "nearest") return;
-    const seek = async (isFirst: boolean): Promise<void> => {
-      const { coordinator } = this;
-      let found: ReplicaId | undefined;
-      if (isFirst) found = await drawNearest(cluster, signal);
-      else if (coordinator !== null) found = await findNearer(cluster, this.id, coordinator, signal);
-      if (signal.aborted) return;
-      if (found !== undefined) this.#session.prefer(found, now());
-      this.#seeking = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
-    };
-    this.#seeking = setTimeout(() => void seek(true), SEEK_MILLIS).unref();
+    if (this.#parts.options.coordinator !== "nearest") return;
+    keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#closed.signal);
+  }
+
+  #leave(): void {
+    for (const link of this.#links.values()) link.close();
+    this.#links.clear();
+    this.#troubles.clear();
+    this.#misbehaviour.clear();
+  }
+
+  #enter(next: ClusterDescription): void {
+    const { options, onEpoch } = this.#parts;
+    const chosen = positionIn(next, this.#cluster, this.#chosen);
+    const first = chosen ?? positionIn(next, this.#cluster, this.coordinator);
+    this.#chosen = chosen;
+    this.#cluster = next;
+    this.#proofs.enter(next);
+    this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
+    this.start();
+    // The keys are opened while the links are. A failure shows when a proof is verified.
+    if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
+    tellEpoch(onEpoch, next);
   }
 
   async #close(): Promise<void> {
     this.#closed.abort();
-    clearTimeout(this.#seeking);
+    this.#stopFollowing?.();
     void this.#reader?.close();
     this.#session.close();
     clearTimeout(this.#timer);
     for (const link of this.#links.values()) link.close();
-    await this.#parts.release();
+    await Promise.all([this.#parts.release(), this.#proofs.close()]);
   }
 
   #port(): SessionPort {
@@ -263,7 +262,7 @@ export class Client {
       verify: (job) => void this.#verify(job),
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
       wake: (at) => this.#wake(at),
-      report: (replica, misbehaviour) => this.#report(replica, misbehaviour),
+      report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };
   }
 
@@ -297,7 +296,7 @@ export class Client {
 
   /** Resolves {@link Client.reached} when enough links are up: a quorum for plain replies, otherwise one. */
   #checkReached(): void {
-    const { replyScheme, faults } = this.#parts.cluster;
+    const { replyScheme, faults } = this.#cluster;
     const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
     let up = 0;
     for (const link of this.#links.values()) if (link.up) up += 1;
@@ -308,23 +307,26 @@ export class Client {
   #checkListed(): void {
     const unlisted = describeRefusal(RefusalCode.NotAdmitted);
     const refusals = [...this.#troubles.values()].filter((reason) => reason === unlisted);
-    if (refusals.length >= this.#parts.cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
+    if (refusals.length >= this.#cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
   }
 
   #unreachable(): string {
     const reasons = [...this.#troubles].map(([replica, reason]) => `replica ${replica}: ${reason}`);
-    return ["the cluster could not be reached in time", ...reasons].join("; ");
+    const trouble = this.#pool.epochs?.trouble;
+    return ["the cluster could not be reached in time", ...reasons, ...(trouble ? [trouble] : [])].join("; ");
   }
 
   async #verify(job: ProofJob): Promise<void> {
-    const { reply, root } = job;
+    const session = this.#session;
     let aggregate: Uint8Array | null;
     try {
-      aggregate = (await this.#parts.proofs?.prove(reply, root, reply.aggregate)) ?? null;
+      aggregate = await this.#proofs.prove(job.reply, job.root, job.submission.since);
     } catch {
       // The verifier failed, for example because it was closed before this client.
       return this.#session.verificationFailed(job);
     }
+    // In a later epoch, the sender's position belongs to another replica, which is not to blame.
+    if (aggregate === null && session !== this.#session) return this.#session.verificationFailed(job);
     this.#session.verified(job, aggregate, now());
   }
 
@@ -347,10 +349,6 @@ export class Client {
       this.#timerAt = Number.POSITIVE_INFINITY;
       this.#session.tick(now());
     }, millis);
-  }
-
-  #report(replica: ReplicaId, _misbehaviour: Misbehaviour): void {
-    this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1);
   }
 }
 

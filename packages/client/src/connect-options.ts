@@ -1,6 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClusterDescription } from "./cluster-description.ts";
-import type { LinkPool } from "./link-pool.ts";
+import type { OnEpoch } from "./epochs/on-epoch.ts";
+import type { LinkPoolOptions, LinkSource } from "./link-pool.ts";
 import type { ProofVerifier } from "./proof-verifier.ts";
 
 /** Options of {@link connect}. Times are in milliseconds. */
@@ -39,7 +40,11 @@ export interface ConnectOptions {
   /** Verifies proofs, shared with other clients; the caller closes it. Without one, the client opens its own. */
   readonly proofs?: ProofVerifier;
   /** Connections, shared with other clients of this process. Without it, the client has its own. */
-  readonly links?: Pick<LinkPool, "open">;
+  readonly links?: LinkSource;
+  /** For the client's own connections, if `links` is absent. */
+  readonly pool?: LinkPoolOptions;
+  /** Is given the content of a new `client.json` when the client has followed the cluster to a later epoch. */
+  readonly onEpoch?: OnEpoch | undefined;
   /** Called once with a warning if proof verification will be slow on this machine. */
   readonly log?: (line: string) => void;
 }
@@ -71,6 +76,8 @@ const MILLIS_MAX = 2 ** 31 - 1;
 
 /** Fills in the defaults. Throws `RangeError` for an option that is out of range. */
 export function withDefaults(options: ConnectOptions): FullOptions {
+  if (options.onEpoch !== undefined && typeof options.onEpoch !== "function")
+    throw new RangeError("onEpoch must be a function, which is given the content of the new client.json");
   const pipeline = Math.min(whole(options, "pipeline"), options.cluster.pipeline);
   const { coordinator = options.links === undefined ? "nearest" : "assigned" } = options;
   return {

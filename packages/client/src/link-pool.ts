@@ -1,7 +1,17 @@
-import { createSecureContext, type SecureContext } from "node:tls";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { ClusterDescription } from "./cluster-description.ts";
+import type { ClusterDescription, ReplicaAddress } from "./cluster-description.ts";
+import { EpochFollower, type PageSource } from "./epochs/epoch-follower.ts";
+import { LaterEpochError, OtherCertificateError } from "./epochs/errors.ts";
+import { fetchEpochPage } from "./epochs/fetch-epochs.ts";
+import { clientContext } from "./open-tls.ts";
 import { type LinkUser, ReplicaLink } from "./replica-link.ts";
+
+/** For so long after a change, links redial without backing off. */
+const HURRY_MILLIS = 3_000;
+/** Least time between two looks for handovers at an address with an unknown certificate. */
+const STRANGER_MILLIS = 500;
+/** While no link is up, one more address is asked for handovers after each such period. */
+const SILENCE_MILLIS = 3_000;
 
 /** One client's use of a connection. */
 export interface Link {
@@ -11,34 +21,54 @@ export interface Link {
   close(): void;
 }
 
-/**
- * The TLS context shared by all pools of the process. Creating a context takes milliseconds, and a context
- * holds no cluster-specific data.
- */
-let context: SecureContext | undefined;
+/** A client's way to the replicas. */
+export interface LinkSource {
+  /** Attaches a client to a connection to the replica at this position of the newest epoch. Returns null if there is no such replica. */
+  open(replica: ReplicaId, user: LinkUser): Link | null;
+  /** Tells when positions change. Without it, the clients stay in their epoch. */
+  readonly epochs?: EpochFollower | undefined;
+  /** The machines that can be asked for handovers. */
+  pageSources?(): readonly PageSource[];
+}
+
+/** What several pools of one process may have in common. */
+export interface LinkPoolOptions {
+  readonly epochs?: EpochFollower | undefined;
+  /** Gives the address at which this process reaches a replica, if that is not the one in the description. */
+  readonly locate?: ((address: ReplicaAddress) => ReplicaAddress) | undefined;
+}
 
 /**
  * The connections of one process to a cluster, one per replica for every 256 clients. Without sharing, every
  * client would cost both ends a handshake, and every command a separate write and read.
  */
-export class LinkPool {
-  readonly #cluster: ClusterDescription;
-  readonly #links = new Map<ReplicaId, Set<ReplicaLink>>();
+export class LinkPool implements LinkSource {
+  readonly epochs: EpochFollower;
+  readonly #locate: (address: ReplicaAddress) => ReplicaAddress;
+  #links = new Map<ReplicaId, Set<ReplicaLink>>();
+  /** The epoch of the positions in `#links`. */
+  #epoch: number;
+  #hurriesUntil: number;
+  readonly #strangers = new Map<ReplicaId, number>();
+  #silentSince: number | undefined;
+  #asked = 0;
 
-  constructor(cluster: ClusterDescription) {
-    this.#cluster = cluster;
+  constructor(cluster: ClusterDescription, { epochs, locate }: LinkPoolOptions = {}) {
+    this.epochs = epochs ?? new EpochFollower(cluster);
+    this.#locate = locate ?? ((address) => address);
+    this.#epoch = this.epochs.epoch;
+    this.#hurriesUntil = this.#epoch > (cluster.epoch ?? 0) ? performance.now() + HURRY_MILLIS : 0;
   }
 
-  /** Attaches a client to a connection to the replica. Returns null if there is no such replica. */
   open(replica: ReplicaId, user: LinkUser): Link | null {
-    const address = this.#cluster.replicas[replica];
+    if (this.#epoch !== this.epochs.epoch) this.#enter();
+    const address = this.epochs.cluster.replicas[replica];
     if (address === undefined) return null;
-    context ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
     const links = this.#links.get(replica) ?? new Set();
     const link =
       [...links].find((each) => each.knows(user.client)) ??
       [...links].find((each) => each.hasRoom) ??
-      new ReplicaLink({ address, context });
+      this.#linkTo(this.#locate(address));
     this.#links.set(replica, links.add(link));
     link.attach(user);
     return {
@@ -46,12 +76,67 @@ export class LinkPool {
         return link.isUp(user.client);
       },
       send: (message) => link.send(user.client, message),
-      close: () => this.#close(replica, link, user.client),
+      close: () => detach(links, link, user.client),
     };
   }
 
-  #close(replica: ReplicaId, link: ReplicaLink, client: Digest): void {
-    link.detach(client);
-    if (link.idle) this.#links.get(replica)?.delete(link);
+  pageSources(): readonly PageSource[] {
+    return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address)));
   }
+
+  #enter(): void {
+    this.#epoch = this.epochs.epoch;
+    this.#links = new Map();
+    this.#strangers.clear();
+    this.#hurriesUntil = performance.now() + HURRY_MILLIS;
+  }
+
+  #linkTo(address: ReplicaAddress): ReplicaLink {
+    const onDown = (reason: Error): void => this.#onDown(address, reason);
+    return new ReplicaLink({
+      address,
+      context: clientContext(),
+      epoch: this.#epoch,
+      hurriesUntil: this.#hurriesUntil,
+      onDown,
+    });
+  }
+
+  /** Looks for handovers where a later epoch may be the reason. */
+  #onDown(address: ReplicaAddress, reason: Error): void {
+    if (!this.epochs.isHeeded) return;
+    const now = performance.now();
+    if (reason instanceof LaterEpochError) return this.#look(address);
+    if (reason instanceof OtherCertificateError && now >= (this.#strangers.get(address.id) ?? 0)) {
+      this.#strangers.set(address.id, now + STRANGER_MILLIS);
+      this.#look(address);
+    }
+    this.#lookIfSilent(now);
+  }
+
+  /** An idle client has one link, and would not hear of changes once that replica is gone. */
+  #lookIfSilent(now: number): void {
+    const isHeard = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
+    this.#silentSince = isHeard ? undefined : (this.#silentSince ?? now);
+    if (this.#silentSince === undefined || now < this.#silentSince + SILENCE_MILLIS) return;
+    this.#silentSince = now;
+    const undialled = this.epochs.cluster.replicas.filter(({ id }) => !this.#links.get(id)?.size);
+    this.#asked += 1;
+    const address = undialled[this.#asked % undialled.length];
+    if (address !== undefined) this.#look(this.#locate(address));
+  }
+
+  #look(address: ReplicaAddress): void {
+    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address));
+  }
+}
+
+/** Any certificate will do, since handovers prove themselves and nothing else is used. */
+function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress): PageSource {
+  return (after, signal) => fetchEpochPage({ host, port }, { after, signal });
+}
+
+function detach(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {
+  link.detach(client);
+  if (link.idle) links.delete(link);
 }

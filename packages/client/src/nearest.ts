@@ -6,6 +6,7 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "./cluster-description.ts";
+import type { FullOptions } from "./connect-options.ts";
 import { type Link, LinkPool } from "./link-pool.ts";
 
 const SEED_BYTES = 32;
@@ -23,6 +24,46 @@ const GRACE_MILLIS = 50;
 /** Number of measurements in which a replica must be nearer than the coordinator. */
 const MEASUREMENTS = 3;
 const MEASUREMENT_MILLIS = 5_000;
+/** Delay after connecting before a client with a given seed first looks for the nearest replica. */
+const SEEK_MILLIS = 3_000;
+/**
+ * Interval between later searches. The nearest replica may have been down, or the client may have left that
+ * replica for another reason.
+ */
+const SEEK_AGAIN_MILLIS = 600_000;
+
+/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
+export async function drawSeed(
+  cluster: ClusterDescription,
+  { coordinator, connectMillis }: FullOptions,
+): Promise<Uint8Array> {
+  const wanted =
+    coordinator === "nearest"
+      ? await drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)))
+      : coordinator;
+  return typeof wanted === "number" ? seedFor(wanted, cluster.faults.n) : randomBytes(SEED_BYTES);
+}
+
+interface Seeker {
+  readonly id: Digest;
+  readonly cluster: ClusterDescription;
+  readonly coordinator: ReplicaId | null;
+}
+
+/** Has a client prefer the nearest replica, and later any nearer one, until the signal aborts. */
+export function keepNearest(client: Seeker, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
+  const seek = async (isFirst: boolean): Promise<void> => {
+    const { id, cluster, coordinator } = client;
+    let found: ReplicaId | undefined;
+    if (isFirst) found = await drawNearest(cluster, signal);
+    else if (coordinator !== null) found = await findNearer(cluster, id, coordinator, signal);
+    if (signal.aborted) return;
+    if (found !== undefined && cluster === client.cluster) prefer(found);
+    timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
+  };
+  let timer = setTimeout(() => void seek(true), SEEK_MILLIS).unref();
+  signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
+}
 
 /** The seed of a new key whose first coordinator is this replica: no assignment is needed. */
 export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {

@@ -8,7 +8,7 @@ import { type Preamble, readRequestStatement } from "@destiny/core/wire/statemen
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { describeRefusal } from "./errors.ts";
-import type { Link, LinkPool } from "./link-pool.ts";
+import type { Link, LinkSource } from "./link-pool.ts";
 import type { LinkEvents } from "./replica-link.ts";
 
 /** How long the links stay open after the last read. */
@@ -29,7 +29,7 @@ export class ReadLinks {
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
   readonly #client: string;
-  readonly #pool: Pick<LinkPool, "open">;
+  readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Link>();
   /** Why each link that is down is so. */
   readonly #troubles = new Map<ReplicaId, string>();
@@ -38,7 +38,7 @@ export class ReadLinks {
   #nextId = 0;
   #idle: NodeJS.Timeout | undefined;
 
-  constructor(preamble: Preamble, key: Ed25519Key, pool: Pick<LinkPool, "open">) {
+  constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource) {
     this.#preamble = preamble;
     this.#key = key;
     this.#client = toDigest(key.publicKey);

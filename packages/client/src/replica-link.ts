@@ -20,8 +20,10 @@ import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply"
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "./cluster-description.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
+import { decodeEpochNotice, FOLLOWING_PROTOCOL } from "./epochs/epoch-notice.ts";
+import { LaterEpochError, OtherCertificateError } from "./epochs/errors.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
-import { openTls } from "./open-tls.ts";
+import { fingerprintOf, openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
 
 /**
@@ -32,10 +34,12 @@ export const CLIENT_PROTOCOL = "destiny-client/1";
 /** The client protocol with heartbeats and notices (`core/wire/client-link`). Used if both ends offer it. */
 const NOTICE_PROTOCOL = "destiny-client/2";
 /** The client protocol that also has certified reads (`core/wire/client-reads`). */
-export const READ_PROTOCOL = "destiny-client/3";
+const READ_PROTOCOL = "destiny-client/3";
+/** The protocols that have certified reads. */
+export const READ_PROTOCOLS: readonly unknown[] = [FOLLOWING_PROTOCOL, READ_PROTOCOL];
 /** The protocols that have heartbeats and notices. */
-export const NOTICE_PROTOCOLS: readonly unknown[] = [READ_PROTOCOL, NOTICE_PROTOCOL];
-/** The ALPN protocols that clients and replicas offer, in order of preference. */
+export const NOTICE_PROTOCOLS: readonly unknown[] = [...READ_PROTOCOLS, NOTICE_PROTOCOL];
+/** The ALPN protocols without epochs that clients and replicas offer, in order of preference. */
 export const CLIENT_PROTOCOLS: readonly string[] = [READ_PROTOCOL, NOTICE_PROTOCOL, CLIENT_PROTOCOL];
 
 /** Timeout from the start of a connection attempt to the replica's welcome. */
@@ -74,6 +78,12 @@ export interface LinkOptions {
   readonly address: ReplicaAddress;
   readonly context: SecureContext;
   readonly heartbeatMillis?: number | undefined;
+  /** The epoch in which the replica has this position: 0. */
+  readonly epoch?: number;
+  /** Until this value of `performance.now()`, the link redials without backing off, because the replica is entering the epoch. */
+  readonly hurriesUntil?: number;
+  /** Is told why a connection or an attempt has ended, before the clients are. */
+  readonly onDown?: (reason: Error) => void;
 }
 
 interface Attachment {
@@ -108,6 +118,8 @@ export class ReplicaLink {
   /** Ends the connection, or the attempt to open one; undefined if there is neither. */
   #end: ((reason: Error) => void) | undefined;
   #takesReads = false;
+  /** Whether the replica is still in an earlier epoch. What it says then is ignored. */
+  #isBehind = false;
   #hasSpoken = false;
   #silentHeartbeats = 0;
   #welcomedAt = Number.POSITIVE_INFINITY;
@@ -141,6 +153,11 @@ export class ReplicaLink {
     return this.#users.size === 0;
   }
 
+  /** Whether the replica has welcomed a client on the present connection. */
+  get isWelcomed(): boolean {
+    return this.#welcomedAt !== Number.POSITIVE_INFINITY;
+  }
+
   /** Whether the connection can take one more client. */
   get hasRoom(): boolean {
     return this.#known.size < CLIENTS_PER_CONNECTION_MAX;
@@ -167,7 +184,7 @@ export class ReplicaLink {
     const { address, context } = this.#options;
     const options: ConnectionOptions = {
       secureContext: context,
-      ALPNProtocols: [...CLIENT_PROTOCOLS],
+      ALPNProtocols: [FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS],
       // The certificate is self-signed. `#greet` authenticates the replica by the certificate's fingerprint.
       rejectUnauthorized: false,
     };
@@ -228,17 +245,13 @@ export class ReplicaLink {
   }
 
   #greet(socket: TLSSocket, fail: (error: Error) => void): void {
-    const { address } = this.#options;
-    const presented = socket.getPeerX509Certificate()?.fingerprint256.replaceAll(":", "").toLowerCase();
-    // A resumed session would show no certificate. We offer none, so nobody can resume one.
-    if (presented !== address.fingerprint || socket.isSessionReused()) {
-      return fail(new Error("its certificate is not the one in the cluster's description"));
-    }
+    if (fingerprintOf(socket) !== this.#options.address.fingerprint) return fail(new OtherCertificateError());
+    this.#isBehind = false;
     const parser = new FrameParser(REPLY_BYTES_MAX, (frame) => {
       try {
         this.#onFrame(frame, fail);
       } catch (error) {
-        if (!(error instanceof DecodeError)) throw error;
+        if (!(error instanceof DecodeError || error instanceof LaterEpochError)) throw error;
         parser.stop();
         fail(error);
       }
@@ -250,7 +263,7 @@ export class ReplicaLink {
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
     this.#writer = new RequestWriter(socket);
-    this.#takesReads = socket.alpnProtocol === READ_PROTOCOL;
+    this.#takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
     if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol)) {
       const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;
       this.#heartbeat = setInterval(() => this.#beat(fail), heartbeatMillis);
@@ -270,7 +283,7 @@ export class ReplicaLink {
   }
 
   #onFrame(frame: Uint8Array, fail: (error: Error) => void): void {
-    if (isHeartbeat(frame)) return;
+    if (isHeartbeat(frame) || !this.#isOfEpoch(frame)) return;
     const { address } = this.#options;
     const notice = decodeNotice(frame);
     if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
@@ -284,6 +297,16 @@ export class ReplicaLink {
     if (message.type === "refusal") return this.#onRefusal(message, fail);
     // A reply to a detached client is ignored. Only a reply before the first welcome is a protocol error.
     if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
+  }
+
+  /** False for a notice of the epoch, and for what a replica says in an earlier epoch. Throws if the replica is in a later one. */
+  #isOfEpoch(frame: Uint8Array): boolean {
+    const named = decodeEpochNotice(frame);
+    if (named === null) return !this.#isBehind;
+    const { epoch = 0 } = this.#options;
+    if (named > epoch) throw new LaterEpochError(named);
+    this.#isBehind = named < epoch;
+    return false;
   }
 
   /** A refusal for a client that is not welcomed: it answers the client's hello, or a request of a client that has left. */
@@ -342,13 +365,14 @@ export class ReplicaLink {
     this.#greeting = [];
     if (this.#users.size === 0) return;
     const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
-    this.#failures += 1;
+    if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failures += 1;
     // The delay is random, from half to all of the span, so that clients do not reconnect simultaneously.
     const redial = (): void => {
       this.#timer = undefined;
       this.dial();
     };
     this.#timer = setTimeout(redial, span * (0.5 + Math.random() / 2));
+    this.#options.onDown?.(reason);
     for (const attachment of [...this.#users.values()]) {
       attachment.welcomed = false;
       attachment.user.events.down(this.#options.address.id, reason);

@@ -39,6 +39,8 @@ export interface SessionPort {
 
 /** Options of a session. Times are in microseconds. */
 export interface SessionOptions {
+  /** The epoch whose positions the session uses: 0. */
+  readonly epoch?: number;
   readonly faults: FaultModel;
   /**
    * Whether every replica replies without a certificate. If so, the session dials all replicas at the start.

@@ -26,6 +26,8 @@ import type { Submission } from "./submission.ts";
 import { Submissions } from "./submissions.ts";
 import { type ReplyProof, toVerifiedReply } from "./verified-reply.ts";
 
+const KEY_USED_UP = "this key has used up its timestamps: take another key";
+
 /**
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
@@ -50,12 +52,12 @@ export class Session {
   #greetedBy: Micros = Number.POSITIVE_INFINITY;
   #closed = false;
 
-  constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort) {
+  constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, carried?: Submissions) {
     this.#options = options;
     this.#port = port;
     this.#signer = signer;
     this.#links = new Links(options.faults.n, port);
-    this.#submissions = new Submissions(options, port);
+    this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
     this.#coordination = new Coordination(options.faults);
     this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#schedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
@@ -72,10 +74,21 @@ export class Session {
 
   /** Opens the first links. Call it once. */
   start(now: Micros): void {
+    // Requests from an earlier epoch go to every replica as soon as its link is up: all can answer those that have executed.
+    this.#goAround(now);
     if (this.#options.plainReplies) this.#links.dialAll();
     else this.#links.dial(this.#options.firstReplica);
     this.#greetedBy = now + this.#options.retryMicros;
     this.#advance(now);
+  }
+
+  /**
+   * Ends this session, and returns the session of a later epoch, which has the same submissions and nothing that names a position. The
+   * driver closes the links of this session, and then starts the new one.
+   */
+  follow(options: SessionOptions): Session {
+    this.#closed = true;
+    return new Session(options, this.#signer, this.#port, this.#submissions);
   }
 
   /**
@@ -109,9 +122,7 @@ export class Session {
   /** Settles everything with {@link ClosedError}. */
   close(): void {
     this.#closed = true;
-    for (const submission of this.#submissions.all()) {
-      this.#submissions.settle(submission, { ok: false, error: new ClosedError("the client was closed") });
-    }
+    this.#submissions.rejectAll(() => new ClosedError("the client was closed"));
   }
 
   /** The replica proved its identity, and names our coordinator. */
@@ -347,7 +358,8 @@ export class Session {
    * Signs and sends the submissions that may be sent now, and sets the timer. Runs at the end of an event.
    */
   #advance(now: Micros): void {
-    if (this.#signer.timestamps.exhausted) this.#giveUpKey();
+    if (this.#signer.timestamps.exhausted)
+      this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP));
     const signs = this.#mayNotSignUntil(now);
     const preferred = signs <= now && !this.#signer.timestamps.exhausted ? this.#choice.take() : null;
     if (preferred !== null) this.#moveTo(preferred);
@@ -381,12 +393,5 @@ export class Session {
   #mayNotSignUntil(now: Micros): Micros {
     const open = this.#past.doubts(this.#signer.timestamps.upcoming);
     return open ? this.#past.patience(now, this.#options.retryMicros) : now;
-  }
-
-  #giveUpKey(): void {
-    const error = new SupersededError("this key has used up its timestamps: take another key");
-    for (const submission of this.#submissions.all()) {
-      this.#submissions.settle(submission, { ok: false, error });
-    }
   }
 }

@@ -1,8 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { Link, LinkPool } from "./link-pool.ts";
+import type { EpochFollower } from "./epochs/epoch-follower.ts";
+import type { Link, LinkSource } from "./link-pool.ts";
 import type { LinkEvents, LinkUser } from "./replica-link.ts";
-
-type Pool = Pick<LinkPool, "open">;
 
 interface Shared {
   readonly link: Link;
@@ -17,10 +16,12 @@ interface Past {
 
 /** The links of one key, for several users: a client's session and its reader. A link closes when its last user has left. */
 export class SharedLinks {
-  readonly #pool: Pool;
+  readonly epochs: EpochFollower | undefined;
+  readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Shared & { readonly past: Past }>();
 
-  constructor(pool: Pool) {
+  constructor(pool: LinkSource) {
+    this.epochs = pool.epochs;
     this.#pool = pool;
   }
 

@@ -17,6 +17,8 @@ export class Submission {
   /** The signed request, framed as a message; null while the submission waits for its turn. */
   message: Uint8Array | null = null;
   timestamp = 0;
+  /** The newest epoch that the client knew when it signed the request. Earlier epochs cannot vouch for the reply. */
+  since = 0;
   /** Time at which the submission was first sent. */
   sentAt: Micros = 0;
   /** Number of reply proofs that are being verified. */
@@ -36,6 +38,11 @@ export class Submission {
     this.message = encodeClientMessage({ type: "submit", request });
     this.timestamp = request.timestamp;
     this.place = place;
+    this.forgetResponses();
+  }
+
+  /** Discards the replicas' responses, which count only for one request and in one epoch. */
+  forgetResponses(): void {
     this.#refusals.clear();
     this.#plain.clear();
     this.#proofsFrom.clear();

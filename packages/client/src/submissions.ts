@@ -9,9 +9,11 @@ import type { Submission } from "./submission.ts";
 /** Bytes of a request besides its operations: client, timestamp, count and signature. */
 const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
 
+type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch">;
+
 /** All submissions that have not settled: those under way, which are signed, and those that wait for their turn. */
 export class Submissions {
-  readonly #options: Pick<SessionOptions, "pipeline" | "queueMax">;
+  #options: Options;
   readonly #port: Pick<SessionPort, "settle">;
   /** By timestamp, in ascending order. */
   readonly #signed = new Map<number, Submission>();
@@ -21,9 +23,16 @@ export class Submissions {
   #answered = false;
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
-  constructor(options: Pick<SessionOptions, "pipeline" | "queueMax">, port: Pick<SessionPort, "settle">) {
+  constructor(options: Options, port: Pick<SessionPort, "settle">) {
     this.#options = options;
     this.#port = port;
+  }
+
+  /** Enters a later epoch. The signed requests stay as they are, so that each executes at most once. */
+  enter(options: Options): this {
+    this.#options = options;
+    for (const submission of this.#signed.values()) submission.forgetResponses();
+    return this;
   }
 
   /** Whether any signed request has no reply yet. */
@@ -96,6 +105,7 @@ export class Submissions {
   sign(submission: Submission, signer: RequestSigner): void {
     this.#signed.delete(submission.timestamp);
     submission.sign(signer.request(submission.operations), this.#signedCount);
+    submission.since = this.#options.epoch ?? 0;
     this.#signedCount += 1;
     this.#signed.set(submission.timestamp, submission);
   }
@@ -106,6 +116,10 @@ export class Submissions {
     this.#queued.delete(submission.ticket);
     this.#answered ||= settlement.ok;
     this.#port.settle(submission.ticket, settlement);
+  }
+
+  rejectAll(error: () => Error): void {
+    for (const submission of this.all()) this.settle(submission, { ok: false, error: error() });
   }
 
   /** Rejects submissions whose deadline has passed. `links` and `coordinator` go into the error message. */

@@ -9,4 +9,9 @@ export interface CommonOptions {
   readonly timeoutMillis?: number;
   /** How long to try to reach the cluster at first: 10,000. */
   readonly connectTimeoutMillis?: number;
+  /**
+   * Is given the content of the new `client.json`, as a value for `JSON.stringify`, when the client has followed the cluster to a later
+   * epoch. A program that saves it finds the cluster after a restart even if all first machines are gone.
+   */
+  readonly onEpoch?: (clientJson: Record<string, unknown>) => void;
 }

@@ -16,6 +16,7 @@ const CONNECT_OPTIONS: Record<keyof CommonOptions | "key" | "gateways", true> = 
   coordinator: true,
   timeoutMillis: true,
   connectTimeoutMillis: true,
+  onEpoch: true,
   key: true,
   gateways: true,
 };
@@ -28,12 +29,13 @@ export async function openConnection(
   { seed, ...surroundings }: Surroundings,
   options: CommonOptions,
 ): Promise<Connection> {
-  const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis } = options;
+  const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch } = options;
   try {
     checkOptionNames(options, CONNECT_OPTIONS);
     const client = await connect({
       ...surroundings,
       deadlineMillis: timeoutMillis,
+      onEpoch,
       ...(seed !== undefined && { seed: checkSeed(seed) }),
       ...(coordinator !== undefined && { coordinator }),
       ...(connectTimeoutMillis !== undefined && { connectMillis: connectTimeoutMillis }),
@@ -47,7 +49,9 @@ export async function openConnection(
       },
       issuer: {
         id: toHex(surroundings.cluster.cluster),
-        proves: surroundings.cluster.replyScheme.kind !== "plain",
+        get proves() {
+          return client.cluster.replyScheme.kind !== "plain";
+        },
       },
       execute: ({ bytes, resultBytesMax }, call, receipt) =>
         bundler

@@ -20,3 +20,12 @@ export class OtherCertificateError extends Error {
     super("its certificate is not the one in the cluster's description");
   }
 }
+
+/** A machine says that it is in a later epoch than the link to it. */
+export class LaterEpochError extends Error {
+  override readonly name = "LaterEpochError";
+
+  constructor(epoch: number) {
+    super(`it says that the cluster is in epoch ${epoch}`);
+  }
+}

@@ -49,9 +49,14 @@ export const HEARTBEAT_MILLIS = 1_000;
 /** No replica has this number, so clients that know no heartbeats ignore them. */
 const NO_REPLICA = 0xffff;
 
-/** The frame by which a gateway shows that it runs. */
-export function encodeHeartbeat(): Uint8Array {
-  return encodeRelayed({ replica: NO_REPLICA, message: encodeBroken("") });
+/** The frame by which a gateway shows that it runs, and names the newest epoch that it knows. */
+export function encodeHeartbeat(epoch = 0): Uint8Array {
+  return encodeRelayed({ replica: NO_REPLICA, message: encodeBroken(epoch === 0 ? "" : String(epoch)) });
+}
+
+/** The epoch that a heartbeat names. Throws `DecodeError`. */
+export function epochOfHeartbeat({ message }: Relayed): number {
+  return Number(decodeBroken(message)) || 0;
 }
 
 /** Whether {@link encodeHeartbeat} made the frame. */

@@ -1,3 +1,5 @@
+import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import { type AnyProof, proofHolds } from "@destiny/client/proof";
 import type { VerifiedReceipt } from "@destiny/client/receipt";
 import type { CommonOptions } from "../common-options.ts";
@@ -29,13 +31,14 @@ export interface ConnectOptions extends CommonOptions {
 export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
   const { gateways, key, ...common } = options;
   const cluster = await describeCluster(source);
-  if (cluster.replyScheme.kind === "plain") {
+  const epochs = new EpochFollower(cluster);
+  if (!(await provesReplies(epochs, gateways))) {
     throw new DestinyError(
       "NO_PROOF",
       "this cluster answers without certificates, so that a page would have to trust its gateway: connect from Node, or create a cluster without --replies plain",
     );
   }
-  const links = new GatewayLinks(addressesOf(gateways));
+  const links = new GatewayLinks(addressesOf(gateways), epochs);
   return openConnection({ cluster, links, seed: key }, common);
 }
 
@@ -53,6 +56,14 @@ export async function verifyProof(proof: AnyProof, source: ClusterSource): Promi
  */
 export async function verifyReceipt(receipt: unknown, source: ClusterSource): Promise<VerifiedReceipt> {
   return openReceipt(receipt, await describeCluster(source));
+}
+
+/** Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch. */
+async function provesReplies(epochs: EpochFollower, gateways: ConnectOptions["gateways"]): Promise<boolean> {
+  const proves = (): boolean => epochs.cluster.replyScheme.kind !== "plain";
+  for (const url of proves() ? [] : addressesOf(gateways))
+    if (!proves()) await epochs.look(url, pagesOfGateway(url));
+  return proves();
 }
 
 async function describeCluster(source: ClusterSource): ReturnType<typeof fetchCluster> {

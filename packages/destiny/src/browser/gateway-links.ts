@@ -1,3 +1,5 @@
+import type { EpochFollower, PageSource } from "@destiny/client/epochs/epoch-follower";
+import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import type { Link } from "@destiny/client/link-pool";
 import type { LinkUser } from "@destiny/client/replica-link";
 import { TICKS_PER_MILLI } from "@destiny/client/timestamps";
@@ -37,16 +39,18 @@ interface Gateway {
  * replicas did so.
  */
 export class GatewayLinks {
+  readonly epochs: EpochFollower | undefined;
   readonly #gateways: readonly Gateway[];
   readonly #paths = new Map<ReplicaId, Path>();
 
-  constructor(gateways: readonly string[]) {
+  constructor(gateways: readonly string[], epochs?: EpochFollower) {
+    this.epochs = epochs;
     this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0, welcomes: new Map() }));
   }
 
   /** As `LinkPool.open`, for a single client. */
   open(replica: ReplicaId, user: LinkUser): Link {
-    const path: Path = { user, gateway: replica % this.#gateways.length, up: false, dialledAt: 0 };
+    const path: Path = { user, gateway: this.#workingFrom(replica), up: false, dialledAt: 0 };
     this.#paths.set(replica, path);
     // The client must get no event before this call returns.
     queueMicrotask(() => this.#dialIfWanted(replica, path));
@@ -61,6 +65,17 @@ export class GatewayLinks {
     };
   }
 
+  pageSources(): readonly PageSource[] {
+    return this.#gateways.map(({ url }) => pagesOfGateway(url));
+  }
+
+  /** The first gateway from this index on among those that have failed least often since they last worked. */
+  #workingFrom(index: number): number {
+    const failures = this.#gateways.map((each) => each.failures);
+    const ring = failures.map((_, step) => (index + step) % failures.length);
+    return ring.find((each) => failures[each] === Math.min(...failures)) ?? 0;
+  }
+
   #dialIfWanted(replica: ReplicaId, path: Path): void {
     if (this.#paths.get(replica) !== path || path.up) return;
     const gateway = this.#gateways[path.gateway];
@@ -70,6 +85,10 @@ export class GatewayLinks {
     if (coordinator !== undefined) return this.#up(replica, path, coordinator);
     gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, {
       receive: (relayed) => this.#receive(gateway, relayed),
+      epoch: (epoch) => {
+        if (epoch > (this.epochs?.epoch ?? 0))
+          void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url));
+      },
       ended: (reason) => this.#ended(gateway, reason),
     });
     gateway.relay.send(replica, new Uint8Array(0));
@@ -128,14 +147,15 @@ export class GatewayLinks {
     if (this.#gateways.length > 1) this.#dialIfWanted(replica, path);
   }
 
-  /** Its replicas are reached through the next gateway, after a while if this one fails again and again. */
+  /** Its replicas are reached through the next gateway, after a while if that one has failed too. */
   #ended(gateway: Gateway, reason: Error): void {
     forgetRelay(gateway);
     gateway.failures += 1;
-    const wait = Math.min(RETRY_MIN_MILLIS * 2 ** Math.min(gateway.failures, 16), RETRY_MAX_MILLIS);
     for (const [replica, path] of [...this.#paths]) {
       if (this.#gateways[path.gateway] !== gateway) continue;
-      path.gateway = (path.gateway + 1) % this.#gateways.length;
+      path.gateway = this.#workingFrom(path.gateway + 1);
+      const failures = Math.min(...this.#gateways.map((each) => each.failures), 16);
+      const wait = Math.min(RETRY_MIN_MILLIS * 2 ** failures, RETRY_MAX_MILLIS);
       this.#down(replica, path, reason);
       setTimeout(() => this.#dialIfWanted(replica, path), wait);
     }

@@ -4,6 +4,7 @@ import { FrameParser } from "@destiny/core/wire/frame-parser";
 import {
   decodeRelayed,
   encodeRelayed,
+  epochOfHeartbeat,
   isHeartbeat,
   RELAYED_OVERHEAD_BYTES,
   type Relayed,
@@ -20,6 +21,8 @@ const ACKNOWLEDGE_EVERY = 15;
 /** What a relay tells. */
 export interface RelayEvents {
   receive(relayed: Relayed): void;
+  /** The gateway names its newest epoch, with every heartbeat. */
+  epoch(epoch: number): void;
   /** The relay has ended, or could not be opened. */
   ended(reason: Error): void;
 }
@@ -84,9 +87,11 @@ export class GatewayRelay {
   }
 
   #receive(relayed: Relayed): void {
+    if (this.#abort.signal.aborted) return;
     if (!isHeartbeat(relayed)) return this.#events.receive(relayed);
     if (this.#heartbeats % ACKNOWLEDGE_EVERY === 0) void this.#ping();
     this.#heartbeats += 1;
+    this.#events.epoch(epochOfHeartbeat(relayed));
   }
 
   /** Gateways before version 0.3.0 send no heartbeats: they show that they run by answering a request. */

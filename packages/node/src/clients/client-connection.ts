@@ -1,6 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import { FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
-import { NOTICE_PROTOCOLS, READ_PROTOCOL } from "@destiny/client/replica-link";
+import { NOTICE_PROTOCOLS, READ_PROTOCOLS } from "@destiny/client/replica-link";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
@@ -75,8 +75,8 @@ export class ClientConnection {
     this.#socket = socket;
     this.#owner = owner;
     this.followsEpochs = socket.alpnProtocol === FOLLOWING_PROTOCOL;
-    this.takesNotices = this.followsEpochs || NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
-    this.takesReads = this.followsEpochs || socket.alpnProtocol === READ_PROTOCOL;
+    this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
+    this.takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));

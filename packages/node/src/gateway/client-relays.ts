@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { type Link, LinkPool } from "@destiny/client/link-pool";
+import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import { type Link, LinkPool, type LinkPoolOptions } from "@destiny/client/link-pool";
 import type { LinkUser } from "@destiny/client/replica-link";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeNotice } from "@destiny/core/wire/client-link";
@@ -55,8 +56,13 @@ export interface OpenRelay {
 export class ClientRelays {
   readonly #cluster: ClusterDescription;
   readonly #relays = new Map<string, Relay>();
+  readonly #pool: LinkPoolOptions;
 
-  constructor(cluster: ClusterDescription) {
+  constructor(
+    cluster: ClusterDescription,
+    { epochs = new EpochFollower(cluster), locate }: LinkPoolOptions = {},
+  ) {
+    this.#pool = { epochs, locate };
     this.#cluster = cluster;
   }
 
@@ -76,7 +82,7 @@ export class ClientRelays {
       // Check the limit again: other relays may have started while this response waited for its socket.
       if (this.#relays.size >= RELAYS_MAX) return void response.end();
       const relay: Relay = {
-        pool: new LinkPool(this.#cluster),
+        pool: new LinkPool(this.#cluster, this.#pool),
         user: { client, hello },
         links: new Map(),
         response,
@@ -85,10 +91,21 @@ export class ClientRelays {
       this.#relays.set(name, relay);
       const heartbeats = setInterval(() => sendHeartbeat(relay), HEARTBEAT_MILLIS);
       sendHeartbeat(relay);
-      response.once("close", () => {
+      const release = (): void => {
         clearInterval(heartbeats);
         this.#relays.delete(name);
         for (const link of relay.links.values()) link.close();
+        relay.links.clear();
+      };
+      // A relay's positions are those of one epoch. Its last heartbeat names the next epoch.
+      const enter = (): void => {
+        sendHeartbeat(relay);
+        response.end();
+      };
+      const stopFollowing = relay.pool.epochs.listen({ leave: release, enter });
+      response.once("close", () => {
+        release();
+        stopFollowing();
       });
     };
     return { name, begin };
@@ -166,7 +183,7 @@ function decodeHello(bytes: Uint8Array): ReturnType<typeof decodeClientMessage> 
 function sendHeartbeat(relay: Relay): void {
   if (relay.unacknowledged !== null) relay.unacknowledged += 1;
   if ((relay.unacknowledged ?? 0) > UNACKNOWLEDGED_MAX) relay.response.destroy();
-  else write(relay.response, encodeHeartbeat());
+  else write(relay.response, encodeHeartbeat(relay.pool.epochs.epoch));
 }
 
 function write(response: ServerResponse, frame: Uint8Array): void {

@@ -1,0 +1,93 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { ProvenReply } from "@destiny/core/wire/reply";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { type OpenProofVerifier, openProofVerifier, type ProofVerifier } from "../proof-verifier.ts";
+import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
+
+interface Shared {
+  readonly opened: Promise<OpenProofVerifier>;
+  users: number;
+}
+
+/** The open verifiers of this process, by cluster and keys. Thousands of clients enter an epoch at once. */
+const shared = new Map<string, Shared>();
+
+/** The verifiers of one client, for the keys of each epoch. They are opened when they are first needed. */
+export class EpochProofs {
+  readonly #byEpoch = new Map<number, Promise<ProofVerifier | null>>();
+  readonly #names: string[] = [];
+  #cluster: ClusterDescription;
+  #vouchers: readonly Voucher[];
+  #isClosed = false;
+
+  /** `given` has the keys of `first`, and its owner closes it. */
+  constructor(first: ClusterDescription, given?: ProofVerifier | null) {
+    this.#cluster = first;
+    this.#vouchers = vouchersOf(first);
+    if (given !== undefined && given !== null) this.#byEpoch.set(first.epoch ?? 0, Promise.resolve(given));
+  }
+
+  /** Takes note of the newest epoch, and so of the ends of the earlier ones. */
+  enter(cluster: ClusterDescription): void {
+    this.#cluster = cluster;
+    this.#vouchers = vouchersOf(cluster);
+  }
+
+  /** The verifier of an epoch; null if its replies are plain or the epoch is unknown. */
+  of(epoch: number): Promise<ProofVerifier | null> {
+    const verifier = this.#byEpoch.get(epoch) ?? this.#open(epoch);
+    this.#byEpoch.set(epoch, verifier);
+    return verifier;
+  }
+
+  /** As `ProofVerifier.prove`, under the keys of the epochs that may vouch for a request that was first sent in the epoch `since`. */
+  async prove(
+    reply: Pick<ProvenReply, "seq" | "entry" | "aggregate">,
+    root: Digest,
+    since: number,
+  ): Promise<Uint8Array | null> {
+    const counts = (epoch: number): boolean => {
+      const voucher = this.#voucherOf(epoch);
+      return voucher !== undefined && mayVouch(voucher, reply.seq, since);
+    };
+    for (let epoch = this.#cluster.epoch ?? 0; counts(epoch); epoch -= 1) {
+      const aggregate = await (await this.of(epoch))?.prove(reply, root, reply.aggregate);
+      // The epoch may have ended during the verification.
+      if (aggregate !== undefined && aggregate !== null && counts(epoch)) return aggregate;
+    }
+    return null;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all(this.#names.splice(0).map(release));
+  }
+
+  #voucherOf(epoch: number): Voucher | undefined {
+    return this.#vouchers[this.#vouchers.length - 1 - ((this.#cluster.epoch ?? 0) - epoch)];
+  }
+
+  async #open(epoch: number): Promise<ProofVerifier | null> {
+    const replyScheme = this.#voucherOf(epoch)?.replyScheme;
+    if (replyScheme === undefined || this.#isClosed) return null;
+    const name = `${this.#cluster.cluster}${JSON.stringify(replyScheme)}`;
+    const entry = shared.get(name) ?? {
+      opened: openProofVerifier({ ...this.#cluster, replyScheme }),
+      users: 0,
+    };
+    entry.users += 1;
+    shared.set(name, entry);
+    this.#names.push(name);
+    return (await entry.opened).proofs;
+  }
+}
+
+async function release(name: string): Promise<void> {
+  const entry = shared.get(name);
+  if (entry === undefined) return;
+  entry.users -= 1;
+  if (entry.users > 0) return;
+  shared.delete(name);
+  const opened = await entry.opened.catch(() => undefined);
+  await opened?.close();
+}

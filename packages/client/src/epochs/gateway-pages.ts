@@ -1,0 +1,26 @@
+import { DecodeError } from "@destiny/core/wire/reader";
+import type { PageSource } from "./epoch-follower.ts";
+import { PAGE_BYTES_MAX, readEpochPage } from "./epoch-page.ts";
+
+/** The handovers at `GET /epochs` of a gateway. */
+export function pagesOfGateway(gateway: string): PageSource {
+  return async (after, signal) => {
+    const response = await fetch(`${gateway.replace(/\/+$/, "")}/epochs?after=${after}`, { signal });
+    const text = await readText(response);
+    if (!response.ok) throw new Error(`${gateway} answers with status ${response.status}`);
+    return readEpochPage(text);
+  };
+}
+
+async function readText({ body }: Response): Promise<string> {
+  const reader = body?.getReader();
+  const decoder = new TextDecoder();
+  let text = "";
+  for (let chunk = await reader?.read(); chunk?.value !== undefined; chunk = await reader?.read()) {
+    text += decoder.decode(chunk.value, { stream: true });
+    if (text.length <= PAGE_BYTES_MAX) continue;
+    await reader?.cancel();
+    throw new DecodeError("the answer is too long for a list of epochs");
+  }
+  return text;
+}
