@@ -19,13 +19,21 @@ const CHECKSUM_BYTES = 32;
 /** The encoded handovers in a replica's folder. The one at index i ends epoch i. Throws {@link ConfigurationError} for a damaged file. */
 export function readHandovers(directory: string): Uint8Array[] {
   const handovers: Uint8Array[] = [];
-  for (let path = pathOf(directory, 1); existsSync(path); path = pathOf(directory, handovers.length + 1)) {
-    const file = withAdvice(path, () => readFileSync(path));
-    const handover = Uint8Array.from(file.subarray(CHECKSUM_BYTES));
-    if (!checksumOf(handover).equals(file.subarray(0, CHECKSUM_BYTES))) throw damaged(path);
+  for (;;) {
+    const handover = readHandover(directory, handovers.length + 1);
+    if (handover === "missing") return handovers;
+    if (handover === "damaged") throw damaged(pathOf(directory, handovers.length + 1));
     handovers.push(handover);
   }
-  return handovers;
+}
+
+/** The encoded handover that begins `epoch`, in the folder of a replica or a follower. */
+export function readHandover(directory: string, epoch: number): Uint8Array | "missing" | "damaged" {
+  const path = pathOf(directory, epoch);
+  if (!existsSync(path)) return "missing";
+  const file = withAdvice(path, () => readFileSync(path));
+  const handover = Uint8Array.from(file.subarray(CHECKSUM_BYTES));
+  return checksumOf(handover).equals(file.subarray(0, CHECKSUM_BYTES)) ? handover : "damaged";
 }
 
 /** The configuration of every epoch that a replica's folder knows, from the genesis on. Throws {@link ConfigurationError}. */
@@ -52,8 +60,13 @@ export function saveHandover(directory: string, epoch: number, handover: Uint8Ar
   });
 }
 
+/** The name, within such a folder, of the handover that begins `epoch`. */
+export function handoverFile(epoch: number): string {
+  return join(FOLDER, `${epoch}.handover`);
+}
+
 function pathOf(directory: string, epoch: number): string {
-  return join(directory, FOLDER, `${epoch}.handover`);
+  return join(directory, handoverFile(epoch));
 }
 
 function checksumOf(handover: Uint8Array): Buffer {
