@@ -59,6 +59,8 @@ export const Purpose = {
   ReadRequest: 22,
   /** An administrator's signature over a change. */
   Approval: 23,
+  /** An administrator's request for an export, or one replica's word for an export. */
+  Export: 24,
   /** A machine's signature over its own public keys and addresses. */
   MemberCard: 25,
 } as const;
@@ -197,4 +199,12 @@ export function handoverStatement(preamble: Preamble, subject: Digest): Uint8Arr
 /** What an administrator signs: the digest of a change. */
 export function approvalStatement(preamble: Preamble, change: Digest): Uint8Array {
   return begin(preamble, Purpose.Approval).digest(change).finish();
+}
+
+/** What an administrator signs to get an export over one connection, and what a replica signs to vouch alone for an export. */
+export function exportStatement(preamble: Preamble, kind: "request" | "word", subject: Digest): Uint8Array {
+  return begin(preamble, Purpose.Export)
+    .u8(Number(kind === "word"))
+    .digest(subject)
+    .finish();
 }

@@ -15,6 +15,7 @@ import {
   type ClientLimits,
   type ClientPortOptions,
   DEFAULT_CLIENT_LIMITS,
+  EXPORT_PROTOCOL,
 } from "./options.ts";
 
 /** Takes a client's connection. It calls `admitted` after a valid hello. */
@@ -113,7 +114,7 @@ export class ClientPort {
 }
 
 /** In the order of preference. A port without a source of epochs does not offer the first two. */
-const ALL_PROTOCOLS = [EPOCH_PROTOCOL, FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS];
+const ALL_PROTOCOLS = [EPOCH_PROTOCOL, FOLLOWING_PROTOCOL, EXPORT_PROTOCOL, ...CLIENT_PROTOCOLS];
 
 /**
  * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not
@@ -129,7 +130,7 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
     honorCipherOrder: true,
     secureOptions: constants.SSL_OP_NO_TICKET,
     handshakeTimeout: limits.handshakeTimeoutMillis,
-    ALPNProtocols: options.epochs === undefined ? [...CLIENT_PROTOCOLS] : ALL_PROTOCOLS,
+    ALPNProtocols: options.epochs === undefined ? ALL_PROTOCOLS.slice(2) : ALL_PROTOCOLS,
   };
 }
 

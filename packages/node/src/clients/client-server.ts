@@ -31,6 +31,7 @@ import {
   type ClientServerOptions,
   type ClientServerStatistics,
   DEFAULT_CLIENT_LIMITS,
+  EXPORT_PROTOCOL,
 } from "./options.ts";
 import { ReadingBudget } from "./reading-budget.ts";
 import { ReadingTurns } from "./reading-turns.ts";
@@ -157,6 +158,7 @@ export class ClientServer {
     if (!this.#closed) this.#port.serve(undefined);
     this.#closed = true;
     clearInterval(this.#sweep);
+    this.#options.exports?.close();
     const { epoch } = this.#port;
     for (const connection of [...this.#connections]) {
       if (epoch > this.#epoch && connection.followsEpochs) connection.endWith(encodeEpochNotice(epoch));
@@ -166,6 +168,10 @@ export class ClientServer {
   }
 
   #onSecure(socket: TLSSocket, admitted: () => void): void {
+    if (socket.alpnProtocol === EXPORT_PROTOCOL) {
+      const { exports } = this.#options;
+      return exports === undefined ? void socket.destroy() : exports.accept(socket, admitted);
+    }
     const connection = new ClientConnection(socket, this.#owner);
     this.#connections.add(connection);
     this.#onAuthenticated.set(connection, admitted);

@@ -1,3 +1,4 @@
+import type { TLSSocket } from "node:tls";
 import type { EpochSource } from "@destiny/client/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
@@ -109,6 +110,17 @@ export interface ClientLink {
   prove(): void;
 }
 
+/** ALPN name of the protocol in which an administrator gets an export. */
+export const EXPORT_PROTOCOL = "destiny-export/1";
+
+/** Serves the connections that have chosen {@link EXPORT_PROTOCOL}. */
+export interface ExportHandler {
+  /** Calls `admitted` once the connection is authenticated. */
+  accept(socket: TLSSocket, admitted: () => void): void;
+  /** Ends all connections. */
+  close(): void;
+}
+
 /** What the client server needs of a replica for certified reads. */
 export interface ReadHandler {
   /** Whether the client has signed this request for this replica. */
@@ -153,6 +165,8 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
   /** Certified reads are refused if absent. */
   readonly reads?: ReadHandler;
+  /** Exports are refused if absent. The handler is closed with the server. */
+  readonly exports?: ExportHandler;
 }
 
 /** Current values, and totals since the server opened. */

@@ -9,7 +9,8 @@ import { CLUSTER_FILES } from "./cluster-files.ts";
 import type { DealtCluster } from "./deal.ts";
 import { readClientKey } from "./key-files.ts";
 
-const GATEWAYS = "gateways";
+/** The name of all gateways in a rule. */
+export const GATEWAYS = "gateways";
 /** The names of clients whose keys do not exist before the cluster does. */
 const NAMES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
 const SAYS = `must be a public key of 64 hexadecimal digits, or one of ${NAMES.map((name) => `"${name}"`).join(", ")}`;

@@ -13,7 +13,13 @@ import { createSignerDirectory } from "@destiny/crypto/trusted/signer-directory"
 import { toJsonText, writeNewFile } from "../files/secret-file.ts";
 import { faultsOf, tryParameters } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
-import { type Genesis, type GenesisAccessRule, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
+import {
+  type EpochStart,
+  type Genesis,
+  type GenesisAccessRule,
+  instanceCountOf,
+  preambleOf,
+} from "../genesis/genesis.ts";
 import { parseGenesis } from "../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from "./addresses.ts";
@@ -70,6 +76,10 @@ export interface ClusterPlan {
   /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
   readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
   readonly logLevel?: LogLevel | undefined;
+  /** The state with which the cluster begins, and the function that writes it into the replicas' data folders. */
+  readonly start?:
+    | { readonly at: EpochStart; write(directories: readonly string[], genesis: Genesis): Promise<void> }
+    | undefined;
 }
 
 /** A cluster that was made. */
@@ -93,17 +103,19 @@ export async function initCluster(
   const directory = resolve(plan.directory);
   checkEmpty(directory);
   const dealt = await deal(plan, log);
+  const { genesis } = dealt.cluster;
   const isNew = !existsSync(directory);
   const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
   try {
     await writeCluster(draft, dealt, plan, signal);
+    const stores = genesis.replicas.map(({ id }) => join(draft, folderOf(id), FILES.data));
+    await plan.start?.write(stores, genesis);
     if (isNew) renameSync(draft, directory);
     else moveContent(draft, directory, CLUSTER_FILES.genesis);
   } catch (error) {
     rmSync(draft, { recursive: true, force: true });
     throw error;
   }
-  const { genesis } = dealt.cluster;
   const replicaDirectories = genesis.replicas.map(({ id }) => join(directory, folderOf(id)));
   return { directory, genesis, replicaDirectories };
 }
@@ -138,9 +150,10 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
       plan.administrators,
     ),
   );
+  const genesis = { ...cluster.genesis, ...(plan.start && { start: plan.start.at }) };
   // Validate the genesis now, as every replica will at startup.
-  parseGenesis(cluster.genesis);
-  return { cluster, addresses };
+  parseGenesis(genesis);
+  return { cluster: { ...cluster, genesis }, addresses };
 }
 
 /** New clusters prove their replies under every protocol. A genesis for an earlier version must not have the setting. */

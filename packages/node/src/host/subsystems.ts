@@ -1,3 +1,4 @@
+import type { Identities } from "@destiny/core/replica/membership";
 import type { GenesisMember } from "@destiny/core/wire/admission";
 import type { AdmissionCheck } from "@destiny/core/wire/check";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -11,6 +12,7 @@ import { verifyAttestation } from "@destiny/crypto/trusted/attestation";
 import { TIERS } from "@destiny/crypto/trusted/protocol";
 import type { TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
 import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
+import { canReadmit } from "../genesis/open-schemes.ts";
 
 /** Attestations need no nonce: an admission names the identity that it replaces and is signed by the host. */
 const NO_NONCE: Uint8Array = new Uint8Array(0);
@@ -24,6 +26,15 @@ export function membersOf(genesis: Genesis): readonly GenesisMember[] {
     identityKey: bytes(signer.identityKey),
     shareKey: bytes(shareKeys[id] ?? ""),
   }));
+}
+
+/** The identities for executing commands without a signer. Execution does not read `own`, which only says when to ask for readmission. */
+export function identitiesWithoutSigner(genesis: Genesis): Identities | undefined {
+  const none = new Uint8Array(0);
+  const keys = { identityKey: none, shareKey: none, shareProof: none, attestation: none };
+  return canReadmit(genesis)
+    ? { genesis: membersOf(genesis), own: { bootEpoch: 0, tier: 0, ...keys } }
+    : undefined;
 }
 
 /** The attested identity of our own trusted subsystem, in the form needed for an admission. */

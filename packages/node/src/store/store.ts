@@ -242,6 +242,11 @@ export class Store {
     return this.#audit;
   }
 
+  /** Keeps a checkpoint that is saved, or will be, until the returned function is called or the epoch ends. */
+  pin(seq: SequenceNumber): () => void {
+    return this.#checkpoints.pin(seq);
+  }
+
   /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
   discardCheckpointsAfter(seq: SequenceNumber): void {
     this.#commit.add(this.#checkpoints.discardAfter(seq), true);

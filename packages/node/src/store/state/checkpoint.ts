@@ -85,6 +85,7 @@ export class Checkpoints {
   #headers: readonly StoredHeader[];
   readonly #nodes: NodeTable;
   readonly #garbage: NodeGarbage;
+  readonly #pins = new Set<{ readonly slot: SequenceNumber }>();
 
   /** @throws DamagedRecordError when the checkpoint records cannot be read */
   constructor(database: SealedDatabase, nodes: NodeTable) {
@@ -125,6 +126,13 @@ export class Checkpoints {
     return { changes, free };
   }
 
+  /** Makes later checkpoints keep the one after this slot, until the returned function is called. */
+  pin(slot: SequenceNumber): () => void {
+    const pin = { slot };
+    this.#pins.add(pin);
+    return () => void this.#pins.delete(pin);
+  }
+
   /** Returns a unit that deletes the pages of an interrupted checkpoint; null if there are no such pages. */
   takeLeftovers(): Unit | null {
     const keys = this.#leftovers.splice(0);
@@ -137,11 +145,12 @@ export class Checkpoints {
    * the missing nodes are written to the database in the last unit.
    */
   *save(checkpoint: NewCheckpoint, mayWait: () => boolean): Generator<Unit | null, Unit | null> {
-    const { nodes, kept = [] } = checkpoint;
+    const { nodes } = checkpoint;
     const offset = this.#headers.at(-1)?.offset;
     const seq = checkpoint.seq + (offset ?? 0);
     invariant(seq >= (this.#headers.at(-1)?.seq ?? 0), "checkpoints are saved in their order");
     if (nodes !== undefined) while (mayWait() && !this.#nodes.has(nodes.end)) yield null;
+    const kept = [...(checkpoint.kept ?? []), ...[...this.#pins].map(({ slot }) => slot)];
     const others = this.#headers.filter((header) => header.seq < seq && kept.includes(slotOf(header)));
     const changes = yield* this.#change({ ...checkpoint, seq, offset }, others);
     if (nodes === undefined) return unitOf(changes);

@@ -1,0 +1,67 @@
+/** Reads a stream of chunks in pieces of any length. Waiting and taking are separate, so that most pieces need no promise. */
+export class ByteQueue {
+  readonly #source: AsyncIterator<Uint8Array>;
+  readonly #chunks: Uint8Array[] = [];
+  /** Bytes of the first chunk that are taken. */
+  #at = 0;
+  #length = 0;
+  #position = 0;
+
+  constructor(source: AsyncIterable<Uint8Array>) {
+    this.#source = source[Symbol.asyncIterator]();
+  }
+
+  /** Bytes that can be taken now. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Bytes that were taken. */
+  get position(): number {
+    return this.#position;
+  }
+
+  /** Waits until so many bytes can be taken. Returns false if the stream ends before. */
+  async fill(length: number): Promise<boolean> {
+    while (this.#length < length) {
+      const next = await this.#source.next();
+      if (next.done === true) return false;
+      const { buffer, byteOffset, byteLength } = next.value;
+      this.#chunks.push(new Uint8Array(buffer, byteOffset, byteLength));
+      this.#length += byteLength;
+    }
+    return true;
+  }
+
+  /** Takes bytes that are there. The result may be a view into a chunk. */
+  take(length: number): Uint8Array {
+    const first = this.#takeOfChunk(length);
+    if (first.length === length) return first;
+    const bytes = new Uint8Array(length);
+    bytes.set(first);
+    for (let filled = first.length; filled < length; ) {
+      const piece = this.#takeOfChunk(length - filled);
+      bytes.set(piece, filled);
+      filled += piece.length;
+    }
+    return bytes;
+  }
+
+  /** Ends the stream. */
+  async close(): Promise<void> {
+    await this.#source.return?.();
+  }
+
+  #takeOfChunk(most: number): Uint8Array {
+    const chunk = this.#chunks[0] ?? new Uint8Array(0);
+    const piece = chunk.subarray(this.#at, this.#at + most);
+    this.#at += piece.length;
+    this.#length -= piece.length;
+    this.#position += piece.length;
+    if (this.#at === chunk.length) {
+      this.#chunks.shift();
+      this.#at = 0;
+    }
+    return piece;
+  }
+}

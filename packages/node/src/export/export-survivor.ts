@@ -1,0 +1,92 @@
+import { dirname, resolve } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { encodeJson } from "@destiny/core/service/canonical-json";
+import { exportStatement } from "@destiny/core/wire/statement";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { epochOf, firstStateOf } from "../genesis/epoch.ts";
+import type { Store } from "../store/store.ts";
+import { checkTarget, saveExport } from "./export-file.ts";
+import type { ExportFacts, OnProgress } from "./export-reader.ts";
+import { ExportError, type ExportHeader, wordSubjectOf } from "./format.ts";
+import { type Execution, replayLog } from "./replay-log.ts";
+import { type StoreCopy, withStoreCopy } from "./store-copy.ts";
+import { anchorIn, chainOf, treeIn } from "./stored-state.ts";
+import { digestOfTree, exportChunks, type StoredTree } from "./tree-frames.ts";
+
+/** How a stopped replica's folder is exported. */
+export interface SurvivorOptions {
+  readonly out: string;
+  /** Executes the log after the newest checkpoint. With null, the export ends at the newest stable checkpoint, and is certified. */
+  readonly execution: Execution | null;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: OnProgress | undefined;
+  readonly log: (line: string) => void;
+}
+
+interface Content {
+  readonly header: ExportHeader;
+  readonly tree: StoredTree;
+}
+
+/** Writes a verified export of what a stopped replica's folder holds, and leaves the folder as it is. Throws `ConfigurationError`. */
+export function exportSurvivor(
+  configuration: ReplicaConfiguration,
+  { out, execution, signal, onProgress, log }: SurvivorOptions,
+): Promise<ExportFacts> {
+  checkTarget(out);
+  return withStoreCopy(configuration, { parent: dirname(resolve(out)), log }, async (copy) => {
+    await copy.store.beginEpoch(Math.max(copy.store.epoch, epochOf(configuration.genesis).number));
+    if (copy.store.epoch !== epochOf(configuration.genesis).number) {
+      throw new ConfigurationError(
+        `the replica of ${configuration.directory} is no member of epoch ${copy.store.epoch}, which its store has reached: export the folder of a member`,
+      );
+    }
+    const { header, tree } =
+      execution === null
+        ? certified(configuration, copy.store)
+        : await ownWord(configuration, copy, execution);
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for (const chunk of exportChunks(header, tree)) {
+        signal?.throwIfAborted();
+        yield chunk;
+      }
+    }
+    return saveExport(out, chunks(), { onProgress }).catch((error: unknown) => {
+      if (!(error instanceof ExportError)) throw error;
+      throw new ExportError(`what ${configuration.directory} holds is refused: ${error.message}`);
+    });
+  });
+}
+
+function certified(configuration: ReplicaConfiguration, store: Store): Content {
+  const { genesis, directory } = configuration;
+  const anchor = anchorIn(store);
+  const tree = anchor === null || anchor.pageCount === TREE_LEAVES ? treeIn(store, anchor?.seq ?? 0) : null;
+  if (tree === null || (anchor === null && digestOfTree(tree) !== firstStateOf(genesis))) {
+    throw new ConfigurationError(
+      `${directory} has no stable checkpoint whose state is a tree: leave out --certified to export what the replica has`,
+    );
+  }
+  const slot = epochOf(genesis).slotsBefore + (anchor?.seq ?? 0);
+  return { header: { ...chainOf(configuration), slot, state: digestOfTree(tree), anchor, word: null }, tree };
+}
+
+async function ownWord(
+  configuration: ReplicaConfiguration,
+  copy: StoreCopy,
+  execution: Execution,
+): Promise<Content> {
+  const { id: replica, directory, preamble, secrets } = configuration;
+  const { slot, tree } = await replayLog(configuration, copy, execution);
+  if (slot === 0)
+    throw new ConfigurationError(`${directory} has executed nothing, so there is nothing to export`);
+  const { id } = execution.service;
+  const service = encodeJson(id === undefined ? null : { name: id.name, version: id.version });
+  const word = { replica, service, signature: new Uint8Array(0) };
+  const header = { ...chainOf(configuration), slot, state: digestOfTree(tree), anchor: null, word };
+  const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
+  const signature = key.sign(exportStatement(preamble, "word", wordSubjectOf(header)));
+  return { header: { ...header, word: { ...word, signature } }, tree };
+}

@@ -1,0 +1,82 @@
+import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
+import { ANCHOR, type Anchor } from "@destiny/core/wire/anchor";
+import { bytes, digest, encoded, list, nullable, record, u16, u48 } from "@destiny/core/wire/fields";
+import { DecodeError, Reader, toDigest } from "@destiny/core/wire/reader";
+import { Writer } from "@destiny/core/wire/writer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+
+// An export is the line MAGIC, and then frames: a length of 32 bits and that many bytes. The first frame is the header with its digest.
+// The others are the nodes of the state's tree, each branch before its children, so that a reader knows a node's digest before the node.
+
+/** The beginning of an export in every version of the format. */
+export const NAME = "DESTINY EXPORT ";
+/** The first line of an export in this version of the format. */
+export const MAGIC: Uint8Array = Buffer.from(`${NAME}1\n`);
+/** The size of the genesis and all handovers together: 256 MiB. */
+export const HEADER_BYTES_MAX = 268_435_456;
+
+/** An export is cut, changed, or not what it should be, or no export could be had. The message names the cause. */
+export class ExportError extends Error {
+  override readonly name = "ExportError";
+}
+
+/** The word of one replica for a state that has no certificate. */
+export interface SurvivorWord {
+  /** The replica's position in the last epoch. */
+  readonly replica: number;
+  /** The name and version of the service that executed the replica's log, as JSON; `null` for a service without an id. */
+  readonly service: Uint8Array;
+  /** The signature of the replica's host key over {@link wordSubjectOf}. */
+  readonly signature: Uint8Array;
+}
+
+/** What an export holds before the tree. With neither `anchor` nor `word`, the state is the one with which the last epoch began. */
+export interface ExportHeader {
+  /** The bytes whose digest is the cluster's identity. */
+  readonly identity: Uint8Array;
+  /** The encoded handovers. The one at index i ends epoch i. */
+  readonly handovers: readonly Uint8Array[];
+  /** The last slot that the state includes, counted from the genesis. */
+  readonly slot: number;
+  /** The digest of the tree. */
+  readonly state: Digest;
+  readonly anchor: Anchor | null;
+  readonly word: SurvivorWord | null;
+}
+
+const HEADER = record<ExportHeader>({
+  identity: bytes(HEADER_BYTES_MAX),
+  handovers: list(bytes(HEADER_BYTES_MAX), HEADER_BYTES_MAX, 4),
+  slot: u48,
+  state: digest,
+  anchor: nullable(ANCHOR),
+  word: nullable(record({ replica: u16, service: bytes(4_096), signature: bytes(SIGNATURE_BYTES) })),
+});
+
+/** The bytes of an export before its tree. */
+export function encodeHeader(header: ExportHeader): Uint8Array {
+  const body = encoded(HEADER, header);
+  const out = new Writer(MAGIC.length + 4 + body.length + DIGEST_BYTES).raw(MAGIC);
+  return out
+    .u32(body.length + DIGEST_BYTES)
+    .raw(body)
+    .digest(digestOf(body))
+    .finish();
+}
+
+/** Decodes the first frame. Throws `DecodeError`. */
+export function decodeHeader(frame: Uint8Array): ExportHeader {
+  const body = frame.subarray(0, -DIGEST_BYTES);
+  if (toDigest(frame.subarray(body.length)) !== digestOf(body)) throw new DecodeError("a wrong digest");
+  const input = new Reader(body);
+  const header = HEADER.read(input, digestOf);
+  input.end();
+  return header;
+}
+
+/** What a survivor signs: the whole header without the signature. */
+export function wordSubjectOf(header: ExportHeader): Digest {
+  const word = header.word && { ...header.word, signature: new Uint8Array(0) };
+  return digestOf(encoded(HEADER, { ...header, word }));
+}

@@ -1,0 +1,29 @@
+import type { ServiceId } from "@destiny/core/service/service";
+import { ServiceVersions } from "../epochs/service-versions.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import { loadService } from "../process/load-service.ts";
+import { interceptReplicaProgram } from "../process/replica-program.ts";
+import { guardProcess } from "../service/guard-service.ts";
+import type { Execution } from "./replay-log.ts";
+
+/** Where a service comes from. */
+export interface ServiceSource {
+  /** The module of the service; the key-value store if absent. */
+  readonly program?: string | undefined;
+  /** The service that has run, if the genesis names none. */
+  readonly assumed?: ServiceId | null | undefined;
+  readonly log: (line: string) => void;
+}
+
+/** Loads a program into this process, in the version and at the feature level of an epoch. Throws `ConfigurationError` if that is impossible. */
+export async function openService(
+  genesis: Genesis,
+  { program, assumed, log }: ServiceSource,
+): Promise<Execution> {
+  // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
+  if (program !== undefined) guardProcess(parametersOf(genesis));
+  const loaded =
+    program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
+  const versions = new ServiceVersions(loaded, { assumed, log: (_, event) => log(event) });
+  return { service: versions.open(genesis), convert: versions.convert };
+}

@@ -1,0 +1,114 @@
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { Parameters } from "@destiny/core/parameters";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { GATEWAYS } from "../configuration/access-file.ts";
+import { type ClusterPlan, type InitialCluster, initCluster } from "../configuration/init-cluster.ts";
+import { clusterOf, type Genesis, type GenesisAccessRule, parametersOf } from "../genesis/genesis.ts";
+import { describeService, isSameService } from "../service/program.ts";
+import { readExportFile } from "./export-file.ts";
+import type { OnProgress } from "./export-reader.ts";
+import { writeFirstStores } from "./first-stores.ts";
+import { ExportError } from "./format.ts";
+import { type ExportHead, hexOf } from "./header-check.ts";
+import { openService } from "./open-service.ts";
+
+/** How an export is restored. */
+export interface RestoreOptions {
+  readonly file: string;
+  /** The cluster that the export must be of. */
+  readonly cluster?: ClusterDescription | undefined;
+  /**
+   * The new cluster. The service, the founding data and the feature level come
+   * from the export. So do the name, the admitted clients and the access rules, unless the plan has them.
+   */
+  readonly plan: ClusterPlan;
+  readonly log: (line: string) => void;
+  readonly onProgress?: OnProgress | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A cluster that was made of an export. */
+export interface RestoredCluster extends InitialCluster {
+  readonly from: ExportHead;
+}
+
+/** Makes a cluster with new keys whose state is that of an export. Throws {@link ExportError} or `ConfigurationError`, and then leaves nothing. */
+export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
+  const { file, cluster, log, onProgress, signal } = options;
+  const from = await readExportFile(file, { cluster, signal, isPreview: true });
+  const onHead = ({ state }: ExportHead): void => {
+    if (state !== from.state) throw new ExportError("it was replaced while it was being read");
+  };
+  const start: ClusterPlan["start"] = {
+    at: { slot: from.slot, state: hexOf(from.state), exportedFrom: from.cluster },
+    write: (directories, genesis) =>
+      writeFirstStores(directories, clusterOf(genesis), (sink, pace) =>
+        readExportFile(file, { onHead, sink, pace, onProgress, signal }),
+      ),
+  };
+  const service = await serviceFor(options.plan, from.genesis, log);
+  const plan = { ...carriedOver(options.plan, from.genesis), service, start };
+  return { ...(await initCluster(plan, log, signal)), from };
+}
+
+/** The service of the new cluster. Throws `ConfigurationError` unless the plan's program can run it. */
+async function serviceFor(
+  { program }: ClusterPlan,
+  old: Genesis,
+  log: RestoreOptions["log"],
+): Promise<ClusterPlan["service"]> {
+  if (program === undefined && old.service !== undefined && !isSameService(old.service, KEY_VALUE)) {
+    throw new ConfigurationError(
+      `the export is of ${describeService(old.service)}: name its module with --program FILE`,
+    );
+  }
+  if (program === undefined) return old.service;
+  return (await openService(old, { program, log })).service.id;
+}
+
+function carriedOver(plan: ClusterPlan, old: Genesis): ClusterPlan {
+  const access = plan.access ?? accessOf(old);
+  return {
+    ...{ ...plan, access, founding: old.founding },
+    name: plan.name ?? old.name,
+    admission: plan.admission ?? admissionOf(old, access),
+    parameters: { ...plan.parameters, ...parametersFor(old, plan.program === undefined) },
+  };
+}
+
+/**
+ * The parameters that the state's content depends on. A higher level runs a user's service under stricter rules, which its code may break,
+ * so only the built-in store gets the newest level.
+ */
+function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
+  const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance } =
+    parametersOf(old);
+  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance });
+  return {
+    ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },
+    ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
+  };
+}
+
+/** A rule that names all old gateways names the new ones. */
+function accessOf({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
+  const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
+  return access?.map((rule) =>
+    gateways.every((key) => rule.clients.includes(key))
+      ? { ...rule, clients: [...rule.clients.filter((key) => !gateways.includes(key)), GATEWAYS] }
+      : rule,
+  );
+}
+
+/** The old gateways are dropped, because their keys lie on the lost machines, unless a rule names one of them. */
+function admissionOf(
+  { admission, replicas }: Genesis,
+  access: readonly GenesisAccessRule[] = [],
+): ClusterPlan["admission"] {
+  if (admission.type === "anyone") return "anyone";
+  const dropped = new Set(replicas.map(({ gatewayKey }) => gatewayKey));
+  for (const { clients } of access) for (const key of clients) dropped.delete(key);
+  return admission.clients.filter((key) => !dropped.has(key));
+}

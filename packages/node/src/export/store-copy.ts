@@ -1,0 +1,106 @@
+import { accessSync, constants, cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import { STATE_KINDS } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { decodeHeader } from "@destiny/crypto/trusted/journal-record";
+import { scanJournal } from "@destiny/crypto/trusted/journal-scan";
+import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { DirectoryLock } from "../store/file/directory-lock.ts";
+import { dataPath } from "../store/opening.ts";
+import { Store } from "../store/store.ts";
+
+/** Files of a data folder that an export does not need. */
+const UNNEEDED = /^(audit-\d+\.log|lock|data\.mdb-lock|compacting)$/;
+
+/** An open copy of a replica's store. */
+export interface StoreCopy {
+  readonly store: Store;
+  readonly dir: string;
+}
+
+/**
+ * Opens a temporary copy of a stopped replica's store, because opening a store and executing its log both write. `parent` is the folder
+ * that gets the copy. The signer is not started. Throws `ConfigurationError`.
+ */
+export async function withStoreCopy<T>(
+  configuration: ReplicaConfiguration,
+  { parent, log }: { readonly parent: string; readonly log: (line: string) => void },
+  use: (copy: StoreCopy) => Promise<T>,
+): Promise<T> {
+  const { dataDirectory, preamble, member, limits } = configuration;
+  if (!existsSync(dataPath(dataDirectory)))
+    throw new ConfigurationError(`${dataDirectory} has no store: name the folder of a replica that has run`);
+  const dir = copying(parent, () => mkdtempSync(join(parent, ".destiny-export-")));
+  const remove = (): void => rmSync(dir, { recursive: true, force: true });
+  process.once("exit", remove);
+  try {
+    const keeper = whileStopped(dataDirectory, () => {
+      const filter = (path: string): boolean => path === dataDirectory || !UNNEEDED.test(basename(path));
+      const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
+      copying(parent, () => cpSync(dataDirectory, dir, how));
+      return keeperOf(configuration, log);
+    });
+    const store = await Store.open({
+      ...{ dir, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS },
+      historyBytesMax: limits.historyBytesMax,
+      keeper: keeper && (async () => keeper),
+      failed: () => undefined, // Nothing has to become durable, and what cannot be read throws.
+    });
+    return await use({ store, dir }).finally(() => store.close());
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    throw new ConfigurationError(error.message.replaceAll(dir, dataDirectory));
+  } finally {
+    remove();
+    process.off("exit", remove);
+  }
+}
+
+/** Holds the store's lock during the work. No replica runs on a folder whose lock is absent or cannot be written. */
+function whileStopped<T>(dataDirectory: string, work: () => T): T {
+  try {
+    accessSync(join(dataDirectory, "lock"), constants.W_OK);
+  } catch {
+    return work();
+  }
+  let lock: DirectoryLock;
+  try {
+    lock = DirectoryLock.take(dataDirectory);
+  } catch (cause) {
+    const advice = "stop it first, or export the running cluster with --dir";
+    throw new ConfigurationError(`the replica of ${dataDirectory} is running: ${advice}`, { cause });
+  }
+  try {
+    return work();
+  } finally {
+    lock.release();
+  }
+}
+
+/** After a crash the newest records of the log are only in the signer's journal. */
+function keeperOf(
+  { signerDirectory }: ReplicaConfiguration,
+  log: (line: string) => void,
+): RecordKeeper | undefined {
+  const path = join(signerDirectory, "journal");
+  try {
+    const journal = readFileSync(path);
+    const { epoch, owner } = decodeHeader(journal);
+    const { kept } = scanJournal(journal, owner, { epoch, records: 0 });
+    return { recall: async () => kept, keep: async () => undefined };
+  } catch {
+    log(`${path} cannot be read: if the replica has crashed, the export may lack its last second`);
+    return undefined;
+  }
+}
+
+function copying<T>(parent: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw new ConfigurationError(
+      `the store cannot be copied to ${parent} (${(error as Error).message}): choose an --out with room for the store and the export`,
+    );
+  }
+}

@@ -1,0 +1,88 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { Part } from "@destiny/core/replica/tree-parts";
+import { type ChildSummary, decodeBranch, spanOf } from "@destiny/core/state-tree/node";
+import { type Entry, entriesOf } from "@destiny/core/state-tree/page-bytes";
+import { DecodeError } from "@destiny/core/wire/reader";
+import { Writer } from "@destiny/core/wire/writer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+
+/** Stores a node's record, and returns the node's number. Children come before their parent, so the root comes last. */
+export type NodeSink = (record: Uint8Array) => number;
+
+/** A branch of which not all children have been read. */
+interface OpenBranch {
+  readonly encoded: Uint8Array;
+  readonly children: readonly ChildSummary[];
+  /** The numbers of the children that are complete. */
+  readonly ids: number[];
+}
+
+/** Verifies the nodes of a tree in the order of an export. Memory holds only the branches above the current node. */
+export class TreeCheck {
+  /** The entries of the state that hold the roster and the pending change. */
+  readonly members: Entry[] = [];
+  readonly #root: Pick<ChildSummary, "digest" | "depth" | "isBranch">;
+  readonly #sink: NodeSink | undefined;
+  readonly #open: OpenBranch[] = [];
+  #isDone = false;
+  #pageBytes = 0;
+  #pageBytesTotal = 0;
+
+  constructor(digest: Digest, sink?: NodeSink) {
+    this.#root = { digest, depth: 0, isBranch: true };
+    this.#sink = sink;
+  }
+
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /** Whether {@link members} is complete. */
+  get hasMembers(): boolean {
+    return this.#isDone || (this.#childOfRoot?.cell ?? 0) > Part.Members;
+  }
+
+  /** The bytes of the verified pages, and of all pages. */
+  get progress(): { readonly done: number; readonly total: number } {
+    return { done: this.#pageBytes, total: this.#pageBytesTotal };
+  }
+
+  /** Takes the next node. Throws `DecodeError` unless the bytes are that node. */
+  add(bytes: Uint8Array): void {
+    const parent = this.#open.at(-1);
+    const { digest, depth, isBranch } = parent?.children[parent.ids.length] ?? this.#root;
+    if (digestOf(bytes) !== digest) throw new DecodeError("a node with another digest");
+    if (!isBranch) return this.#addPage(bytes);
+    const children = decodeBranch(bytes, depth);
+    if (parent === undefined) this.#pageBytesTotal = children.reduce((sum, { length }) => sum + length, 0);
+    this.#open.push({ encoded: bytes.slice(), children, ids: [] });
+  }
+
+  /** The child of the root below which the next node lies. */
+  get #childOfRoot(): ChildSummary | undefined {
+    const [root] = this.#open;
+    return root?.children[root.ids.length];
+  }
+
+  #addPage(bytes: Uint8Array): void {
+    const { cell, depth } = this.#childOfRoot as ChildSummary;
+    if (cell <= Part.Members && Part.Members < cell + spanOf(0, depth))
+      for (const entry of entriesOf(bytes.slice()))
+        if (entry.key[0] === Part.Members) this.members.push(entry);
+    this.#pageBytes += bytes.length;
+    let id = this.#sink?.(bytes) ?? 0;
+    for (let parent = this.#open.at(-1); parent !== undefined; parent = this.#open.at(-1)) {
+      if (parent.ids.push(id) < parent.children.length) return;
+      this.#open.pop();
+      id = this.#sink?.(recordOf(parent)) ?? 0;
+    }
+    this.#isDone = true;
+  }
+}
+
+/** A branch as a store holds it. */
+function recordOf({ encoded, ids }: OpenBranch): Uint8Array {
+  const out = new Writer(encoded.length + 6 * ids.length).raw(encoded);
+  for (const id of ids) out.u48(id);
+  return out.finish();
+}

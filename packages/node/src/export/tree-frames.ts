@@ -1,0 +1,52 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import { Branch, decodeRecord, distinct, encodedIn, type Node } from "@destiny/core/state-tree/node";
+import type { NodeStore } from "@destiny/core/state-tree/node-store";
+import { Writer } from "@destiny/core/wire/writer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { type ExportHeader, encodeHeader } from "./format.ts";
+
+/** Bytes of an export that are read in one go: 256 KiB, which take about a millisecond. */
+export const CHUNK_BYTES = 262_144;
+
+/** A tree on the disk. */
+export interface StoredTree {
+  readonly nodes: Pick<NodeStore, "read" | "prefetch">;
+  /** The number of the root among the nodes. */
+  readonly root: number;
+}
+
+/** The digest of a stored tree. Throws `DamagedStateError`. */
+export function digestOfTree({ nodes, root }: StoredTree): Digest {
+  return digestOf(encodedIn(read(nodes, root)));
+}
+
+/** Yields the bytes of an export. The nodes are not hashed, because every reader verifies them. Throws if a node is missing or damaged. */
+export function* exportChunks(header: ExportHeader, tree: StoredTree): Generator<Uint8Array> {
+  yield encodeHeader(header);
+  const root = new Branch(0, null, null);
+  root.id = tree.root;
+  const waiting: Node[] = [root];
+  while (waiting.length > 0) {
+    const out = new Writer(CHUNK_BYTES + 8_192);
+    while (waiting.length > 0 && out.length < CHUNK_BYTES) out.bytes(nextFrame(waiting, tree));
+    yield out.finish();
+  }
+}
+
+function nextFrame(waiting: Node[], { nodes }: StoredTree): Uint8Array {
+  const node = waiting.pop() as Node;
+  const record = read(nodes, node.id);
+  if (!(node instanceof Branch)) return record;
+  const { encoded, cells } = decodeRecord(record, node.depth);
+  const children = distinct(cells);
+  nodes.prefetch?.(children.map(({ id }) => id));
+  waiting.push(...children.reverse());
+  return encoded;
+}
+
+function read(nodes: StoredTree["nodes"], id: number): Uint8Array {
+  const record = nodes.read(id);
+  if (record === undefined) throw new DamagedStateError(`node ${id} of the state is missing on the disk`);
+  return record;
+}
