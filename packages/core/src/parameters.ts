@@ -64,7 +64,7 @@ export interface Parameters {
   readonly slowReplicas: number;
   /**
    * First slot of the global order whose checkpoint uses the state tree, where the cost of a checkpoint
-   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it.
+   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it until `destiny upgrade`.
    */
   readonly treeFrom?: SequenceNumber | undefined;
   /** Number of the newest events that are kept; 5,000,000 if absent. Up to an eighth more are stored. */

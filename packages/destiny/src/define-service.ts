@@ -5,12 +5,15 @@ import type {
   NoFunctions,
   QueriesOver,
 } from "@destiny/core/service/call-types";
-import type { CollectionKinds, Collections } from "@destiny/core/service/collection";
+import type { Collection, CollectionKinds, Collections } from "@destiny/core/service/collection";
 import {
   type AnyDefinition,
   type CollectionsDefinition,
+  type ConvertCollections,
+  type ConvertState,
   type DefinedService,
   defineService as define,
+  type Holding,
   type ServiceDefinition,
 } from "@destiny/core/service/define-service";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
@@ -94,7 +97,44 @@ export function defineService(definition: AnyDefinition): Service<CommandsOver<o
     ]);
   };
   // Defined and not assigned: a function's own name is read-only.
-  return Object.defineProperties(bind, Object.getOwnPropertyDescriptors(defined)) as never;
+  const service = Object.defineProperties(bind, Object.getOwnPropertyDescriptors(defined));
+  definitions.set(service, definition);
+  return service as never;
+}
+
+/** The definition of each service, for {@link revertTo}. */
+const definitions = new WeakMap<object, AnyDefinition>();
+
+/** The version that {@link revertTo} makes. `convert` turns the data of `previous` back, if the earlier rules cannot read that data. */
+interface Reversion<Old, State> {
+  readonly version: string | number;
+  /** The version in force, which is to be taken back. */
+  readonly previous: Holding<Old>;
+  readonly convert?: NoInfer<
+    State[keyof State] extends Pick<Collection<unknown>, "size" | "has" | "keys">
+      ? ConvertCollections<Old, State>
+      : ConvertState<Old, State>
+  >;
+}
+
+/**
+ * Makes a further version with the commands and queries of an earlier one, to which a cluster is upgraded after a bad release:
+ * `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections that only `previous` has.
+ */
+export function revertTo<Commands, Queries, Events, State, Old>(
+  earlier: Service<Commands, Queries, Events, State>,
+  { version, previous, convert }: Reversion<Old, State>,
+): Service<Commands, Queries, Events, State> {
+  const definition = definitions.get(earlier);
+  if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
+  if (version === undefined || previous === undefined)
+    throw new TypeError('revertTo needs version and previous, such as { version: "3", previous: v2 }');
+  const form = previous.succession?.form;
+  const kept = form?.kind === "collections" ? form.names.map((name) => [name, {}]) : [];
+  const collections = "collections" in definition && {
+    collections: { ...Object.fromEntries(kept), ...definition.collections },
+  };
+  return defineService({ ...definition, ...collections, version, previous, convert } as never) as never;
 }
 
 /** The arguments, if they are as many as a function of a service takes. */

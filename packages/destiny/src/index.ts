@@ -11,7 +11,7 @@ export type { Call, Proven } from "./call.ts";
 export type { ClusterSource } from "./cluster.ts";
 export { type ConnectOptions, connect, verifyProof, verifyReceipt } from "./connect.ts";
 export type { Connection } from "./connection.ts";
-export { type Calls, defineService, type Service } from "./define-service.ts";
+export { type Calls, defineService, revertTo, type Service } from "./define-service.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";
 export type { EmittedEvent, EventOptions } from "./events.ts";
 export type { AnyProof, Proof } from "./proof.ts";

@@ -13,7 +13,7 @@ import { DestinyError } from "./errors.ts";
 
 const NEEDS_PROOFS =
   "this cluster answers without certificates, so it issues no receipts: create a cluster without --replies plain. Nothing was sent";
-const NEEDS_LEVEL = "receipts need a cluster of feature level 3, which version 0.3.0 creates";
+const NEEDS_LEVEL = "receipts need a cluster of feature level 3: run destiny upgrade";
 const TOO_LATE =
   "withReceipt() came after the call was sent: call it before any await, as in await db.put(key, value).withReceipt()";
 

@@ -40,6 +40,13 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   as(key: string): Calls<Commands> & Calls<Queries>;
   /** Moves the clock forward, runs each scheduled command that is due at its own time, and returns those commands in order. */
   advance(millis: number): ScheduledRun[];
+  /**
+   * Does what `destiny upgrade` does: converts the data, and returns the service in the later version, with the same clock, events and
+   * scheduled commands. Calls through this object then reach that version too. If the conversion fails, throws and changes nothing.
+   */
+  upgrade<NextCommands, NextQueries, NextEvents>(
+    next: Service<NextCommands, NextQueries, NextEvents>,
+  ): TestedService<NextCommands, NextQueries, NextEvents>;
   /** The agreed time, which only `advance` changes. */
   readonly now: number;
   /** All events so far, the oldest first. */
@@ -57,8 +64,24 @@ export function testService<Commands, Queries, Events>(
   service: Service<Commands, Queries, Events>,
   options: TestOptions = {},
 ): TestedService<Commands, Queries, Events> {
-  const replica = start(service, options);
+  return testedOn(start(service, options), service);
+}
+
+function testedOn<Commands, Queries, Events>(
+  replica: TestReplica,
+  service: Service<Commands, Queries, Events>,
+): TestedService<Commands, Queries, Events> {
   return {
+    upgrade(next) {
+      if (typeof next?.create !== "function")
+        throw new DestinyError("BAD_ARGUMENT", "upgrade takes what defineService returns");
+      try {
+        replica.upgrade(next);
+      } catch (error) {
+        throw toDestinyError(error);
+      }
+      return testedOn(replica, next);
+    },
     as(key) {
       if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
       throw new DestinyError("BAD_ARGUMENT", 'as takes the name or the id of a caller, such as as("alice")');

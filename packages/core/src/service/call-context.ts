@@ -94,7 +94,7 @@ export class CallContext implements Context {
     if (this.#hasEnded) throw new ContextOutsideCommandError();
     if (this.#invocation !== undefined) return this.#invocation;
     throw new Error(
-      `context.${member} needs a cluster of feature level 3: create the cluster with version 0.3.0 or newer. ` +
+      `context.${member} needs a cluster of feature level 3: run destiny upgrade. ` +
         "In a unit test, use testService of destiny/testing",
     );
   }

@@ -71,8 +71,12 @@ export interface ServiceDefinition<
   readonly convert?: NoInfer<ConvertState<Old, State>>;
 }
 
+/** The conversion of a state without collections. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a conversion that works in place has no return statement.
-type ConvertState<Old, State> = (state: Old & Partial<Omit<State, keyof Old>>) => State | void;
+export type ConvertState<Old, State> = (state: Old & Partial<Omit<State, keyof Old>>) => State | void;
+
+/** The conversion of collections. */
+export type ConvertCollections<Old, State> = (state: State & Omit<Old, keyof State>, before: Old) => void;
 
 /**
  * A service whose state is in collections: maps from text to plain data, which may be larger than memory. The
@@ -93,7 +97,7 @@ export interface CollectionsDefinition<
    * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of both versions, and one that
    * this version lacks must be empty afterwards. `before` shows the data as it was before the conversion.
    */
-  readonly convert?: NoInfer<(state: Collections<Kinds> & Omit<Old, keyof Kinds>, before: Old) => void>;
+  readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
 }
 
 /** Either form of definition, with the type parameters erased. */

@@ -3,7 +3,7 @@ import type { CallOptions } from "../transport.ts";
 
 const NEEDS_LEVEL =
   "the cluster does not know this call. Ranges, revisions, transactions, watches and leases need the built-in key-value store " +
-  "in a cluster of feature level 3, which version 0.3.0 creates";
+  "in a cluster of feature level 3, to which destiny upgrade raises an older cluster";
 
 /** The operation has only added keys to the store's index, and must be sent again. */
 export class StillIndexing extends Error {

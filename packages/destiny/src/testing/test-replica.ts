@@ -1,3 +1,4 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -8,13 +9,17 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
+import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { inScope } from "@destiny/node/service/command-scope";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
+import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
+import { describeService, isSameService } from "@destiny/node/service/program";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
@@ -29,6 +34,8 @@ export interface Ran {
 export class TestReplica {
   readonly events: ServiceEvent[] = [];
   readonly #runner: OperationRunner;
+  readonly #founding: Json | undefined;
+  #service: Service;
   readonly #schedule = new Schedule(entriesInMemory());
   readonly #names = new Map<Digest, string>();
   #now: number;
@@ -38,11 +45,17 @@ export class TestReplica {
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(service: Service, founding: Json | undefined, now: number) {
     this.#now = now;
+    this.#founding = founding;
+    this.#service = service;
     withDeterminismGuard(() =>
       inScope("guarded service", () => service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding)),
     );
     const guarded = (method: "apply" | "query") => (body: Uint8Array, invocation?: Invocation) =>
-      runGuarded(invocation, (own) => service[method](body, own), this.#names.get(invocation?.caller ?? ""));
+      runGuarded(
+        invocation,
+        (own) => this.#service[method](body, own),
+        this.#names.get(invocation?.caller ?? ""),
+      );
     this.#runner = new OperationRunner({
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
@@ -58,6 +71,28 @@ export class TestReplica {
 
   get now(): number {
     return this.#now;
+  }
+
+  /**
+   * Converts the data as the replicas of a cluster do, and goes on with a later version. Throws a `ConfigurationError`, and changes
+   * nothing, if a replica would not be ready for that version.
+   */
+  upgrade(next: ServiceVersion): void {
+    const { id = null } = this.#service;
+    const line = lineOf(next);
+    const place = line.findIndex((each) => isSameService(each, id));
+    if (place < 0 || place === line.length - 1) {
+      throw new ConfigurationError(
+        `${describeService(next)} does not follow ${describeService(id)}: name that version as previous`,
+      );
+    }
+    const service = next.create();
+    service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
+    const running = new Convertible(this.#service, line.slice(place));
+    const failure = tryConversion(running, next.version) ?? runConversion(running, next.version);
+    if (failure !== null) throw new ConfigurationError(failure);
+    service.state.load(pagesOf(running.service.state));
+    this.#service = service;
   }
 
   /** Runs an operation of the caller with this name. */

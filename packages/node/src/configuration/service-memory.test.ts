@@ -35,6 +35,16 @@ test("a replica runs the service that the genesis names, in its version, and no 
   expect(readServiceMemory(replica.directory)).toEqual({ service, program: "/srv/jobs.js" });
 });
 
+test("a program may have later versions beside the one in force", async () => {
+  const common = { name: "jobs", initial: () => ({}), commands: {} };
+  const program = defineService({ ...common, version: 2, previous: defineService(common) });
+  const replica = await replicaOf({ service: { name: "jobs", version: "1" } });
+  settleService(replica, program, "/srv/jobs.js");
+  expect(readServiceMemory(replica.directory)?.service?.version).toBe("1");
+  const later = await replicaOf({ service: { name: "jobs", version: "3" } });
+  expect(() => settleService(later, program, null)).toThrow(/version 3, and .* "jobs", versions 1, 2/);
+});
+
 test("where the genesis names none, a replica goes on with the service of its first start", async () => {
   const replica = await replicaOf({});
   expect(readServiceMemory(replica.directory)).toBeUndefined();

@@ -47,7 +47,14 @@ export function installDeterminismGuard(): void {
   syncBuiltinESMExports();
 }
 
-/** Runs a function with the guard installed and in UTC, and then puts back the built-in functions and the time zone. For unit tests. */
+/** Puts back the built-in functions. */
+export function removeDeterminismGuard(): void {
+  for (const restore of restorers.splice(0).reverse()) restore();
+  syncBuiltinESMExports();
+  isInstalled = false;
+}
+
+/** Runs a function with the guard installed and in UTC, and then puts back the built-in functions and the time zone. */
 export function withDeterminismGuard<Result>(run: () => Result): Result {
   if (isInstalled) return run();
   const zone = process.env["TZ"];
@@ -57,9 +64,7 @@ export function withDeterminismGuard<Result>(run: () => Result): Result {
     installDeterminismGuard();
     return run();
   } finally {
-    for (const restore of restorers.splice(0).reverse()) restore();
-    syncBuiltinESMExports();
-    isInstalled = false;
+    removeDeterminismGuard();
     if (zone === undefined) delete process.env["TZ"];
     else process.env["TZ"] = zone;
   }

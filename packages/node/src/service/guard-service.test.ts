@@ -5,8 +5,12 @@ import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import type { Invocation } from "@destiny/core/service/invocation";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
+import { removeDeterminismGuard } from "./determinism-guard.ts";
 import { guardService } from "./guard-service.ts";
+
+// Other test files run in the same process.
+afterAll(removeDeterminismGuard);
 
 const log = (): void => undefined;
 

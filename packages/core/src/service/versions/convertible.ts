@@ -113,7 +113,7 @@ function mapOf(state: PagedState): EntryMap {
 }
 
 /** The pages of a state, as views. */
-function pagesOf(state: PagedState): Uint8Array[] {
+export function pagesOf(state: PagedState): Uint8Array[] {
   return Array.from({ length: state.pageCount }, (_, index) => state.page(index));
 }
 
