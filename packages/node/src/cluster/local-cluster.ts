@@ -1,15 +1,18 @@
+import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { isThere } from "@destiny/system/files/read-text";
-import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
-import { FILES } from "../configuration/replica-configuration.ts";
-import { describeCluster } from "../genesis/describe-cluster.ts";
+import { type ChangeOptions, changeCluster } from "../epochs/changes/change-cluster.ts";
+import { unusedNumber } from "../epochs/changes/draft.ts";
+import type { Intent } from "../epochs/changes/intent.ts";
+import type { MemberCard } from "../epochs/member-card.ts";
+import { describeEpochs } from "../genesis/describe-cluster.ts";
 import type { Genesis } from "../genesis/genesis.ts";
-import { readGenesis } from "../genesis/read-genesis.ts";
 import type { StatusReport } from "../observability/status-report.ts";
+import { ClusterMachines } from "./cluster-machines.ts";
 import { fetchStatus, statusAddressOf } from "./fetch-status.ts";
+import { createLocalMachine } from "./local-machine.ts";
 import { type Exit, ReplicaProcess } from "./replica-process.ts";
 
 /** How a cluster's processes are run. */
@@ -25,76 +28,130 @@ export interface LocalClusterOptions {
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
-  /** Called when a replica's process exits without having been stopped or killed by this object. */
+  /** Called when a replica's process exits without having been stopped or killed by this object, unless a former member ends as it should. */
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
   /** Called periodically while a replica is still starting, with the seconds that have passed. */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
 }
 
 /**
- * Runs all replicas of a cluster as processes on this machine, and can stop, kill and restart each replica.
+ * Runs all replicas of a cluster as processes on this machine, and can stop, kill and restart each replica. The cluster is always that of
+ * the newest epoch in the folder. An `id` is a position in that epoch; {@link replace} and {@link remove} take member numbers.
  */
 export class LocalCluster {
   /** The folder that `destiny init` made, absolute. */
   readonly directory: string;
-  readonly genesis: Genesis;
-  readonly description: ClusterDescription;
+  /** The folders of the cluster's machines. */
+  readonly machines: ClusterMachines;
   readonly #options: LocalClusterOptions;
-  readonly #processes = new Map<ReplicaId, ReplicaProcess>();
+  /** All processes by folder, also those of machines that join or leave. */
+  readonly #running = new Map<string, ReplicaProcess>();
   readonly #expected = new Set<ReplicaProcess>();
   readonly #stopping = new AbortController();
+  #described: { readonly epochs: readonly Genesis[]; readonly description: ClusterDescription } | undefined;
 
-  /** Throws `ConfigurationError` unless the folder holds a cluster with all its replicas. */
+  /** Throws `ConfigurationError` unless the folder holds a cluster with all its replicas. Members of later epochs may run elsewhere. */
   constructor(directory: string, options: LocalClusterOptions = {}) {
     this.directory = resolve(directory);
-    this.genesis = readGenesis(join(this.directory, CLUSTER_FILES.genesis));
-    this.description = describeCluster(this.genesis);
+    this.machines = new ClusterMachines(this.directory);
     this.#options = options;
-    for (const { id } of this.genesis.replicas) {
-      if (!isThere(join(this.replicaDirectory(id), FILES.settings))) {
-        throw new ConfigurationError(
-          `${this.replicaDirectory(id)} is missing: run replicas of other machines with \`destiny start\``,
-        );
-      }
-    }
+    const { epoch, replicas } = this.genesis;
+    const [missing, ...others] = replicas.filter((replica) => this.machines.folderOf(replica) === undefined);
+    if (missing === undefined || (epoch !== undefined && others.length + 1 < replicas.length)) return;
+    throw new ConfigurationError(
+      `${this.replicaDirectory(missing.id)} is missing: run replicas of other machines with \`destiny start\``,
+    );
   }
 
-  /** Replicas that run, by id. */
+  /** The configuration of the newest epoch. */
+  get genesis(): Genesis {
+    return this.machines.current();
+  }
+
+  get description(): ClusterDescription {
+    const epochs = this.machines.epochs();
+    if (this.#described?.epochs !== epochs) this.#described = { epochs, description: describeEpochs(epochs) };
+    return this.#described.description;
+  }
+
+  /** Members that run, by id. */
   get processes(): ReadonlyMap<ReplicaId, ReplicaProcess> {
-    return this.#processes;
+    const members = this.genesis.replicas.flatMap((replica) => {
+      const running = this.#running.get(this.machines.folderOf(replica) ?? "");
+      return running === undefined ? [] : [[replica.id, running] as const];
+    });
+    return new Map(members);
   }
 
   replicaDirectory(id: ReplicaId): string {
-    return join(this.directory, `replica-${id}`);
+    const replica = this.genesis.replicas[id];
+    const folder = replica && this.machines.folderOf(replica);
+    return folder ?? join(this.directory, `replica-${replica?.member ?? id}`);
+  }
+
+  /** The position of the member that has this folder; undefined for a machine that joins or has left. */
+  positionOf(folder: string): ReplicaId | undefined {
+    return this.genesis.replicas.find((replica) => this.machines.folderOf(replica) === folder)?.id;
   }
 
   /**
-   * Starts all replicas. If one fails to start, stops all of them and rejects with the first
+   * Starts all members whose folders are here. If one fails to start, stops all of them and rejects with the first
    * `ReplicaStartError`.
    */
   async start(onReady: (started: ReplicaProcess) => void = () => undefined): Promise<void> {
-    const starts = this.genesis.replicas.map(async ({ id }) => onReady(await this.startReplica(id)));
+    const local = this.genesis.replicas.filter((replica) => this.machines.folderOf(replica) !== undefined);
+    const starts = local.map(async ({ id }) => onReady(await this.startReplica(id)));
     const results = await Promise.allSettled(starts.map((start) => this.#stopOnFailure(start)));
     const failed = results.find((result) => result.status === "rejected");
-    if (failed === undefined) return;
-    await this.stop();
-    // Report the first failure; the other errors are only its consequences.
-    throw this.#stopping.signal.reason ?? failed.reason;
+    if (failed !== undefined) {
+      await this.stop();
+      // Report the first failure; the other errors are only its consequences.
+      throw this.#stopping.signal.reason ?? failed.reason;
+    }
+    // A former member may be the only one that has the state. One that is no longer needed ends instead of starting.
+    await Promise.allSettled(
+      this.machines.leavers().map(({ folder, member }) => this.startMachine(folder, member)),
+    );
   }
 
   /** Starts a replica that is not running. */
-  async startReplica(id: ReplicaId): Promise<ReplicaProcess> {
+  startReplica(id: ReplicaId): Promise<ReplicaProcess> {
+    return this.startMachine(this.replicaDirectory(id), this.genesis.replicas[id]?.member ?? id);
+  }
+
+  /** Starts the machine of a folder, which need not be a member yet. Messages name the machine by the number `member`. */
+  async startMachine(directory: string, member: number): Promise<ReplicaProcess> {
     const { onLost: _, ...how } = this.#options;
-    const options = { id, directory: this.replicaDirectory(id), ...how };
-    const started = await ReplicaProcess.start(options, this.#stopping.signal);
-    this.#processes.set(id, started);
+    const started = await ReplicaProcess.start({ id: member, directory, ...how }, this.#stopping.signal);
+    this.#running.set(directory, started);
     void started.exited.then((exit) => this.#onExit(started, exit));
     return started;
   }
 
+  /** Makes and starts a new machine, and has it take a member's place. The former machine then ends by itself. Rejects as `changeCluster` does. */
+  replace(member: number, options: ChangeOptions = {}): Promise<void> {
+    return this.#admit(member, (card) => ({ type: "replace", member, card }), options);
+  }
+
+  /** Makes and starts a new machine, and adds it to the members. Rejects as `changeCluster` does. */
+  add(options: ChangeOptions = {}): Promise<void> {
+    return this.#admit(unusedNumber(this.machines.epochs()), (card) => ({ type: "add", card }), options);
+  }
+
+  /** Removes a member, whose machine then ends by itself. Rejects as `changeCluster` does. */
+  remove(member: number, options: ChangeOptions = {}): Promise<void> {
+    return this.change({ type: "remove", member }, options);
+  }
+
+  /** Makes any change with the keys in the cluster's folder. Rejects as `changeCluster` does, also when the cluster stops. */
+  async change(intent: Intent, options: ChangeOptions = {}): Promise<void> {
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    await changeCluster(this.directory, intent, { ...options, signal });
+  }
+
   /** Stops a replica gracefully. */
   async stopReplica(id: ReplicaId): Promise<void> {
-    const running = this.#processes.get(id);
+    const running = this.processes.get(id);
     if (running === undefined) return;
     this.#expected.add(running);
     await running.stop();
@@ -102,7 +159,7 @@ export class LocalCluster {
 
   /** Kills a replica immediately. */
   async kill(id: ReplicaId): Promise<void> {
-    const running = this.#processes.get(id);
+    const running = this.processes.get(id);
     if (running === undefined) return;
     this.#expected.add(running);
     await running.kill();
@@ -114,7 +171,7 @@ export class LocalCluster {
    */
   async stop(reason: unknown = new Error("the cluster stops")): Promise<void> {
     if (!this.#stopping.signal.aborted) this.#stopping.abort(reason);
-    const running = [...this.#processes.values()];
+    const running = [...this.#running.values()];
     for (const each of running) this.#expected.add(each);
     await Promise.all(running.map((each) => each.stop()));
   }
@@ -127,9 +184,39 @@ export class LocalCluster {
     return fetchStatus(address);
   }
 
+  async #admit(
+    member: number,
+    intentOf: (card: MemberCard) => Intent,
+    options: ChangeOptions,
+  ): Promise<void> {
+    const { folder, card } = await createLocalMachine(this, member);
+    let isDrafted = false;
+    const onProgress: ChangeOptions["onProgress"] = (progress) => {
+      isDrafted = true;
+      options.onProgress?.(progress);
+    };
+    try {
+      await this.startMachine(folder, member);
+      await this.change(intentOf(card), { ...options, onProgress });
+    } catch (error) {
+      // No change names the machine of a refused one.
+      if (!isDrafted) await this.#discard(folder);
+      throw error;
+    }
+  }
+
+  async #discard(folder: string): Promise<void> {
+    const running = this.#running.get(folder);
+    if (running !== undefined) this.#expected.add(running);
+    await running?.kill();
+    rmSync(folder, { recursive: true, force: true });
+  }
+
   #onExit(ended: ReplicaProcess, exit: Exit): void {
-    if (this.#processes.get(ended.id) === ended) this.#processes.delete(ended.id);
-    if (!this.#expected.delete(ended)) this.#options.onLost?.(ended, exit);
+    if (this.#running.get(ended.directory) === ended) this.#running.delete(ended.directory);
+    if (this.#expected.delete(ended)) return;
+    const hasLeft = exit.code === 0 && this.positionOf(ended.directory) === undefined;
+    if (!hasLeft) this.#options.onLost?.(ended, exit);
   }
 
   async #stopOnFailure(start: Promise<void>): Promise<void> {

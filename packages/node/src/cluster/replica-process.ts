@@ -41,6 +41,7 @@ class ReplicaStartError extends Error {
 
 /** Options for starting a replica's process. */
 export interface ReplicaProcessOptions {
+  /** The number by which messages name the replica. */
   readonly id: ReplicaId;
   /** The replica's folder, absolute. */
   readonly directory: string;
@@ -68,7 +69,9 @@ export interface ReplicaProcessOptions {
  * The child exits when its standard input closes, and thus when this process ends.
  */
 export class ReplicaProcess {
+  /** The member number, which differs from the position only after a member has been removed. */
   readonly id: ReplicaId;
+  readonly directory: string;
   readonly logPath: string;
   readonly exited: Promise<Exit>;
   readonly #child: ChildProcess;
@@ -77,6 +80,7 @@ export class ReplicaProcess {
 
   private constructor(options: ReplicaProcessOptions) {
     this.id = options.id;
+    this.directory = options.directory;
     this.logPath = join(options.directory, LOG_FILE);
     this.#child = launch(options, this.logPath);
     this.#child.on("message", ({ reason }: { readonly reason: string }) => {

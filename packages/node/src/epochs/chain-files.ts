@@ -50,6 +50,11 @@ export function readEpochs(directory: string): Genesis[] {
   return [genesis, ...later];
 }
 
+/** Whether a replica's folder has the handover that begins `epoch`. */
+export function hasHandover(directory: string, epoch: number): boolean {
+  return existsSync(pathOf(directory, epoch));
+}
+
 /** Saves, durably and atomically, the verified handover that begins `epoch`. */
 export function saveHandover(directory: string, epoch: number, handover: Uint8Array): void {
   const path = pathOf(directory, epoch);

@@ -1,0 +1,94 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { present } from "@destiny/core/kernel/invariant";
+import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
+import { FILES } from "../configuration/replica-files.ts";
+import { hasHandover, readEpochs } from "../epochs/chain-files.ts";
+import { machineFolders } from "../epochs/machine-folders.ts";
+import { NEXT_FOLDER } from "../epochs/machine-keys.ts";
+import { CARD_FILE, type MemberCard, readMemberCard } from "../epochs/member-card.ts";
+import { memberOf } from "../genesis/epoch.ts";
+import { clusterOf, type Genesis, type GenesisReplica } from "../genesis/genesis.ts";
+import { readGenesis } from "../genesis/read-genesis.ts";
+
+/** What a cluster's folder says of the cluster's epochs, and which of its folders belongs to which member. */
+export class ClusterMachines {
+  readonly #directory: string;
+  readonly #genesis: Genesis;
+  #epochs: readonly Genesis[];
+  /** The folders by host key, as far as they were looked for. */
+  readonly #folders = new Map<string, string>();
+
+  /** Throws `ConfigurationError` unless the folder has a genesis. */
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.#genesis = readGenesis(join(directory, CLUSTER_FILES.genesis));
+    this.#epochs = [this.#genesis];
+  }
+
+  /** All epochs that a machine in the folder knows by now. The same object until there is a new epoch. */
+  epochs(): readonly Genesis[] {
+    for (const folder of this.#all()) {
+      if (!hasHandover(folder, this.#epochs.length)) continue;
+      const [, ...later] = readEpochs(folder);
+      const isOurs = later.every((epoch) => clusterOf(epoch) === clusterOf(this.#genesis));
+      if (isOurs && later.length >= this.#epochs.length) this.#epochs = [this.#genesis, ...later];
+    }
+    return this.#epochs;
+  }
+
+  current(): Genesis {
+    return present(this.epochs().at(-1), "a cluster has an epoch");
+  }
+
+  /** The folder that has a member's keys; undefined if the member runs elsewhere. */
+  folderOf({ hostKey }: GenesisReplica): string | undefined {
+    if (!this.#folders.has(hostKey)) this.#scan();
+    return this.#folders.get(hostKey);
+  }
+
+  /** The machines that `destiny keys` has made here, and that have never been members. */
+  newcomers(): { readonly folder: string; readonly card: MemberCard }[] {
+    const named = new Set(this.epochs().flatMap(({ replicas }) => replicas.map(({ hostKey }) => hostKey)));
+    return this.#all().flatMap((folder) => {
+      const card = cardIn(folder);
+      return card === null || named.has(card.hostKey) ? [] : { folder, card };
+    });
+  }
+
+  /** The members that the last change has removed while they ran, and that have not deleted their keys, so may still be needed. */
+  leavers(): { readonly folder: string; readonly member: number }[] {
+    const [epochs, { replicas }] = [this.epochs(), this.current()];
+    const staying = replicas.map((replica) => this.folderOf(replica));
+    return (epochs.at(-2)?.replicas ?? []).flatMap((replica) => {
+      const folder = this.folderOf(replica);
+      if (folder === undefined || staying.includes(folder)) return [];
+      const isNeeded = hasHandover(folder, epochs.length - 1) && existsSync(join(folder, FILES.key));
+      return isNeeded ? { folder, member: memberOf(replica) } : [];
+    });
+  }
+
+  #all(): string[] {
+    return existsSync(this.#directory) ? machineFolders(this.#directory) : [];
+  }
+
+  #scan(): void {
+    for (const folder of this.#all()) {
+      const dealt = this.#genesis.replicas.find(
+        ({ id }) => folder === join(this.#directory, `replica-${id}`),
+      );
+      // The next keys are read first, because a rotation moves them into the folder itself.
+      for (const keys of [cardIn(join(folder, NEXT_FOLDER)), cardIn(folder) ?? dealt])
+        if (keys) this.#folders.set(keys.hostKey, folder);
+    }
+  }
+}
+
+/** Null also for a card that cannot be read, which the machine itself reports when it starts. */
+function cardIn(folder: string): MemberCard | null {
+  try {
+    return readMemberCard(join(folder, CARD_FILE));
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,78 @@
+import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
+import { HandoverError, OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { present } from "@destiny/core/kernel/invariant";
+import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { HostPort } from "../../genesis/genesis.ts";
+
+const TIMEOUT_MILLIS = 5_000;
+
+/** A machine's client port, and the certificate that the machine must have. */
+export interface Machine {
+  readonly client: HostPort;
+  readonly certificate: { readonly fingerprint: string };
+}
+
+/** What came back from one machine. */
+export interface Answer extends EpochEvidence {
+  /** Null unless the machine has answered under its certificate. */
+  readonly report: MachineReport | null;
+  /** Whether the machine runs a version of Destiny that has no epochs. */
+  readonly isOldEngine: boolean;
+}
+
+/** Asks a machine for its report, and for the handovers after an epoch. Rejects only with the signal's reason. */
+export async function askMachine(machine: Machine, after: number, signal?: AbortSignal): Promise<Answer> {
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), TIMEOUT_MILLIS);
+  const stop = (): void => timeout.abort();
+  signal?.throwIfAborted();
+  signal?.addEventListener("abort", stop);
+  const options = { after, signal: timeout.signal };
+  try {
+    const { fingerprint } = machine.certificate;
+    const { identity, handovers, report } = await fetchEpochs(machine.client, { ...options, fingerprint });
+    return { identity, handovers, report, isOldEngine: false };
+  } catch (error) {
+    // Another machine at this address may know the handover that has replaced the expected one.
+    const other =
+      error instanceof OtherCertificateError
+        ? await fetchEpochs(machine.client, options).catch(() => null)
+        : null;
+    signal?.throwIfAborted();
+    const { identity, handovers = [] } = other ?? {};
+    return { identity, handovers, report: null, isOldEngine: error instanceof OldEngineError };
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", stop);
+  }
+}
+
+/** Appends the handovers that hold to the chain, and returns all handovers of the chain. */
+export async function extendChain(chain: EpochChain, answers: readonly Answer[]): Promise<Handover[]> {
+  for (const answer of answers) {
+    await chain.extend(answer).catch((error: unknown) => {
+      if (!(error instanceof HandoverError)) throw error;
+    });
+  }
+  return chain.handovers.map((bytes) => decodeHandover(bytes, digestOf));
+}
+
+/** One report of each group of at least `count` reports that agree in `what`. The largest group comes first. */
+export function agreeing(
+  reports: readonly MachineReport[],
+  count: number,
+  what: (report: MachineReport) => unknown,
+): MachineReport[] {
+  const groups = new Map<string, MachineReport[]>();
+  for (const report of reports) {
+    const text = JSON.stringify(what(report));
+    groups.set(text, [...(groups.get(text) ?? []), report]);
+  }
+  return [...groups.values()]
+    .filter(({ length }) => length >= count)
+    .sort((one, other) => other.length - one.length)
+    .map(([first]) => present(first, "a group has a report"));
+}

@@ -1,0 +1,31 @@
+import { toHex } from "@destiny/client/hex";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
+import { fingerprintOfCard, type MemberCard } from "../member-card.ts";
+import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";
+
+/** The seat of a new member. Throws {@link ConfigurationError} if the card is for another cluster, or one of these epochs has one of its keys. */
+export function seatOfCard(card: MemberCard, member: number, epochs: readonly Genesis[]): Seat {
+  const { format: _f, signature: _s, cluster, ...fields } = card;
+  const seat = { ...fields, member };
+  const keys = new Set(keysOfSeat(seat));
+  for (const genesis of epochs.toReversed()) {
+    if (toHex(clusterOf(genesis)) !== cluster) {
+      throw new ConfigurationError(
+        "the keys in this member.json were drawn for another cluster: run destiny keys with this cluster's client.json",
+      );
+    }
+    const owner = seatsOf(genesis).find((each) => keysOfSeat(each).some((key) => keys.has(key)));
+    if (owner === undefined) continue;
+    throw new ConfigurationError(
+      `the keys in this member.json are those of replica ${owner.member} in epoch ${genesis.epoch ?? 0}, ` +
+        "and no key is used twice: draw new ones with destiny keys",
+    );
+  }
+  return seat;
+}
+
+/** The fingerprint that `destiny keys` has printed for a member's keys and addresses, computed from the description. */
+export function fingerprintOfSeat({ member: _, ...fields }: Seat, cluster: string): string {
+  return fingerprintOfCard({ format: 1, cluster, ...fields, signature: "" });
+}

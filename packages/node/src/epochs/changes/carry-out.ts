@@ -1,0 +1,89 @@
+import { setMaxListeners } from "node:events";
+import { setTimeout } from "node:timers/promises";
+import { connect } from "@destiny/client/client";
+import { encodeChange } from "@destiny/core/wire/change";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { ChangeError } from "./change-error.ts";
+import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
+import { checkReachable, isPending } from "./plan.ts";
+import { approvedChangeOf, type Proposal } from "./proposal.ts";
+import type { Survey } from "./survey.ts";
+import { askBoth, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
+
+const SUBMIT_MILLIS = 60_000;
+/** After a submission has failed, the members' reports get so long to show that the change was accepted, or what came before it. */
+const EXPLANATION_MILLIS = 3_000;
+
+/** Options of {@link carryOut}. */
+export interface CarryOutOptions extends WatchOptions {
+  /** The key that submits the change to a cluster that lists its clients; `client.key` if absent. */
+  readonly clientSeed?: Uint8Array | undefined;
+}
+
+/** Throws {@link ChangeError} if the next epoch would lack a quorum, or no member could run it. */
+export async function checkNextMembers(
+  survey: Survey,
+  proposal: Proposal,
+  signal?: AbortSignal,
+): Promise<void> {
+  const { next } = proposal;
+  if (next === null || isPending(survey, proposal)) return;
+  checkReachable(next, (await askBoth(survey.current, next, signal)).next);
+}
+
+/**
+ * Submits an approved proposal unless it is pending, waits until the next epoch has a stable checkpoint, and updates `client.json`.
+ * Returns all epochs. An abort leaves an accepted change pending. Throws {@link ChangeError}, or an error of the client library.
+ */
+export async function carryOut(
+  survey: Survey,
+  proposal: Proposal,
+  options: CarryOutOptions,
+): Promise<readonly Genesis[]> {
+  const seed = isPending(survey, proposal) ? null : submitterSeed(survey, options.clientSeed);
+  const over = new AbortController();
+  const signal = AbortSignal.any([over.signal, ...(options.signal ? [options.signal] : [])]);
+  setMaxListeners(0, signal);
+  let isAccepted = false;
+  const onProgress: WatchOptions["onProgress"] = (progress) => {
+    isAccepted = true;
+    options.onProgress?.(progress);
+  };
+  // The members' reports decide, not the reply: the epoch may end before the reply is proven.
+  const submitted = (
+    seed === null ? Promise.resolve() : submit(survey.current, proposal, seed, signal)
+  ).catch(async (error: unknown) => {
+    await setTimeout(EXPLANATION_MILLIS, undefined, { signal }).catch(() => undefined);
+    if (!isAccepted) over.abort(error);
+  });
+  try {
+    const next = await awaitEnd(survey.current, proposal, { onProgress, signal });
+    if (next === null) return survey.epochs;
+    const epochs = [...survey.epochs, next];
+    updateClientFile(survey.clientFile, epochs);
+    await awaitStable(next, { onProgress, signal });
+    return epochs;
+  } finally {
+    over.abort();
+    await submitted;
+  }
+}
+
+async function submit(
+  current: Genesis,
+  proposal: Proposal,
+  seed: Uint8Array,
+  signal: AbortSignal,
+): Promise<void> {
+  const cluster = describeCluster(current);
+  const client = await connect({ cluster, seed, coordinator: "assigned", awaitReplicas: false });
+  try {
+    const operation = encodeChange(approvedChangeOf(proposal));
+    const { outcomes } = await client.submit(operation, { signal, deadlineMillis: SUBMIT_MILLIS });
+    if (outcomes[0]?.ok !== true)
+      throw new ChangeError("the cluster has not accepted the change: draft it again");
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,64 @@
+import { join } from "node:path";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { type CarryOutOptions, carryOut, checkNextMembers } from "./carry-out.ts";
+import { ChangeError } from "./change-error.ts";
+import { firstAdministrator, seedsAtHand, updateClientFile } from "./cluster-folder.ts";
+import { describeDifference } from "./difference.ts";
+import { draftNext } from "./draft.ts";
+import { type Intent, isInForce } from "./intent.ts";
+import { type Choices, propose, proposeCancellation } from "./plan.ts";
+import { approve, missingApprovals, type Proposal } from "./proposal.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
+import { awaitStable, type WatchOptions } from "./watch.ts";
+
+/** Options of {@link changeCluster}. */
+export interface ChangeOptions extends Choices, CarryOutOptions {
+  /** The administrators' keys. If absent: `admin.key`, or the replicas' host keys if the cluster has no administrators. */
+  readonly seeds?: readonly Uint8Array[] | undefined;
+}
+
+/**
+ * Takes the running cluster of a folder through one change, with the keys in that folder, and updates its `client.json`. Resolves with
+ * all epochs when the last one has a stable checkpoint. Waits without a limit for members that are not ready. The same call resumes a
+ * change that was aborted. Rejects with `ConfigurationError` or {@link ChangeError}.
+ */
+export async function changeCluster(
+  directory: string,
+  intent: Intent,
+  options: ChangeOptions = {},
+): Promise<readonly Genesis[]> {
+  const survey = await surveyCluster(join(directory, CLUSTER_FILES.client), options.signal);
+  if (isInForce(survey.epochs, survey.current, intent)) return settle(survey, options);
+  const needsOne = survey.current.administrators === undefined && intent.type !== "admins";
+  const first = needsOne ? firstAdministrator(survey) : undefined;
+  const next = draftNext(survey, intent, first?.administrators);
+  const proposal = propose(survey, next, options);
+  await checkNextMembers(survey, proposal, options.signal);
+  options.onProgress?.({ type: "drafted", difference: describeDifference(survey.current, proposal) });
+  first?.save();
+  return carryOut(survey, fullyApproved(survey, proposal, options), options);
+}
+
+/** Cancels the pending change of a folder's cluster, if there is one. Rejects like {@link changeCluster}. @public */
+export async function cancelChange(directory: string, options: ChangeOptions = {}): Promise<void> {
+  const survey = await surveyCluster(join(directory, CLUSTER_FILES.client), options.signal);
+  if (survey.pending !== null)
+    await carryOut(survey, fullyApproved(survey, proposeCancellation(survey), options), options);
+}
+
+/** Completes the change that has begun the present epoch: updates `client.json`, and waits for a stable checkpoint. */
+export async function settle(survey: Survey, options: WatchOptions): Promise<readonly Genesis[]> {
+  updateClientFile(survey.clientFile, survey.epochs);
+  if (survey.current.epoch !== undefined) await awaitStable(survey.current, options);
+  return survey.epochs;
+}
+
+function fullyApproved(survey: Survey, proposal: Proposal, { seeds }: ChangeOptions): Proposal {
+  const approved = approve(proposal, survey.current, seeds ?? seedsAtHand(survey));
+  const missing = missingApprovals(approved, survey.current);
+  if (missing === 0) return approved;
+  throw new ChangeError(
+    `the change lacks ${missing} of the administrators' approvals: make it on the command line`,
+  );
+}

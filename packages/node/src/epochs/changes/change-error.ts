@@ -1,0 +1,9 @@
+/** The cluster, as it runs now, cannot take a change or has not completed one. The message says what the operator can do. */
+export class ChangeError extends Error {
+  override readonly name = "ChangeError";
+}
+
+/** "replica 1", or "replicas 1, 2". */
+export function nameReplicas(members: readonly number[]): string {
+  return `${members.length === 1 ? "replica" : "replicas"} ${members.join(", ")}`;
+}

@@ -1,0 +1,44 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
+import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { z } from "zod";
+import { readJsonFile } from "../../files/json-file.ts";
+import { replaceFile } from "../../files/replace-file.ts";
+import { toJsonText } from "../../files/secret-file.ts";
+import { genesisShape, hexOf } from "../../genesis/shape.ts";
+import type { Proposal } from "./proposal.ts";
+
+const FORMAT = 1;
+const REMEDY = "name a change.json as destiny wrote it";
+const key = hexOf(PUBLIC_KEY_BYTES);
+
+const shape = z.strictObject({
+  format: z.literal(FORMAT),
+  cluster: hexOf(32),
+  epoch: z.uint32(),
+  serial: z.uint32(),
+  next: genesisShape.nullable(),
+  required: z.array(key).max(REPLICAS_MAX),
+  approvals: z.array(z.strictObject({ key, signature: hexOf(SIGNATURE_BYTES) })).max(ADMINISTRATORS_MAX),
+});
+
+/** Reads a `change.json`, whose content nobody has vouched for. Throws {@link ConfigurationError}. */
+export function readChangeFile(path: string): Proposal {
+  const { format: _, ...proposal } = readJsonFile(path, shape, REMEDY);
+  return proposal;
+}
+
+/** Writes a `change.json`, which has no secret. */
+export function writeChangeFile(path: string, proposal: Proposal): void {
+  replaceJsonFile(path, { format: FORMAT, ...proposal });
+}
+
+/** Replaces a public JSON file in one step. Throws {@link ConfigurationError}. */
+export function replaceJsonFile(path: string, value: unknown): void {
+  try {
+    replaceFile(path, toJsonText(value));
+  } catch (error) {
+    throw new ConfigurationError(`${path} cannot be written (${(error as NodeJS.ErrnoException).code})`);
+  }
+}

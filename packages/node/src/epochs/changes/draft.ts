@@ -1,0 +1,140 @@
+import { isDeepStrictEqual } from "node:util";
+import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import { toHex } from "@destiny/client/hex";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { defaultParameters } from "@destiny/core/parameters";
+import { LIMITS } from "@destiny/core/wire/limits";
+import type { MultisigMember } from "@destiny/crypto/certificates/keys";
+import { encodeDescription } from "../../genesis/description.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { parseGenesis } from "../../genesis/read-genesis.ts";
+import { seatOfCard } from "./card-seat.ts";
+import { withGateways } from "./gateway-keys.ts";
+import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
+import { type Seat, seatsOf, withSeats } from "./seats.ts";
+import { needsUpgrade, upgraded } from "./upgraded.ts";
+
+/** The room in an operation for all that a change has beside the description: a key and an approval for each member or administrator. */
+const BYTES_PER_KEY = 128;
+
+/** What the next description is drafted from. */
+export interface Basis {
+  /** The configurations of all epochs, the present one last. */
+  readonly epochs: readonly Genesis[];
+  /** By position: the signer that was readmitted in the present epoch, if any. */
+  readonly signers: readonly (ReadmittedSigner | null)[];
+  /** By position: the member's key for replies without a threshold key, if the member has reported one. */
+  readonly standbyKeys: readonly (MultisigMember | null)[];
+}
+
+/**
+ * The description of the next epoch. `firstAdministrators` are named if the cluster has none. Throws {@link ConfigurationError} if the
+ * cluster cannot be changed in this way.
+ */
+export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: AdministratorKeys): Genesis {
+  const current = present(basis.epochs.at(-1), "a cluster has an epoch");
+  if (intent.type !== "upgrade" && needsUpgrade(current)) {
+    throw new ConfigurationError(
+      `the cluster has feature level ${parametersOf(current).featureLevel} or a flat state, and allows no other change before destiny upgrade`,
+    );
+  }
+  const { start: _, ...kept } = intent.type === "upgrade" ? upgraded(current, intent) : current;
+  const seats = nextSeats(basis, current, intent);
+  const administrators =
+    intent.type === "admins" ? intent.administrators : (current.administrators ?? firstAdministrators);
+  const next = withGateways(current, {
+    ...withSeats(kept, seats),
+    format: GENESIS_FORMAT,
+    identity: toHex(clusterOf(current)),
+    epoch: (current.epoch ?? 0) + 1,
+    administrators,
+    parameters: parametersFor(kept, seats.length),
+  });
+  return checkSize(parseGenesis(JSON.parse(JSON.stringify(next))));
+}
+
+/** The position of a member. Throws {@link ConfigurationError} if the epoch has no such member. */
+export function positionOf({ replicas }: Genesis, member: number): number {
+  const members = replicas.map(memberOf);
+  if (members.includes(member)) return members.indexOf(member);
+  const all = members.toSorted((one, other) => one - other).join(", ");
+  throw new ConfigurationError(`there is no replica ${member}: the members are ${all}`);
+}
+
+function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Seat[] {
+  const seats = seatsOf(current).map((seat, position) => withSigner(seat, basis.signers[position] ?? null));
+  if (intent.type === "admins" || intent.type === "upgrade") return seats;
+  const position = intent.type === "add" ? seats.length : positionOf(current, intent.member);
+  const old = (): Seat => present(seats[position], "a member has a seat");
+  if (intent.type === "move") return seats.with(position, { ...old(), ...addressesOf(intent.addresses) });
+
+  const staying = withoutThresholdKeys(basis, current, { seats, leaving: position });
+  if (intent.type === "remove")
+    return staying.with(position, present(staying.at(-1), "a last member")).slice(0, -1);
+  if (intent.type === "add")
+    return [...staying, seatOfCard(intent.card, unusedNumber(basis.epochs), basis.epochs)];
+  const fresh = seatOfCard(intent.card, intent.member, basis.epochs);
+  if (intent.type === "replace" || isDeepStrictEqual(fresh.mesh, old().mesh))
+    return staying.with(position, fresh);
+  throw new ConfigurationError(
+    `this member.json has another address than replica ${intent.member}: run destiny keys in that replica's folder, or use destiny replace`,
+  );
+}
+
+function withSigner(seat: Seat, signer: ReadmittedSigner | null): Seat {
+  if (signer === null) return seat;
+  const { identityKey, bootEpoch, shareKey: publicKey, shareProof: proof } = signer;
+  return { ...seat, signer: { identityKey, bootEpoch }, commitKey: { publicKey, proof } };
+}
+
+/** Only a dealer can give a new member a share of a threshold key. For replies, the members that stay take their standby keys. */
+function withoutThresholdKeys(
+  { standbyKeys }: Basis,
+  { schemes }: Genesis,
+  { seats, leaving }: { readonly seats: readonly Seat[]; readonly leaving: number },
+): readonly Seat[] {
+  if (schemes.commits.kind === "threshold") {
+    throw new ConfigurationError(
+      "this cluster's commits have a threshold key, so its members and their keys cannot change: " +
+        "make a new cluster with destiny export and destiny init --from",
+    );
+  }
+  if (schemes.replies.kind !== "threshold") return seats;
+  return seats.map((seat, position) => {
+    if (position === leaving) return seat;
+    const replyKey = standbyKeys[position] ?? null;
+    if (replyKey !== null) return { ...seat, replyKey };
+    throw new ConfigurationError(
+      `the first change of members ends the threshold key for replies, and replica ${seat.member} has not reported its own key: ` +
+        "start that replica, or replace or remove it first",
+    );
+  });
+}
+
+/** The number of the next member that is added. No number is given twice, so that logs and stores name one member by each. */
+export function unusedNumber(epochs: readonly Genesis[]): number {
+  return 1 + Math.max(...epochs.map(({ replicas }) => Math.max(...replicas.map(memberOf))));
+}
+
+/** The default window of a D-instance depends on the number of members. A window that an operator has chosen stays. */
+function parametersFor(genesis: Genesis, n: number): Genesis["parameters"] {
+  const parameters = parametersOf(genesis);
+  const usual = defaultParameters(genesis.replicas.length);
+  const isUsual =
+    parameters.disseminationWindow === usual.disseminationWindow &&
+    parameters.referencesPerInstanceMax <= usual.referencesPerInstanceMax;
+  if (!isUsual) return parameters;
+  return { ...parameters, disseminationWindow: defaultParameters(n).disseminationWindow };
+}
+
+function checkSize(next: Genesis): Genesis {
+  const keys = next.replicas.length + (next.administrators?.keys.length ?? 0);
+  const bytes = encodeDescription(next).length + (keys + 1) * BYTES_PER_KEY;
+  if (bytes <= LIMITS.operationBytesMax) return next;
+  throw new ConfigurationError(
+    `the change has ${bytes} bytes with the cluster's members, listed clients and founding data, and may have ` +
+      `${LIMITS.operationBytesMax}: make a new cluster with destiny export and destiny init --from`,
+  );
+}

@@ -1,0 +1,28 @@
+import { memberOf } from "../../genesis/epoch.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+
+/**
+ * `next` with the present epoch's admission list and access rules, in which the gateways' keys follow the members. A member's new
+ * gateway gets the rights of its former one. The gateway of an added member gets the rights that all present gateways have.
+ */
+export function withGateways(current: Genesis, next: Genesis): Genesis {
+  const [before, after] = [gatewaysOf(current), gatewaysOf(next)];
+  const successors = new Map([...before].map(([member, key]) => [key, after.get(member)]));
+  const added = [...after].filter(([member]) => !before.has(member)).map(([, key]) => key);
+  const follow = (clients: readonly string[]): string[] => {
+    const kept = clients.flatMap((key) => (successors.has(key) ? (successors.get(key) ?? []) : key));
+    const hasAll = [...before.values()].every((key) => clients.includes(key));
+    return [...new Set(hasAll ? [...kept, ...added] : kept)];
+  };
+  const { admission, access } = current;
+  const rules = access?.map((rule) => ({ ...rule, clients: follow(rule.clients) }));
+  return {
+    ...next,
+    admission: admission.type === "list" ? { type: "list", clients: follow(admission.clients) } : admission,
+    ...(rules !== undefined && { access: rules.filter(({ clients }) => clients.length > 0) }),
+  };
+}
+
+function gatewaysOf({ replicas }: Genesis): Map<number, string> {
+  return new Map(replicas.map((replica) => [memberOf(replica), replica.gatewayKey]));
+}

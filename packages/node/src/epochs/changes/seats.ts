@@ -1,0 +1,81 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { bitmapBytes } from "@destiny/crypto/certificates/bitmap";
+import { type MultisigMember, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
+import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
+import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { faultsOf } from "../../genesis/check-genesis.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
+
+/** All that a description says of one member: its entry, and its key in each scheme. The proof of a key is empty except in multi-signatures. */
+export interface Seat extends Omit<GenesisReplica, "id" | "member"> {
+  readonly member: number;
+  readonly commitKey: MultisigMember;
+  readonly replyKey: MultisigMember;
+  readonly fastKey: MultisigMember | null;
+}
+
+/** The members of a description, by position. */
+export function seatsOf({ replicas, schemes }: Genesis): Seat[] {
+  return replicas.map((replica) => {
+    const { id, member: _, ...entry } = replica;
+    return {
+      ...entry,
+      member: memberOf(replica),
+      commitKey: keyAt(schemes.commits, id),
+      replyKey: keyAt(schemes.replies, id),
+      fastKey: schemes.fast === undefined ? null : keyAt(schemes.fast, id),
+    };
+  });
+}
+
+/** The public keys of a member. */
+export function keysOfSeat(seat: Seat): string[] {
+  const { certificate, hostKey, gatewayKey, signer, commitKey, replyKey, fastKey } = seat;
+  const shareKeys = [commitKey, replyKey, fastKey].flatMap((key) => key?.publicKey ?? []);
+  return [certificate.fingerprint, hostKey, gatewayKey, signer.identityKey, ...shareKeys];
+}
+
+/**
+ * The description with these members, and with the thresholds for their number. A threshold key stays if its shares stay, and
+ * otherwise becomes a multi-signature. Throws {@link ConfigurationError} if the protocol or a scheme cannot have so many members.
+ */
+export function withSeats(genesis: Genesis, seats: readonly Seat[]): Genesis {
+  const faults = faultsOf(genesis.protocol, seats.length, genesis.parameters.slowReplicas);
+  const { commits, replies, fast } = genesis.schemes;
+  const column = (name: "commitKey" | "replyKey" | "fastKey"): MultisigMember[] =>
+    seats.map((seat) => present(seat[name], "every member has a key in every scheme"));
+  return {
+    ...genesis,
+    replicas: seats.map(({ member, commitKey: _c, replyKey: _r, fastKey: _f, ...entry }, id) => ({
+      id,
+      ...(member !== id && { member }),
+      ...entry,
+    })),
+    schemes: {
+      commits: schemeOf(commits, column("commitKey"), faults.quorum),
+      replies: schemeOf(replies, column("replyKey"), faults.oneCorrect),
+      ...(fast !== undefined && { fast: schemeOf(fast, column("fastKey"), faults.fastQuorum) }),
+    },
+  };
+}
+
+function keyAt(scheme: SchemeKeys, position: number): MultisigMember {
+  const publicKey = present(shareKeysOf(scheme)[position], "a key for each replica");
+  return { publicKey, proof: (scheme.kind === "multisig" && scheme.members[position]?.proof) || "" };
+}
+
+function schemeOf(before: SchemeKeys, members: readonly MultisigMember[], threshold: number): SchemeKeys {
+  const keys = members.map(({ publicKey }) => publicKey);
+  if (before.kind === "threshold" && keys.join() === before.shareKeys.join()) return before;
+  if (before.kind !== "list") return { kind: "multisig", threshold, members };
+  const bytes = bitmapBytes(keys.length) + threshold * SIGNATURE_BYTES;
+  if (keys.length <= LIST_SIGNERS_MAX && bytes <= LIMITS.certificateBytesMax)
+    return { kind: "list", threshold, keys };
+  throw new ConfigurationError(
+    `this cluster's certificates are lists of signatures, which are too long with ${keys.length} replicas: ` +
+      "make a larger cluster with destiny export and destiny init --from",
+  );
+}

@@ -1,0 +1,181 @@
+import { dirname, join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import type { MachineReport } from "@destiny/client/epoch-messages";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { toHex } from "@destiny/client/hex";
+import { present } from "@destiny/core/kernel/invariant";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { readChange } from "@destiny/core/wire/change";
+import { Reader } from "@destiny/core/wire/reader";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { isThere } from "@destiny/system/files/read-text";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { genesisAfter } from "../../genesis/description.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import { clusterOf, type Genesis, type GenesisReplica } from "../../genesis/genesis.ts";
+import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
+import { type Answer, agreeing, askMachine, extendChain, type Machine } from "./ask-machine.ts";
+import { ChangeError, nameReplicas } from "./change-error.ts";
+import type { Basis } from "./draft.ts";
+import { type Proposal, proposalOf } from "./proposal.ts";
+
+/** Members disagree for a moment while a change executes or an epoch begins. */
+const ATTEMPTS = 8;
+const PAUSE_MILLIS = 500;
+
+type Member = Machine & { readonly member: number };
+
+/** A running cluster, as its verified handovers and f + 1 of its members describe it. */
+export interface Survey extends Basis {
+  /** The `client.json` that the survey began with. Keys and replicas' folders are looked for beside that file. */
+  readonly clientFile: string;
+  /** The cluster's identity, in hex. */
+  readonly cluster: string;
+  readonly current: Genesis;
+  /** The number of changes that the present epoch has accepted. */
+  readonly serial: number;
+  readonly pending: Proposal | null;
+}
+
+/**
+ * Finds the present epoch of the cluster that a `client.json` of any epoch describes. Throws {@link ChangeError} if too few members
+ * answer, or one answers with a version that has no epochs.
+ */
+export async function surveyCluster(clientFile: string, signal?: AbortSignal): Promise<Survey> {
+  const remedy = "name the folder of a cluster with --dir, or its client.json with --connect";
+  const known = readClusterFile(clientFile, remedy);
+  const first = await askAll(machinesOf(known), 0, signal);
+  const own = ownGenesis(clientFile, known);
+  const genesis = own ?? fetchedGenesis(known, first);
+  const chain = new EpochChain(describeCluster(genesis));
+  let answers = first;
+  let asked = known.epoch ?? 0;
+  for (let attempt = 1; ; ) {
+    const epochs = [genesis, ...(await extendChain(chain, answers)).map(genesisAfter)];
+    const current = present(epochs.at(-1), "a cluster has an epoch");
+    checkLeadsTo(known, chain, first);
+    if (chain.epoch === asked) {
+      const survey = agreedSurvey({ clientFile, epochs, hasAddresses: own !== null }, answers);
+      if (survey !== null) return survey;
+      checkPatience(current, answers, attempt);
+      attempt += 1;
+      await setTimeout(PAUSE_MILLIS);
+    }
+    asked = chain.epoch;
+    answers = await askAll(asked === 0 ? machinesOf(known) : current.replicas.map(numbered), asked, signal);
+  }
+}
+
+/** Asks members, and refuses to go on while one of them would execute a change as a malformed command and so diverge. */
+async function askAll(
+  machines: readonly Member[],
+  after: number,
+  signal: AbortSignal | undefined,
+): Promise<Answer[]> {
+  const answers = await Promise.all(machines.map((machine) => askMachine(machine, after, signal)));
+  const old = machines.filter((_, at) => answers[at]?.isOldEngine).map(({ member }) => member);
+  if (old.length === 0) return answers;
+  throw new ChangeError(
+    `${nameReplicas(old)} ${old.length === 1 ? "runs" : "run"} a version of Destiny that has no epochs: restart every replica ` +
+      "with this version first, one at a time. A replica that is down must get this version before it starts again",
+  );
+}
+
+function numbered(replica: GenesisReplica): Member {
+  return { ...replica, member: memberOf(replica) };
+}
+
+function machinesOf({ replicas }: ClusterDescription): Member[] {
+  return replicas.map(({ id, clientHost: host, clientPort: port, fingerprint }) => ({
+    member: id,
+    client: { host, port },
+    certificate: { fingerprint },
+  }));
+}
+
+function ownGenesis(clientFile: string, known: ClusterDescription): Genesis | null {
+  const path = join(dirname(clientFile), CLUSTER_FILES.genesis);
+  const genesis = isThere(path) ? readGenesis(path) : null;
+  return genesis !== null && clusterOf(genesis) === known.cluster ? genesis : null;
+}
+
+function fetchedGenesis(known: ClusterDescription, answers: readonly Answer[]): Genesis {
+  const identities = answers.flatMap(({ identity }) => identity ?? []);
+  if (identities.length === 0) throw nobodyAnswers();
+  const identity = identities.find((bytes) => digestOf(bytes) === known.cluster);
+  if (identity === undefined) {
+    throw new ChangeError(
+      "the replicas have a genesis whose digest is not the one in client.json: put the cluster's genesis.json beside client.json",
+    );
+  }
+  const genesis = parseIdentity(identity);
+  // In format 1 the digest covers the addresses, which `parseIdentity` replaces.
+  return genesis.format === 1 ? parseGenesis(decodeJson(identity)) : genesis;
+}
+
+/** The keys of an ended epoch must not lead anywhere else than to the epoch that the operator already trusts. */
+function checkLeadsTo(known: ClusterDescription, chain: EpochChain, first: readonly Answer[]): void {
+  if (first.every(({ identity }) => identity === undefined)) throw nobodyAnswers();
+  const keysOf = (description: ClusterDescription | undefined): string =>
+    JSON.stringify([
+      description?.administrators,
+      description?.replicas.map(({ fingerprint }) => fingerprint),
+    ]);
+  const { epoch = 0 } = known;
+  if (epoch === 0 || keysOf(chain.describe(epoch)) === keysOf(known)) return;
+  throw new ChangeError(`no replica has handovers that lead to epoch ${epoch} as client.json describes it`);
+}
+
+function nobodyAnswers(): ChangeError {
+  return new ChangeError("no replica answers at the addresses in client.json: is the cluster running?");
+}
+
+function votersOf({ epoch = 0 }: Genesis, answers: readonly Answer[]): MachineReport[] {
+  return answers.flatMap(({ report }) => (report?.role === "member" && report.epoch === epoch ? report : []));
+}
+
+function checkPatience(current: Genesis, answers: readonly Answer[], attempt: number): void {
+  const { oneCorrect, n } = faultsOfGenesis(current);
+  const silent = current.replicas.filter(({ id }) => answers[id]?.report === null).map(memberOf);
+  if (n - silent.length < oneCorrect)
+    throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
+  if (attempt < ATTEMPTS) return;
+  throw new ChangeError(
+    `no ${oneCorrect} replicas report the same members and the same pending change: see destiny status`,
+  );
+}
+
+/** Null unless f + 1 members agree. */
+function agreedSurvey(
+  found: Pick<Survey, "clientFile" | "epochs"> & { readonly hasAddresses: boolean },
+  answers: readonly Answer[],
+): Survey | null {
+  const described = present(found.epochs.at(-1), "a cluster has an epoch");
+  const { oneCorrect } = faultsOfGenesis(described);
+  const voters = votersOf(described, answers);
+  const [agreed] = agreeing(voters, oneCorrect, (each) => [
+    each.serial,
+    each.pending?.change,
+    each.signers,
+  ]).sort((one, other) => other.serial - one.serial);
+  // Operators edit the addresses of epoch 0 in the replicas' own files, so the members know better than a copy of the genesis.
+  const [located] =
+    described.epoch === undefined ? agreeing(voters, oneCorrect, (each) => each.addresses) : [];
+  const hasAddresses = located !== undefined || found.hasAddresses || described.epoch !== undefined;
+  if (agreed === undefined || !hasAddresses) return null;
+
+  const cluster = toHex(clusterOf(described));
+  const replicas = described.replicas.map((replica) => ({ ...replica, ...located?.addresses[replica.id] }));
+  const current = { ...described, replicas, ...(described.format === 1 && { identity: cluster }) };
+  const change =
+    agreed.pending && readChange(new Reader(Buffer.from(agreed.pending.change, "base64").subarray(1)));
+  return {
+    ...{ clientFile: found.clientFile, cluster, current, epochs: found.epochs.with(-1, current) },
+    ...{ serial: agreed.serial, signers: agreed.signers, pending: change && proposalOf(cluster, change) },
+    standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
+  };
+}

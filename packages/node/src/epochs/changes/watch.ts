@@ -1,0 +1,171 @@
+import { setTimeout } from "node:timers/promises";
+import type { MachineReport } from "@destiny/client/epoch-messages";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { toHex } from "@destiny/client/hex";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { genesisAfter } from "../../genesis/description.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
+import { type Answer, askMachine, extendChain, type Machine } from "./ask-machine.ts";
+import { ChangeError } from "./change-error.ts";
+import type { ChangeProgress, Obstacle } from "./progress.ts";
+import { digestOfProposal, type Proposal } from "./proposal.ts";
+
+const PAUSE_MILLIS = { first: 100, last: 1_000 } as const;
+/** For how long members that answer are awaited in an epoch that is stable without them. */
+const STRAGGLER_MILLIS = 5_000;
+
+/** How a caller follows and ends a wait. */
+export interface WatchOptions {
+  readonly onProgress?: ((progress: ChangeProgress) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The reports of one round of questions, by position in the present and in the next epoch. */
+export interface Round {
+  readonly present: readonly (MachineReport | null)[];
+  readonly next: readonly (MachineReport | null)[];
+}
+
+/**
+ * Waits until a submitted proposal has had its effect, and returns the epoch that has begun; null after a cancellation. Throws
+ * {@link ChangeError} if the change has been cancelled or replaced, or its conversion has failed.
+ */
+export async function awaitEnd(
+  current: Genesis,
+  proposal: Proposal,
+  { onProgress, signal }: WatchOptions,
+): Promise<Genesis | null> {
+  const { epoch = 0 } = current;
+  const chain = new EpochChain(describeCluster(current));
+  const digest = digestOfProposal(proposal);
+  for (let count = 0; ; count += 1) {
+    const { answers, ...round } = await askBoth(current, proposal.next, signal);
+    const [handover] = await extendChain(chain, answers);
+    if (handover !== undefined) {
+      if (toHex(handover.approved.digest) !== digest)
+        throw new ChangeError(`too late: another change has begun epoch ${epoch + 1}`);
+      onProgress?.({ type: "ended", epoch, slot: handover.slot });
+      return genesisAfter(handover);
+    }
+    const judged = judge(current, { ...proposal, digest }, round);
+    if (judged === "cancelled") return null;
+    if (judged !== "unseen") onProgress?.(judged);
+    await pause(count, signal);
+  }
+}
+
+/** Waits until f + 1 members report a stable checkpoint of the epoch, after which former members are no longer needed. */
+export async function awaitStable(genesis: Genesis, { onProgress, signal }: WatchOptions): Promise<void> {
+  const { epoch = 0, replicas } = genesis;
+  let stableAt = Number.POSITIVE_INFINITY;
+  for (let count = 0; ; count += 1) {
+    const answers = await Promise.all(replicas.map((replica) => askMachine(replica, epoch, signal)));
+    const reports = answers.map(({ report }) => report);
+    const isIn = (report: MachineReport | null | undefined): report is MachineReport =>
+      !!report && (report.epoch > epoch || (report.epoch === epoch && report.role === "member"));
+    const stable = reports.filter(isIn).filter((report) => report.isStable || report.epoch > epoch);
+    if (stable.length >= faultsOfGenesis(genesis).oneCorrect)
+      stableAt = Math.min(stableAt, performance.now());
+    const absent = replicas.filter(({ id }) => !isIn(reports[id])).map(memberOf);
+    if (performance.now() - stableAt >= (absent.length === 0 ? 0 : STRAGGLER_MILLIS))
+      return onProgress?.({ type: "stable", epoch, absent });
+    await pause(count, signal);
+  }
+}
+
+/** Asks every present and next member once. A member that gets new keys or a new address still answers as the present epoch names it. */
+export async function askBoth(
+  current: Genesis,
+  next: Genesis | null,
+  signal: AbortSignal | undefined,
+): Promise<Round & { readonly answers: readonly Answer[] }> {
+  const asked = new Map<string, Promise<Answer>>();
+  const ask = (machine: Machine): Promise<Answer> => {
+    const name = `${machine.client.host} ${machine.client.port} ${machine.certificate.fingerprint}`;
+    const answer = asked.get(name) ?? askMachine(machine, current.epoch ?? 0, signal);
+    asked.set(name, answer);
+    return answer;
+  };
+  const reportsOf = async (replicas: readonly Machine[]): Promise<(MachineReport | null)[]> =>
+    (await Promise.all(replicas.map(ask))).map(({ report }) => report);
+  const [present, later] = await Promise.all([reportsOf(current.replicas), reportsOf(next?.replicas ?? [])]);
+  const rotating = ({ client }: GenesisReplica): MachineReport | null =>
+    present[
+      current.replicas.findIndex(
+        (each) => each.client.host === client.host && each.client.port === client.port,
+      )
+    ] ?? null;
+  return {
+    present,
+    next: (next?.replicas ?? []).map((replica) => later[replica.id] ?? rotating(replica)),
+    answers: await Promise.all(asked.values()),
+  };
+}
+
+/** What a round of reports says of a proposal whose epoch has not ended. Throws like {@link awaitEnd}. */
+export function judge(
+  current: Genesis,
+  { serial, next, required, digest }: Proposal & { readonly digest: string },
+  round: Round,
+): ChangeProgress | "unseen" | "cancelled" {
+  const { oneCorrect } = faultsOfGenesis(current);
+  const informed = round.present.flatMap((report) =>
+    report?.role === "member" && report.epoch === (current.epoch ?? 0) && report.serial >= serial
+      ? report
+      : [],
+  );
+  const without = informed.filter(({ pending }) => pending?.digest !== digest);
+  if (without.length >= oneCorrect) {
+    if (next === null && without.filter(({ pending }) => pending === null).length >= oneCorrect)
+      return "cancelled";
+    throw new ChangeError(whyGone(without, serial));
+  }
+  const pendings = informed.flatMap(({ pending }) => (pending?.digest === digest ? pending : []));
+  if (next === null || pendings.length === 0) return "unseen";
+
+  const ready = required.filter((key) => pendings.some((pending) => pending.ready.includes(key)));
+  const awaited = next.replicas.filter(
+    ({ hostKey }) => required.includes(hostKey) && !ready.includes(hostKey),
+  );
+  const obstacles = awaited.map((replica) => {
+    const moving = round.present[current.replicas.findIndex(({ hostKey }) => hostKey === replica.hostKey)];
+    const isReadmitted = pendings.some(({ readmitted }) => readmitted.includes(replica.hostKey));
+    return obstacleOf(replica, round.next[replica.id] ?? moving ?? null, isReadmitted);
+  });
+  return { type: "waiting", ready: ready.length, required: required.length, obstacles };
+}
+
+function whyGone(reports: readonly MachineReport[], serial: number): string {
+  const failed = reports.filter((report) => report.serial === serial && report.pending === null);
+  const [failure] = failed.flatMap((report) => report.failure ?? []);
+  if (failure !== undefined) return `the change is cancelled, and the data is unchanged: ${failure}`;
+  if (reports.some(({ pending }) => pending !== null))
+    return "another change has taken the place of this one: watch it with destiny change";
+  return "the change has been cancelled";
+}
+
+function obstacleOf(replica: GenesisReplica, report: MachineReport | null, isReadmitted: boolean): Obstacle {
+  const member = memberOf(replica);
+  const say = (kind: Obstacle["kind"], text: string): Obstacle => ({
+    member,
+    kind,
+    text: `replica ${member} ${text}`,
+  });
+  if (isReadmitted) return say("readmitted", "has got a new signer since the change was drafted");
+  if (report === null)
+    return say("silent", `does not answer at ${replica.client.host}:${replica.client.port}`);
+  if (report.fetched !== null)
+    return say("fetching", `is fetching the state: ${Math.floor(100 * report.fetched)} %`);
+  if (report.unready !== null) return say("unready", `is not ready: ${report.unready}`);
+  return say(
+    "unready",
+    report.role === "waiting" ? "has not heard of the change yet" : "has not said yet that it is ready",
+  );
+}
+
+async function pause(count: number, signal: AbortSignal | undefined): Promise<void> {
+  const millis = Math.min(PAUSE_MILLIS.last, PAUSE_MILLIS.first * (1 + count / 4));
+  await setTimeout(millis, undefined, signal && { signal }).catch(() => signal?.throwIfAborted());
+}
