@@ -15,6 +15,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   keys: async () => (await import("./commands/keys.ts")).keysCommand(),
   start: async () => (await import("./commands/start.ts")).startCommand(),
   "roll-back": async () => (await import("./commands/roll-back.ts")).rollBackCommand(),
+  export: async () => (await import("./commands/export.ts")).exportCommand(),
   put: async () => (await import("./commands/put.ts")).putCommand(),
   get: async () => (await import("./commands/get.ts")).getCommand(),
   del: async () => (await import("./commands/del.ts")).delCommand(),

@@ -3,10 +3,13 @@ import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
+import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
+import { initFrom } from "../export/init-from.ts";
 import { shellWord } from "../output/command-name.ts";
+import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
@@ -33,6 +36,7 @@ Examples:
   destiny init --replicas 5 --dir cluster --program ledger.js     replicates a service of your own
   destiny init --dir cluster --program ledger.js --with founders.json --clients clients.txt
   destiny init --replicas 5 --dir cluster --host-template 'replica-{i}.example.org' --base-port 7100
+  destiny init --from backup.destiny --cluster old/client.json --dir cluster     begins with the state of an export
 
 The genesis names the service of --program and its version: no replica starts with another. Each replica's folder remembers
 where the program is; on a machine that has it elsewhere, name it once with destiny start --program.
@@ -53,6 +57,8 @@ interface InitOptions extends FoundingOptions {
   readonly replies?: ReplyStyle;
   readonly dir: string;
   readonly name: string;
+  readonly from?: string;
+  readonly cluster?: string;
   readonly access?: string;
   readonly admins?: readonly string[];
   readonly threshold?: number;
@@ -75,6 +81,13 @@ export function initCommand(): Command {
     .addOption(repliesOption())
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
     .option("--name <name>", "name of the cluster, for people", "destiny")
+    .addOption(
+      new Option(
+        "--from <file>",
+        "begin with the state, service, clients and access rules of this export",
+      ).conflicts(["with", "keepEvents", "keepEventsMib"]),
+    )
+    .option("--cluster <file>", "with --from: the client.json of the cluster that the export must be of")
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())
@@ -102,19 +115,20 @@ export function initCommand(): Command {
     .action(init);
 }
 
-async function init(options: InitOptions): Promise<void> {
+async function init(options: InitOptions, command: Command): Promise<void> {
   const { replicas, protocol, slow, dir, name, program, hostTemplate, basePort } = options;
-  const { http, status, origin, certificates, json } = options;
+  const { http, status, origin, certificates, json, from, clients } = options;
+  if (from === undefined && options.cluster !== undefined)
+    throw new UsageError("--cluster names the origin of an export: give the export with --from FILE");
   const schemes = schemesOf(certificates);
   const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };
-  const parameters = { slowReplicas: slow, replies: options.replies, ...retention };
+  const parameters = { slowReplicas: slow, replies: options.replies, ...(from === undefined && retention) };
   const plan = {
     replicas,
     protocol,
     parameters,
     directory: dir,
-    name,
-    ...(await foundingPlan(options)),
+    name: from === undefined || command.getOptionValueSource("name") === "cli" ? name : undefined,
     program,
     access: options.access === undefined ? undefined : readAccessFile(options.access),
     administrators: readAdministrators(options.admins ?? [], options.threshold),
@@ -125,8 +139,14 @@ async function init(options: InitOptions): Promise<void> {
     origins: origin,
     schemes,
   };
-  const { directory, genesis, replicaDirectories } = await initCluster(plan, note, interruption());
-  if (json) return printJson({ directory, replicas, protocol, replicaDirectories });
+  const { directory, genesis, replicaDirectories, ...more } =
+    from === undefined
+      ? await initCluster({ ...plan, ...(await foundingPlan(options)) }, note, interruption())
+      : await initFrom(
+          { ...plan, admission: clients === undefined ? undefined : readClientsFile(clients) },
+          { ...options, from },
+        );
+  if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more });
   printLine(`A cluster of ${genesis.replicas.length} replicas running ${protocol} is in ${directory}.`);
   printLine(`Run all on this machine:  destiny up --dir ${shellWord(dir)}`);
   printLine(`Run one:                  destiny start --config ${shellWord(join(dir, "replica-0"))}`);

@@ -1,10 +1,12 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/receipt";
+import { looksLikeExport } from "@destiny/node/export/export-file";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readInput, readText } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
+import { verifyExport } from "../export/verify-export.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
 import { describeProof, describeReceipt, factsOfProof, printable } from "../output/verdict.ts";
 import { jsonOption } from "./options.ts";
@@ -13,8 +15,9 @@ const EXAMPLES = `
 Examples:
   destiny verify receipt.json --connect client.json
   destiny get greeting --proof --dir cluster | destiny verify - --dir cluster
+  destiny verify backup.destiny --connect client.json
 
-The file holds the JSON of call.withReceipt(), of a proof from call.withProof(), or of destiny get --proof. No replica is asked:
+The file holds the JSON of call.withReceipt(), of a proof from call.withProof(), or of destiny get --proof, or is an export. No replica is asked:
 only the cluster's client.json is trusted. Exit status 0 if the file is valid, also for the receipt of a refused call; 1 if it is not
 valid; 2 if the file or the cluster's description cannot be read.`;
 
@@ -29,8 +32,11 @@ type Verdict =
 /** `destiny verify`: what a receipt or a proof shows, offline. */
 export function verifyCommand(): Command {
   const command = new Command("verify")
-    .description("check a receipt or a proof offline, and say what it proves")
-    .argument("[file]", "the receipt or the proof; - or none for standard input")
+    .description("check a receipt, a proof or an export offline, and say what it proves")
+    .argument(
+      "[file]",
+      "the receipt, the proof or the export; - or none for a receipt or a proof on standard input",
+    )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);
   return withClusterOptions(command).action(verify);
@@ -38,6 +44,7 @@ export function verifyCommand(): Command {
 
 async function verify(file: string | undefined, options: VerifyOptions): Promise<void> {
   const cluster = findCluster(options);
+  if (file !== undefined && looksLikeExport(file)) return verifyExport(file, cluster, options.json === true);
   const json = await read(file);
   const verdict = await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
   if (options.json) {

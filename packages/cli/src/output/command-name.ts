@@ -4,6 +4,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 /** Headings of the help, and which commands stand under each. */
 export const COMMAND_GROUPS = {
   "Run a cluster:": ["up", "demo", "init", "key", "keys", "start", "roll-back", "compact", "build-native"],
+  "Back it up:": ["export"],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],

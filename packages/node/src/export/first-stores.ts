@@ -61,7 +61,8 @@ async function writeStore(dir: string, cluster: Digest, source: TreeSource): Pro
   }
 }
 
-async function copyStore(from: string, to: string, identity: opening.Identity): Promise<void> {
+/** Copies a closed store that has no log, and gives the copy to another replica. */
+export async function copyStore(from: string, to: string, identity: opening.Identity): Promise<void> {
   opening.prepareDirectory(to);
   for (const pathIn of [opening.nodesPath, opening.dataPath]) {
     await copyFile(pathIn(from), pathIn(to), constants.COPYFILE_FICLONE);

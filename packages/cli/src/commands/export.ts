@@ -1,0 +1,157 @@
+import { readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { connect } from "@destiny/client/client";
+import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
+import { readServiceMemory } from "@destiny/node/configuration/service-memory";
+import { readExportKey } from "@destiny/node/export/administrator-key";
+import { checkTarget } from "@destiny/node/export/export-file";
+import type { ExportFacts } from "@destiny/node/export/export-reader";
+import { exportSurvivor } from "@destiny/node/export/export-survivor";
+import { fetchExport } from "@destiny/node/export/fetch-export";
+import { openService } from "@destiny/node/export/open-service";
+import { isThere } from "@destiny/system/files/read-text";
+import { Command, Option } from "commander";
+import {
+  type ClientOptions,
+  descriptionPath,
+  findCluster,
+  seedOf,
+  withClusterOptions,
+} from "../cluster/find-cluster.ts";
+import { factsOfExport, inMegabytes, rowsOfExport, withProgress } from "../export/describe-export.ts";
+import { UsageError } from "../output/failure.ts";
+import { interruption } from "../output/interruption.ts";
+import { formatPairs, printJson, printLine } from "../output/print.ts";
+import { decimal, jsonOption, whole } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny export --dir cluster --out backup.destiny
+  destiny export --connect client.json --admin-key admin.key --out backup.destiny     from another machine
+  destiny export --config replica-2 --out rescue.destiny                              from a stopped replica
+
+An export of a running cluster holds everything that was acknowledged before the command began, and the cluster's certificate.
+An export of a stopped replica holds all that this replica has executed, on its word alone; the folder stays unchanged. The file
+is not encrypted. destiny verify checks it, and destiny init --from makes a new cluster of it.`;
+
+interface ExportOptions extends ClientOptions {
+  readonly out: string;
+  readonly adminKey?: string;
+  readonly replica?: number;
+  readonly config?: string;
+  readonly program?: string;
+  readonly certified?: true;
+  readonly json?: true;
+}
+
+/** `destiny export`: the whole state with its proof, in one file. */
+export function exportCommand(): Command {
+  const command = new Command("export")
+    .description(
+      "write the whole state with its proof to a file, from a running cluster or a stopped replica",
+    )
+    .requiredOption(
+      "--out <file>",
+      "the file to write; an earlier export of this name is replaced at the end",
+    );
+  const ofCluster = ["adminKey", "key", "replica"];
+  return withClusterOptions(command)
+    .option(
+      "--admin-key <file>",
+      `an administrator's key, or a replica.key if the cluster has no administrators (default: ${CLUSTER_FILES.adminKey} beside the description)`,
+    )
+    .option(
+      "--key <file>",
+      "key of a client that may submit (default: client.key beside the description, or the administrator's)",
+    )
+    .option("--replica <position>", "the replica to ask first (default: any)", whole(0, REPLICAS_MAX - 1))
+    .option(
+      "--deadline <seconds>",
+      "give up if the cluster orders nothing for this long",
+      decimal(0.1, 3600),
+      30,
+    )
+    .addOption(new Option("--config <folder>", "export this stopped replica instead").conflicts(ofCluster))
+    .option(
+      "--program <file>",
+      "with --config: the module of the service (default: the one that the replica ran)",
+    )
+    .addOption(
+      new Option(
+        "--certified",
+        "with --config: only up to the last stable checkpoint, which has a certificate",
+      ).conflicts("program"),
+    )
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(run);
+}
+
+async function run(options: ExportOptions, command: Command): Promise<void> {
+  const { out, config, json } = options;
+  const isTyped = (name: string): boolean => command.getOptionValueSource(name) === "cli";
+  if (config === undefined && (isTyped("program") || isTyped("certified")))
+    throw new UsageError(
+      "--program and --certified are for a stopped replica: name its folder with --config",
+    );
+  if (config !== undefined && (isTyped("dir") || isTyped("connect")))
+    throw new UsageError(
+      "give either --config for a stopped replica, or --dir or --connect for a running cluster",
+    );
+  checkTarget(out);
+  const facts = await (config === undefined ? fromCluster(options) : fromReplica(config, options));
+  if (json) return printJson({ file: out, ...factsOfExport(facts), bytes: facts.bytes });
+  printLine(`Exported ${inMegabytes(facts.bytes)} to ${out}:`);
+  printLine(formatPairs(rowsOfExport(facts)));
+}
+
+function fromCluster(options: ExportOptions): Promise<ExportFacts> {
+  const cluster = findCluster(options);
+  const { out, replica: first } = options;
+  if (first !== undefined && first >= cluster.faults.n)
+    throw new UsageError(
+      `there is no replica ${first}: give --replica a number from 0 to ${cluster.faults.n - 1}`,
+    );
+  const administrator = readExportKey(options.adminKey ?? keyBeside(descriptionPath(options)));
+  const millis = Math.ceil(options.deadline * 1_000);
+  const seed = seedOf(options) ?? administrator;
+  return withProgress("exporting", async (told) => {
+    const client = await connect({
+      cluster,
+      seed,
+      deadlineMillis: millis,
+      connectMillis: millis,
+      log: told.log,
+    });
+    const signal = interruption();
+    return fetchExport({ cluster, client, administrator, out, first, signal, ...told }).finally(() =>
+      client.close(),
+    );
+  });
+}
+
+/** The administrator's key in a cluster's folder, or else a host key, which serves where the genesis names no administrators. */
+function keyBeside(description: string): string {
+  const folder = dirname(description);
+  const replicas = readdirSync(folder).filter((name) => /^replica-\d+$/.test(name));
+  const names = [CLUSTER_FILES.adminKey, ...replicas.map((name) => join(name, FILES.key))];
+  const found = names.map((name) => join(folder, name)).find((path) => isThere(path));
+  if (found !== undefined) return found;
+  throw new UsageError("only an administrator may export the state: give the key with --admin-key FILE");
+}
+
+function fromReplica(folder: string, { out, program, certified }: ExportOptions): Promise<ExportFacts> {
+  const configuration = loadReplicaConfiguration(folder);
+  const memory = readServiceMemory(configuration.directory);
+  return withProgress("exporting", async (told) => {
+    const source = {
+      program: program ?? memory?.program ?? undefined,
+      assumed: memory?.service,
+      log: told.log,
+    };
+    const execution = certified ? null : await openService(configuration.genesis, source);
+    return exportSurvivor(configuration, { out, execution, signal: interruption(), ...told });
+  });
+}

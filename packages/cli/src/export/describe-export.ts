@@ -1,0 +1,53 @@
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import type { OnProgress } from "@destiny/node/export/export-reader";
+import type { ExportHead } from "@destiny/node/export/header-check";
+import { describeService, isSameService } from "@destiny/node/service/program";
+import { Progress } from "../output/progress.ts";
+
+const TERMINAL_MILLIS = 100;
+const LOG_MILLIS = 5_000;
+
+/** What an export holds, for `--json`. */
+export function factsOfExport({ cluster, epoch, slot, survivor, genesis }: ExportHead): object {
+  return { cluster, epoch, slot, certified: survivor === null, survivor, service: genesis.service ?? null };
+}
+
+/** What an export holds and who vouches for it, as rows for `formatPairs`. */
+export function rowsOfExport({ cluster, epoch, slot, survivor, genesis }: ExportHead): [string, string][] {
+  const { service = KEY_VALUE } = genesis;
+  const proof =
+    survivor === null
+      ? "certified by the cluster"
+      : `NOT certified: the word of replica ${survivor} alone, which may lack acknowledged commands`;
+  return [
+    ["cluster", `${cluster} ("${genesis.name}")`],
+    ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
+    ["state", `up to slot ${slot}, in epoch ${epoch}`],
+    ["proof", proof],
+  ];
+}
+
+/** A size in megabytes. */
+export function inMegabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
+/** Does work that reads or writes a state, and shows how far it is: continuously on a terminal, elsewhere every five seconds. */
+export async function withProgress<T>(
+  verb: string,
+  work: (told: { readonly onProgress: OnProgress; readonly log: (line: string) => void }) => Promise<T>,
+): Promise<T> {
+  const progress = new Progress();
+  const period = process.stderr.isTTY ? TERMINAL_MILLIS : LOG_MILLIS;
+  let shownAt = performance.now();
+  const onProgress: OnProgress = (done, total) => {
+    if (performance.now() - shownAt < period || total === 0) return;
+    shownAt = performance.now();
+    progress.stage(`${verb}: ${Math.floor((100 * done) / total)} % of ${inMegabytes(total)}`);
+  };
+  try {
+    return await work({ onProgress, log: (line) => progress.line(line) });
+  } finally {
+    progress.clear();
+  }
+}

@@ -1,0 +1,62 @@
+import { resolve } from "node:path";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { ClusterPlan, InitialCluster } from "@destiny/node/configuration/init-cluster";
+import { type RestoredCluster, restoreCluster } from "@destiny/node/export/restore";
+import { parametersOf } from "@destiny/node/genesis/genesis";
+import { shellWord } from "../output/command-name.ts";
+import { interruption } from "../output/interruption.ts";
+import { formatPairs, printLine } from "../output/print.ts";
+import { factsOfExport, rowsOfExport, withProgress } from "./describe-export.ts";
+
+/** The options of `init` for a cluster that begins with an export. */
+export interface FromOptions {
+  readonly from: string;
+  /** The `client.json` of the exported cluster. */
+  readonly cluster?: string | undefined;
+  readonly access?: string | undefined;
+  readonly json?: true | undefined;
+}
+
+/** Makes the cluster of `init --from`, and says what it begins with. `restored` is for the output of `--json`. */
+export async function initFrom(
+  plan: ClusterPlan,
+  options: FromOptions,
+): Promise<InitialCluster & { readonly restored: object }> {
+  const remedy = "name the client.json of the cluster that was exported";
+  const cluster =
+    options.cluster === undefined ? undefined : readClusterFile(resolve(options.cluster), remedy);
+  const made = await withProgress("restoring", (told) =>
+    restoreCluster({ file: options.from, cluster, plan, signal: interruption(), ...told }),
+  );
+  if (options.json === undefined) describe(made, options);
+  const { from, ...initial } = made;
+  const { featureLevel } = parametersOf(made.genesis);
+  return { ...initial, restored: { ...factsOfExport(from), checked: cluster !== undefined, featureLevel } };
+}
+
+function describe({ from, genesis }: RestoredCluster, options: FromOptions): void {
+  const check = `destiny verify ${shellWord(options.from)} --connect OLD/client.json`;
+  const origin =
+    options.cluster === undefined
+      ? `NOT checked: anybody can write such a file. Compare the identity above with "cluster" in the old client.json, or run ${check}`
+      : `the cluster that ${options.cluster} describes`;
+  const level = describeLevel(parametersOf(from.genesis).featureLevel, parametersOf(genesis).featureLevel);
+  printLine(`Restored from ${options.from}:`);
+  printLine(
+    formatPairs([
+      ...rowsOfExport({ ...from, genesis: { ...from.genesis, service: genesis.service } }),
+      ["origin", origin],
+      ["feature level", level],
+    ]),
+  );
+  printLine("The new cluster has a new identity and new keys: give its client.json to all clients.");
+  if (genesis.access !== undefined && options.access === undefined)
+    printLine("The access rules name the same clients as before, and not the new client.key.");
+}
+
+function describeLevel(before: number, now: number): string {
+  if (now > before) return `raised from ${before} to ${now}`;
+  if (now === NEWEST_FEATURE_LEVEL) return `${now}`;
+  return `kept at ${now}, because a higher level runs the service under stricter rules: destiny upgrade raises the level`;
+}
