@@ -5,7 +5,7 @@ import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { initFrom } from "../export/init-from.ts";
 import { shellWord } from "../output/command-name.ts";
