@@ -63,7 +63,7 @@ export class StateForms {
     if (!this.isTree(anchor.seq) || anchor.pageCount === TREE_LEAVES) return;
     throw new ConfigurationError(
       `the genesis says treeFrom: ${this.#options.parameters.treeFrom}, but the cluster has certified slot ${anchor.seq} without ` +
-        "it: write a slot that no replica has reached into every replica's genesis.json",
+        "it: remove treeFrom from every replica's genesis.json, and run destiny upgrade",
     );
   }
 

@@ -1,5 +1,6 @@
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
-import { KeyValue } from "@destiny/core/service/key-value";
+import { encodePut, KeyValue } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { digestOfChange, encodeChange } from "@destiny/core/wire/change";
 import type { Handover } from "@destiny/core/wire/handover";
 import { endsEpoch, handoverChecks } from "@destiny/core/wire/handover";
@@ -19,11 +20,22 @@ const epochOf = ({ trust }: World) => ({
   administrators: { keys: [trust.clientKey(900)], threshold: 1 },
 });
 
-/** Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica. */
-function endEpoch(protocol: Protocol, treeFrom: number | undefined) {
+/** Stops the last replica once it has saved data, and lets the others run further than it can replay. */
+function leaveBehind(simulation: Simulation<KeyValue>): void {
+  const client = simulation.addClient(0);
+  for (let slot = 0; slot < 120; slot += 1) {
+    if (slot === 20) simulation.crash(N - 1);
+    client.submit([encodeOperation(OperationKind.Command, encodePut(`key ${slot}`, Uint8Array.of(slot)))]);
+    simulation.world.run(SECOND / 10);
+  }
+}
+
+/** Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica. The last one may be down. */
+function endEpoch(protocol: Protocol, treeFrom: number | undefined, isLastDown = false) {
   const handovers = new Map<number, Handover>();
   const simulation = new Simulation({
-    ...{ protocol, n: N, seed: 1, epoch: epochOf, retryMicros: SECOND / 4, parameters: { treeFrom } },
+    ...{ protocol, n: N, seed: 1, epoch: epochOf, retryMicros: SECOND / 4 },
+    parameters: { treeFrom, ...(isLastDown && { checkpointPeriod: 8, orderWindow: 16 }) },
     service: () => new KeyValue(),
     tap: {
       perform: (_host, effect) => [effect],
@@ -36,6 +48,10 @@ function endEpoch(protocol: Protocol, treeFrom: number | undefined) {
   const { world } = simulation;
   const { trust } = world;
   const required = trust.identities?.(0, world.host(0).subsystem).genesis.map(({ hostKey }) => hostKey) ?? [];
+  if (isLastDown) {
+    required.pop();
+    leaveBehind(simulation);
+  }
   const change = { epoch: 1, serial: 1, description: Uint8Array.of(1), required };
   const [digest, key] = [digestOfChange(change, digestOf), trust.clientKey(900)];
   const signature = trust.clientSigner(key)(approvalStatement(trust.preamble, digest));
@@ -85,3 +101,17 @@ test.each(cases)(
     expect(world.reports).toEqual([]);
   },
 );
+
+test("a replica with a flat state that has missed the end fetches the tree, and restarts from it", () => {
+  const { simulation, handovers } = endEpoch(CATALOGUE[0] as Protocol, undefined, true);
+  const last = N - 1;
+  simulation.restart(last);
+  simulation.world.run(10 * SECOND);
+  expect(simulation.replica(last).status().transfers).toBe(1);
+  simulation.crash(last);
+  handovers.delete(last);
+  simulation.restart(last);
+  simulation.world.run(5 * SECOND);
+  expect(handovers.get(last)).toMatchObject({ state: handovers.get(0)?.state, slot: handovers.get(0)?.slot });
+  expect(simulation.service(last).state.get("key 100")).toEqual(Uint8Array.of(100));
+});

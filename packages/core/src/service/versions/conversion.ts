@@ -2,14 +2,13 @@ import { decodeJson, encodeJson, PlainDataError } from "../canonical-json.ts";
 import { type Collection, CollectionsState } from "../collection.ts";
 import type { EntryMap } from "../collection-changes.ts";
 import type { Snapshots } from "../held-state.ts";
-import { OPEN_BYTES_MAX } from "../open-values.ts";
 
 /** What one conversion may touch. Clients wait while a conversion runs. */
-export const CONVERSION_LIMITS: { readonly entriesMax: number; readonly bytesMax: number } = {
-  /** Entries of collections that are read or written. About every fiftieth is a part of the index of keys. */
+const CONVERSION_LIMITS = {
+  /** Entries of collections that are read or written. The nodes of the index of keys count too. */
   entriesMax: 10_000,
-  /** Bytes that are read, and bytes that are written: 16 MiB each. A state without collections is read and written as a whole. */
-  bytesMax: OPEN_BYTES_MAX,
+  /** Bytes that are read, and bytes that are written: 16 MiB each, as `OPEN_BYTES_MAX`. A state without collections is read and written as a whole. */
+  bytesMax: 16_777_216,
 };
 
 const ADVICE = "convert large data by ordinary commands of the new version";
