@@ -1,13 +1,15 @@
 import { join, resolve } from "node:path";
 import { MESSAGES } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
+import { readEpochs } from "@destiny/node/epochs/chain-files";
 import { type Inspection, inspectStore } from "@destiny/node/store/checks/inspection";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
-import { formatTable, printJson, printLine } from "../output/print.ts";
+import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -26,7 +28,7 @@ export function inspectCommand(): Command {
 }
 
 async function inspect(folder: string, { json }: { readonly json?: true }): Promise<void> {
-  const found = await inspectStore(dataFolderOf(folder));
+  const found = await inspectStore(dataFolderOf(folder), (epoch) => slotsBefore(folder, epoch));
   if (json) printJson(found);
   else printLine(describe(found));
   if (found.damage.length > 0) {
@@ -47,6 +49,20 @@ function dataFolderOf(folder: string): string {
   if (!isThere(directory)) throw new UsageError(`${folder} does not exist: name a replica's folder`);
   const settings = join(directory, FILES.settings);
   return isThere(settings) ? resolve(directory, readSettings(settings).data) : directory;
+}
+
+/** The folder may be a replica's, or the data folder inside. Other folders do not tell, and the audit log is then read in part. */
+function slotsBefore(folder: string, epoch: number): number {
+  const directory = [resolve(folder), resolve(folder, "..")].find((each) =>
+    isThere(join(each, FILES.settings)),
+  );
+  try {
+    return directory === undefined ? 0 : (readEpochs(directory)[epoch]?.start?.slot ?? 0);
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    note(`the audit log may be read only in part: ${error.message}`);
+    return 0;
+  }
 }
 
 function describe({ cluster, replica, records, checkpoint, auditLog, ...store }: Inspection): string {

@@ -49,11 +49,14 @@ export interface Inspection {
   readonly damage: readonly string[];
 }
 
+/** Gives the number of slots before an epoch. The audit log counts them, and checkpoints do not. */
+type SlotsBefore = (epoch: number) => SequenceNumber;
+
 /**
  * Reads the whole store of a stopped replica and verifies every checksum. Changes nothing, except that it finishes an interrupted compaction.
  * @throws ConfigurationError when there is no store, its replica runs, or its file cannot be opened at all
  */
-export async function inspectStore(dir: string): Promise<Inspection> {
+export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () => 0): Promise<Inspection> {
   if (!existsSync(dir)) throw noStore(dir);
   const lock = DirectoryLock.take(dir);
   let database: SealedDatabase | null = null;
@@ -62,14 +65,14 @@ export async function inspectStore(dir: string): Promise<Inspection> {
     if (!opening.checkDataFile(dir)) throw noStore(dir);
     const opened = opening.openDatabase(dir, true);
     database = opened;
-    return opening.readingErrors(dir, () => inspect(opened, dir));
+    return opening.readingErrors(dir, () => inspect(opened, dir, slotsBefore));
   } finally {
     await database?.close();
     lock.release();
   }
 }
 
-function inspect(database: SealedDatabase, dir: string): Inspection {
+function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
   const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
   attempt(damage, () => opening.restore(database, dir, new Retention(0, [])));
@@ -78,7 +81,7 @@ function inspect(database: SealedDatabase, dir: string): Inspection {
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
     attempt(damage, () => opening.checkNodes(dir, file));
-    const auditLog = inspectAuditLog(dir, checkpoint?.seq ?? 0);
+    const auditLog = inspectAuditLog(dir, slotsBefore(epoch) + (checkpoint?.seq ?? 0));
     return { cluster, replica, epoch, records, checkpoint, auditLog, damage };
   } finally {
     file.close();
