@@ -7,10 +7,11 @@ import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519
 import { runningMillis } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "./cluster-description.ts";
 import { EpochProofs } from "./epochs/epoch-proofs.ts";
+import { descend, findVoucher, type Lineage } from "./epochs/lineage.ts";
 import { type OnEpoch, tellEpoch } from "./epochs/on-epoch.ts";
 import { ClosedError, ReadRefusedError } from "./errors.ts";
 import { LinkPool, type LinkSource } from "./link-pool.ts";
-import { type ProofVerifier, withProofs } from "./proof-verifier.ts";
+import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
@@ -192,11 +193,26 @@ export class CertifiedReader {
   }
 }
 
+/** A certified read that has been saved. */
+interface SavedRead extends CertifiedRead {
+  readonly topic: number;
+  /**
+   * The last slot that the answer is about, which the caller must know from the question or the answer. The keys of an ended epoch count
+   * only if this slot is given, and is not after that epoch's end.
+   */
+  readonly slot?: number | undefined;
+  /** The answer to `GET /epochs`, if the read is of a later epoch than the description. */
+  readonly epochs?: Lineage | undefined;
+}
+
 /** Whether f + 1 replicas of the cluster have certified this answer to this question. Works offline. `proofs` saves opening a verifier. */
 export async function verifyRead(
   cluster: ClusterDescription,
-  read: CertifiedRead & { readonly topic: number },
+  read: SavedRead,
   proofs?: ProofVerifier,
 ): Promise<boolean> {
-  return (await withProofs(cluster, proofs, (verifier) => verifier.isRead(read.topic, read))) === true;
+  const { topic, slot = Number.POSITIVE_INFINITY, epochs } = read;
+  const holds = (keys: ClusterDescription): Promise<boolean | null> =>
+    withProofs(keys, verifierFor(keys, cluster, proofs), (verifier) => verifier.isRead(topic, read));
+  return (await findVoucher(await descend(cluster, epochs), () => slot, holds)) !== null;
 }

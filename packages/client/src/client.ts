@@ -14,7 +14,9 @@ import {
   withDefaults,
 } from "./connect-options.ts";
 import { EpochProofs } from "./epochs/epoch-proofs.ts";
+import type { Lineage } from "./epochs/lineage.ts";
 import { type OnEpoch, tellEpoch } from "./epochs/on-epoch.ts";
+import { fetchLineage, lineageOf } from "./epochs/own-lineage.ts";
 import { ConnectError, describeRefusal, UnlistedError } from "./errors.ts";
 import { type Link, LinkPool, type LinkSource } from "./link-pool.ts";
 import { drawSeed, keepNearest } from "./nearest.ts";
@@ -112,6 +114,7 @@ export class Client {
   readonly #pending = new Map<number, Pending>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   readonly #troubles = new Map<ReplicaId, string>();
+  #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
   #tickets = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -192,6 +195,23 @@ export class Client {
     });
   }
 
+  /**
+   * A reply verifies against the `client.json` with which its client began, and against later ones. This gives the reply with the
+   * handovers from the genesis on, so that it verifies against every one; or unchanged, if no replica gives those.
+   */
+  async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
+    const { pool } = this.#parts;
+    if (reply.proof === null || pool.epochs?.chain.describe(0) !== undefined) return reply;
+    this.#lineage ??= fetchLineage(this.#cluster, pool.pageSources?.() ?? [], this.#closed.signal).catch(
+      () => {
+        this.#lineage = undefined;
+        return undefined;
+      },
+    );
+    const epochs = await this.#lineage;
+    return epochs === undefined ? reply : { ...reply, epochs };
+  }
+
   /** Rejects all pending submissions with {@link ClosedError}, and closes all connections. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -236,6 +256,7 @@ export class Client {
     const first = chosen ?? positionIn(next, this.#cluster, this.coordinator);
     this.#chosen = chosen;
     this.#cluster = next;
+    this.#lineage = undefined;
     this.#proofs.enter(next);
     this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
     this.start();
@@ -335,8 +356,10 @@ export class Client {
     if (pending === undefined) return;
     this.#pending.delete(ticket);
     pending.release();
-    if (settlement.ok) pending.resolve(settlement.reply);
-    else pending.reject(settlement.error);
+    if (!settlement.ok) return pending.reject(settlement.error);
+    const { reply } = settlement;
+    const epochs = this.#pool.epochs && reply.proof && lineageOf(this.#pool.epochs.chain);
+    pending.resolve(epochs ? { ...reply, epochs } : reply);
   }
 
   /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */

@@ -17,6 +17,7 @@ import { openScheme } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
+import { isCertificate } from "./epochs/chain-cryptography.ts";
 
 /** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
 const PROVEN_MAX = 4096;
@@ -56,9 +57,18 @@ export class ProofVerifier {
     return this.#proven.get(name) ?? null;
   }
 
-  /** Whether `aggregate` is a valid certificate for the state root `root` after slot `seq`. */
-  isCheckpoint(seq: SequenceNumber, root: Digest, aggregate: Uint8Array): Promise<boolean> {
-    const statement = checkpointStatement(this.#preamble, seq, root);
+  /** Whether `aggregate` is a valid certificate for the state root `root` after slot `seq` of an epoch. */
+  isCheckpoint(
+    seq: SequenceNumber,
+    root: Digest,
+    aggregate: Uint8Array,
+    epoch: number = this.#preamble.configuration,
+  ): Promise<boolean> {
+    const statement = checkpointStatement(
+      { cluster: this.#preamble.cluster, configuration: epoch },
+      seq,
+      root,
+    );
     return this.#verify(`${nameOf(statement)}${nameOf(aggregate)}`, statement, aggregate);
   }
 
@@ -124,15 +134,18 @@ export async function isQuorumCheckpoint(
   cluster: ClusterDescription,
 ): Promise<boolean> {
   if (cluster.checkpointScheme === undefined) return false;
-  const statement = statementOf(checkpointClaim(cluster.faults, checkpoint), cluster, digestOf);
-  const backend = openBls(() => undefined);
-  try {
-    const scheme = await openScheme(backend, new CheckQueue(backend), cluster.checkpointScheme);
-    const [holds] = await scheme.verify([{ statement, certificate: checkpoint.aggregate }]);
-    return holds === true;
-  } finally {
-    await backend.close();
-  }
+  const preamble = { cluster: cluster.cluster, configuration: cluster.epoch ?? 0 };
+  const statement = statementOf(checkpointClaim(cluster.faults, checkpoint), preamble, digestOf);
+  return isCertificate(cluster.checkpointScheme, { statement, certificate: checkpoint.aggregate });
+}
+
+/** A verifier that was opened for `cluster`, if `keys` describes the same epoch. */
+export function verifierFor(
+  keys: ClusterDescription,
+  cluster: ClusterDescription,
+  verifier: ProofVerifier | undefined,
+): ProofVerifier | undefined {
+  return (keys.epoch ?? 0) === (cluster.epoch ?? 0) ? verifier : undefined;
 }
 
 /**

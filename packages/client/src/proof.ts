@@ -6,6 +6,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import type { ClusterDescription } from "./cluster-description.ts";
+import { descend, type Lineage, readLineage } from "./epochs/lineage.ts";
 import { toHex } from "./hex.ts";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
@@ -60,6 +61,8 @@ interface EntryProof {
   readonly value: string | Uint8Array | null;
   /** The body of a gateway's answer to `GET /proof/KEY`. */
   readonly entryProof: Uint8Array;
+  /** The answer to `GET /epochs`, if the proof is of a later epoch than the `client.json`. */
+  readonly epochs?: Lineage;
 }
 
 /** What `verifyProof` accepts. The last form is a bare reply, as `replyToJson` of the client library returns it. */
@@ -79,12 +82,18 @@ export async function proofHolds(proof: AnyProof, cluster: ClusterDescription): 
 }
 
 async function entryHolds(
-  { key, value, entryProof }: EntryProof,
+  { key, value, entryProof, epochs }: EntryProof,
   cluster: ClusterDescription,
 ): Promise<boolean> {
   if (typeof key !== "string" || !isWellFormed(key) || !(entryProof instanceof Uint8Array)) return false;
-  const proven = await verifyEntry(key, entryProof, cluster);
-  return proven !== null && isValue(value, proven.value);
+  try {
+    const newest = await descend(cluster, epochs === undefined ? undefined : readLineage(epochs));
+    const proven = await verifyEntry(key, entryProof, newest);
+    return proven !== null && isValue(value, proven.value);
+  } catch (error) {
+    if (error instanceof ShapeError) return false;
+    throw error;
+  }
 }
 
 /** The reply whose certificate remains to be checked. Null if the proof is malformed, or claims what its reply does not say. */

@@ -57,7 +57,7 @@ export async function checkReceipt(json: unknown, cluster: ClusterDescription): 
   const identity = toHex(cluster.cluster);
   if (named !== identity)
     throw new InvalidReceiptError(`the receipt names the cluster ${named}, and this cluster is ${identity}`);
-  if (cluster.replyScheme.kind === "plain")
+  if (cluster.replyScheme.kind === "plain" && reply.epochs === undefined && cluster.earlier === undefined)
     throw new InvalidReceiptError("this cluster answers without certificates, and issues no receipts");
   if (!(await verifyReply(reply, cluster))) {
     throw new InvalidReceiptError(

@@ -10,6 +10,7 @@ import {
   type Outcome,
   type ProvenReply,
 } from "@destiny/core/wire/reply";
+import { readLineage } from "./epochs/lineage.ts";
 import { fromHex, toHex } from "./hex.ts";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 
@@ -17,7 +18,7 @@ const ENTRY_MAX = 0xffff;
 
 /** The reply as a JSON value: digests and bytes in hexadecimal. */
 export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
-  const { client, timestamp, seq, entry, outcomes, proof } = reply;
+  const { client, timestamp, seq, entry, outcomes, proof, epochs } = reply;
   return {
     client: toHex(client),
     timestamp,
@@ -31,6 +32,7 @@ export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
       count: proof.count,
       path: proof.path.map(toHex),
     },
+    ...(epochs !== undefined && { epochs }),
   };
 }
 
@@ -51,6 +53,7 @@ export function replyFromJson(json: unknown): VerifiedReply {
       count: proof.integer("count", 1, LIMITS.batchBytesMax),
       path: proof.hexes("path", DIGEST_BYTES, PATH_MAX).map((digest) => toDigest(fromHex(digest))),
     },
+    ...(shape.has("epochs") && { epochs: readLineage(Object(json).epochs) }),
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { decodeOutcome, type Outcome, type PlainReply, type ProvenReply } from "@destiny/core/wire/reply";
+import type { Lineage } from "./epochs/lineage.ts";
 
 /**
  * The proof with which a reply can be verified offline: a Merkle path from the results to a root, and a
@@ -26,6 +27,8 @@ export interface VerifiedReply {
   readonly outcomes: readonly Outcome[];
   /** Null if the reply was accepted because of f + 1 matching replies instead of a certificate. */
   readonly proof: ReplyProof | null;
+  /** The handovers that lead to the keys of the proof, if the keys have changed. */
+  readonly epochs?: Lineage | undefined;
 }
 
 /** The reply to a request that held an operation, and which of its results is the operation's. */

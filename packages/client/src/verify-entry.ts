@@ -1,11 +1,15 @@
 import { decodeProvenEntry, openProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { CheckpointProof } from "@destiny/core/wire/messages";
-import { DecodeError } from "@destiny/core/wire/reader";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
+import { EpochFollower } from "./epochs/epoch-follower.ts";
+import { pagesOfGateway } from "./epochs/gateway-pages.ts";
+import { findVoucher } from "./epochs/lineage.ts";
+import type { Voucher } from "./epochs/vouching.ts";
 import { ConnectError, UnprovenError } from "./errors.ts";
-import { isQuorumCheckpoint, type ProofVerifier, withProofs } from "./proof-verifier.ts";
+import { isQuorumCheckpoint, type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 
 const DEADLINE_MILLIS = 30_000;
 
@@ -18,6 +22,7 @@ export interface FetchEntryOptions {
 
 /** The value of a key after a slot of the global order. */
 export interface ProvenValue {
+  /** Counted from the genesis. */
   readonly seq: number;
   /** Undefined if the key had no value. */
   readonly value: Uint8Array | undefined;
@@ -34,15 +39,32 @@ export async function verifyEntry(
   cluster: ClusterDescription,
   verifier?: ProofVerifier,
 ): Promise<ProvenValue | null> {
-  if (cluster.faults.kind !== "hybrid")
-    return verifyWith(key, proof, (checkpoint) => isQuorumCheckpoint(checkpoint, cluster));
-  return withProofs(cluster, verifier, (proofs) =>
-    verifyWith(key, proof, ({ seq, root, aggregate }) => proofs.isCheckpoint(seq, root, aggregate)),
+  const opened = unlessMalformed(() => {
+    const entry = decodeProvenEntry(proof);
+    return { checkpoint: entry.checkpoint, value: openProvenEntry(entry, encodeUtf8(key), digestOf) };
+  });
+  if (opened === null) return null;
+  const { checkpoint, value } = opened;
+  // A checkpoint counts the slots of its epoch, and its certificate names that epoch.
+  const slotIn = ({ slotsBefore }: Voucher): number => slotsBefore + checkpoint.seq;
+  const voucher = await findVoucher(cluster, slotIn, (keys) =>
+    isCertified(checkpoint, keys, verifierFor(keys, cluster, verifier)),
   );
+  return voucher && { seq: slotIn(voucher), value };
+}
+
+function isCertified(
+  checkpoint: CheckpointProof,
+  keys: ClusterDescription,
+  verifier: ProofVerifier | undefined,
+): Promise<boolean | null> {
+  const { seq, root, aggregate } = checkpoint;
+  if (keys.faults.kind !== "hybrid") return isQuorumCheckpoint(checkpoint, keys);
+  return withProofs(keys, verifier, (proofs) => proofs.isCheckpoint(seq, root, aggregate, keys.epoch));
 }
 
 /**
- * Reads a key from one replica's gateway and verifies the proof. The replica need not be trusted, and
+ * Reads a key from one replica's gateway and verifies the proof, with the gateway's handovers if it needs them. The replica need not be trusted, and
  * executes nothing. Throws {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if
  * the proof is missing or invalid.
  */
@@ -57,20 +79,28 @@ export async function fetchEntry(
   const prefix = base.pathname.replace(/\/+$/, "");
   const url = new URL(`${prefix}/proof/${encodeURIComponent(key)}`, base);
   const address = `${url.origin}${prefix}`;
-  const response = await fetch(url, { signal: AbortSignal.timeout(deadlineMillis) }).catch((error: Error) => {
+  const signal = AbortSignal.timeout(deadlineMillis);
+  const response = await fetch(url, { signal }).catch((error: Error) => {
     // The message of a `fetch` error is generic; the actual reason is in its cause.
     const { message } = error.cause instanceof Error ? error.cause : error;
     throw new ConnectError(`no gateway answers at ${address}: ${message}`);
   });
   if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await reasonOf(response)}`);
-  const proven = await verifyEntry(key, new Uint8Array(await response.arrayBuffer()), cluster, verifier);
+  const proof = new Uint8Array(await response.arrayBuffer());
+  const proven = await verifyEntry(key, proof, cluster, verifier);
   if (proven !== null) return proven;
-  const keys = cluster.faults.kind === "hybrid" ? cluster.replyScheme : cluster.checkpointScheme;
+  const epochs = new EpochFollower(cluster);
+  const pages = pagesOfGateway(address);
+  await epochs.look(address, (after, late) => pages(after, AbortSignal.any([signal, late])));
+  const newest = epochs.cluster;
+  const later = newest === cluster ? null : await verifyEntry(key, proof, newest);
+  if (later !== null) return later;
+  const keys = newest.faults.kind === "hybrid" ? newest.replyScheme : newest.checkpointScheme;
   const hasKeys = keys !== undefined && keys.kind !== "plain";
   const reason = hasKeys
     ? "the proof is wrong"
     : "this cluster's client.json has no keys to verify checkpoints";
-  throw new UnprovenError(`${address}: ${reason}`);
+  throw new UnprovenError(`${address}: ${epochs.trouble ?? reason}`);
 }
 
 /** Returns the gateway's error message, or else the HTTP status. */
@@ -80,20 +110,5 @@ async function reasonOf(response: Response): Promise<string> {
     return (JSON.parse(text) as { error: { message: string } }).error.message;
   } catch {
     return `HTTP status ${response.status}`;
-  }
-}
-
-async function verifyWith(
-  key: string,
-  proof: Uint8Array,
-  isCertified: (checkpoint: CheckpointProof) => Promise<boolean>,
-): Promise<ProvenValue | null> {
-  try {
-    const entry = decodeProvenEntry(proof);
-    const value = openProvenEntry(entry, encodeUtf8(key), digestOf);
-    return (await isCertified(entry.checkpoint)) ? { seq: entry.checkpoint.seq, value } : null;
-  } catch (error) {
-    if (error instanceof DecodeError) return null;
-    throw error;
   }
 }

@@ -1,7 +1,9 @@
 import { rootOfReply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { type ProofVerifier, withProofs } from "./proof-verifier.ts";
+import { descend, findVoucher } from "./epochs/lineage.ts";
+import type { Voucher } from "./epochs/vouching.ts";
+import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { claimOf } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
@@ -19,7 +21,20 @@ export async function verifyReply(
   cluster: ClusterDescription,
   verifier?: ProofVerifier,
 ): Promise<boolean> {
-  return (await withProofs(cluster, verifier, (proofs) => verifyWith(reply, proofs))) === true;
+  return (await voucherOfReply(reply, cluster, verifier)) !== null;
+}
+
+/** The epoch whose keys prove a reply: one of the description, or one to which the reply's handovers lead. Null if the proof does not hold. */
+export async function voucherOfReply(
+  reply: VerifiedReply,
+  cluster: ClusterDescription,
+  verifier?: ProofVerifier,
+): Promise<Voucher | null> {
+  return findVoucher(
+    await descend(cluster, reply.epochs),
+    () => reply.seq,
+    (keys) => withProofs(keys, verifierFor(keys, cluster, verifier), (proofs) => verifyWith(reply, proofs)),
+  );
 }
 
 async function verifyWith(reply: VerifiedReply, verifier: ProofVerifier): Promise<boolean> {

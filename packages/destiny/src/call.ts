@@ -12,7 +12,7 @@ export interface Proven<T> {
 /** What a call settles with inside. */
 export interface Answer<T> {
   readonly value: T;
-  prove(): Proof;
+  prove(): Proof | Promise<Proof>;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: what a promise rejects with has this type in every other promise.
@@ -32,7 +32,7 @@ export class Call<T> implements Promise<T> {
   /** The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. */
   async withProof(): Promise<Proven<T>> {
     const answer = await this.#answer;
-    return { value: answer.value, proof: answer.prove() };
+    return { value: answer.value, proof: await answer.prove() };
   }
 
   /**

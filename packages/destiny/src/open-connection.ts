@@ -49,6 +49,7 @@ export async function openConnection(
       },
       issuer: {
         id: toHex(surroundings.cluster.cluster),
+        withLineage: (reply) => client.withLineage(reply),
         get proves() {
           return client.cluster.replyScheme.kind !== "plain";
         },

@@ -23,6 +23,8 @@ export interface ReceiptIssuer {
   readonly id: string;
   /** Whether its replies have certificates. */
   readonly proves: boolean;
+  /** As `Client.withLineage`. */
+  withLineage?(reply: VerifiedReply): Promise<VerifiedReply>;
 }
 
 /** Whether a call is to have a receipt, and the reply from which the receipt is made. */
@@ -50,7 +52,7 @@ export class ReceiptOrder implements ReceiptOption {
     const { operation, reply } = this.answered ?? {};
     const outcome = reply?.outcomes[0];
     if (this.#cluster && operation && reply && outcome?.stamp)
-      return toReceipt(this.#cluster.id, operation, reply);
+      return toReceipt(this.#cluster.id, operation, (await this.#cluster.withLineage?.(reply)) ?? reply);
     if (outcome?.ok !== false)
       throw new DestinyError("NO_RECEIPT", "this connection makes no receipts", { mayHaveExecuted: true });
     const reason = outcome.code === OutcomeCode.Malformed ? NEEDS_LEVEL : outcome.text;

@@ -80,9 +80,9 @@ async function answer<T>(
       : toDestinyError(error);
   }
   const { reply, position } = executed;
-  const prove = (): Proof => {
+  const prove = async (): Promise<Proof> => {
     try {
-      return proofOf(reply, position, encoding);
+      return proofOf((await transport.issuer?.withLineage?.(reply)) ?? reply, position, encoding);
     } catch (error) {
       throw toErrorAfterReply(error);
     }

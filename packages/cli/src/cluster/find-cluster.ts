@@ -13,6 +13,7 @@ import { type Command, Option } from "commander";
 import { decimal, whole } from "../commands/options.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
+import { keepClientFile } from "./keep-client-file.ts";
 
 /** Options of every command that is a client of a running cluster. */
 export interface ClientOptions {
@@ -62,11 +63,11 @@ export function findCluster(options: Pick<ClientOptions, "dir" | "connect">): Cl
 /** Uses the cluster's key-value store as the client that the options name. An operation above a limit is wrong usage. */
 export async function useStore<T>(
   options: ClientOptions,
-  work: (store: KeyValueClient) => Promise<T>,
+  work: (store: KeyValueClient, client: Client) => Promise<T>,
 ): Promise<T> {
   const client = await connectTo(findCluster(options), options);
   try {
-    return await work(new KeyValueClient(client));
+    return await work(new KeyValueClient(client), client);
   } catch (error) {
     if (error instanceof MalformedOperation) throw new UsageError(error.message);
     const refusal = error instanceof Error ? readRefusal(error.message) : null;
@@ -87,7 +88,8 @@ function connectTo(cluster: ClusterDescription, options: ClientOptions): Promise
       `there is no replica ${coordinator}: give --coordinator a number from 0 to ${n - 1}`,
     );
   }
-  const common = { cluster, coordinator, deadlineMillis: connectMillis, connectMillis, log: note };
+  const onEpoch = keepClientFile(descriptionPath(options));
+  const common = { cluster, coordinator, deadlineMillis: connectMillis, connectMillis, onEpoch, log: note };
   return connect(seed === undefined ? common : { ...common, seed });
 }
 

@@ -3,6 +3,7 @@ import { type Connection, connect, DestinyError, type ErrorCode } from "destiny"
 import { Failure, UsageError } from "../output/failure.ts";
 import { printable } from "../output/user-text.ts";
 import { type ClientOptions, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
+import { keepClientFile } from "./keep-client-file.ts";
 
 /** The errors that wrong usage causes, for exit status 2. */
 const USAGE: readonly ErrorCode[] = ["BAD_ARGUMENT", "BAD_CONFIGURATION", "BAD_CURSOR"];
@@ -14,6 +15,7 @@ function openConnection(options: ClientOptions, key: Uint8Array | undefined): Pr
   const timeoutMillis = Math.ceil(options.deadline * 1_000);
   return connect(resolve(descriptionPath(options)), {
     ...{ timeoutMillis, connectTimeoutMillis: timeoutMillis },
+    onEpoch: keepClientFile(descriptionPath(options)),
     ...(key !== undefined && { key }),
     ...(options.coordinator !== undefined && { coordinator: options.coordinator }),
   });

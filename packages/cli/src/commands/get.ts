@@ -1,7 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { VerifiedReply } from "@destiny/client/verified-reply";
 import { fetchEntry } from "@destiny/client/verify-entry";
-import { replyToJson, verifyReply } from "@destiny/client/verify-reply";
+import { replyToJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { valuePart } from "@destiny/node/gateway/store/store-json";
 import { Command, Option } from "commander";
 import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts";
@@ -73,7 +73,10 @@ function get(key: string | undefined, options: GetOptions): Promise<void> {
 }
 
 async function getValue(key: string, options: GetOptions): Promise<void> {
-  const { value, reply } = await useStore(options, (store) => store.get(key));
+  const { value, reply } = await useStore(options, async (store, client) => {
+    const got = await store.get(key);
+    return options.proof ? { ...got, reply: await client.withLineage(got.reply) } : got;
+  });
   const found = value !== undefined;
   if (options.proof || options.json) {
     const proof = options.proof ? await provenPart(reply, findCluster(options)) : {};
@@ -102,10 +105,11 @@ async function provenPart(
   reply: VerifiedReply,
   cluster: ClusterDescription,
 ): Promise<Record<string, unknown>> {
-  if (!(await verifyReply(reply, cluster))) {
+  const voucher = await voucherOfReply(reply, cluster);
+  if (voucher === null) {
     throw new Failure("the reply has no proof: this cluster's replies come without certificates");
   }
-  const { n, oneCorrect } = cluster.faults;
+  const { n, oneCorrect } = voucher.faults;
   const proves =
     `at least ${oneCorrect} of the ${n} replicas, one correct among them, certify that the cluster executed this client's ` +
     `request ${reply.timestamp} as entry ${reply.entry} of slot ${reply.seq} of the one global order, with exactly ` +

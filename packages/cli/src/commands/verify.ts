@@ -1,6 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/receipt";
+import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { looksLikeExport } from "@destiny/node/export/export-file";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readInput, readText } from "@destiny/system/files/read-text";
@@ -68,7 +69,8 @@ async function read(file: string | undefined): Promise<unknown> {
 async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
   try {
     const receipt = await checkReceipt(json, cluster);
-    return { valid: true, facts: { type: "receipt", ...receipt }, words: describeReceipt(receipt, cluster) };
+    const words = describeReceipt(receipt, await signersOf(json, cluster));
+    return { valid: true, facts: { type: "receipt", ...receipt }, words };
   } catch (error) {
     if (error instanceof InvalidReceiptError) return { valid: false, reason: error.message };
     throw error;
@@ -82,5 +84,15 @@ async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<V
   if (!(await proofHolds(proof, cluster)))
     return { valid: false, reason: "this is no receipt, and no unchanged proof of this cluster" };
   const facts = factsOfProof(proof);
-  return { valid: true, facts: { type: "proof", ...facts }, words: describeProof(facts, cluster) };
+  return {
+    valid: true,
+    facts: { type: "proof", ...facts },
+    words: describeProof(facts, await signersOf(proof, cluster)),
+  };
+}
+
+/** The description, with the number of replicas in the epoch that has signed a valid receipt or proof. */
+async function signersOf(valid: unknown, cluster: ClusterDescription): Promise<ClusterDescription> {
+  const voucher = await voucherOfReply(replyFromJson(Object(valid).reply ?? valid), cluster);
+  return { ...cluster, faults: voucher?.faults ?? cluster.faults };
 }

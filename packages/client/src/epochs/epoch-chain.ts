@@ -38,6 +38,7 @@ export class EpochChain {
   /** By epoch, from the first. Only the newest keeps its list of earlier epochs. */
   readonly #descriptions: ClusterDescription[];
   readonly #handovers: Uint8Array[] = [];
+  #identity: Uint8Array | undefined;
 
   constructor(first: ClusterDescription, cryptography: ChainCryptography = REAL_CRYPTOGRAPHY) {
     this.#cryptography = cryptography;
@@ -60,6 +61,11 @@ export class EpochChain {
     return this.#handovers;
   }
 
+  /** The bytes whose digest is the cluster's identity, if the chain began with the genesis and has been given them. */
+  get identity(): Uint8Array | undefined {
+    return this.#identity;
+  }
+
   /** The description of an epoch; undefined if the epoch is before the first or after the newest. */
   describe(epoch: number): ClusterDescription | undefined {
     return this.#descriptions[epoch - this.#first];
@@ -75,10 +81,16 @@ export class EpochChain {
    * does not hold; the chain keeps those before it. Calls may overlap.
    */
   async extend({ identity, handovers }: EpochEvidence): Promise<void> {
-    for (const bytes of handovers) await this.#follow(bytes, identity);
+    if (
+      this.#first === 0 &&
+      identity !== undefined &&
+      this.#cryptography.hash(identity) === this.current.cluster
+    )
+      this.#identity ??= identity;
+    for (const bytes of handovers) await this.#follow(bytes);
   }
 
-  async #follow(bytes: Uint8Array, identity: Uint8Array | undefined): Promise<void> {
+  async #follow(bytes: Uint8Array): Promise<void> {
     const { hash } = this.#cryptography;
     const handover = unlessMalformed(() => decodeHandover(bytes, hash));
     if (handover === null) throw new HandoverError("a handover cannot be decoded");
@@ -86,7 +98,7 @@ export class EpochChain {
     if (epoch <= this.epoch) return;
     if (epoch > this.epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${this.epoch} is missing`);
-    if (this.current.administrators === undefined) this.#complete(identity);
+    if (this.current.administrators === undefined) this.#complete();
     if (!(await this.#cryptography.verify(handoverChecks(handover, hash), this.current)))
       throw new HandoverError(`the members of epoch ${epoch - 1} have not certified epoch ${epoch}`);
     if (epoch > this.epoch) this.append(handover, bytes);
@@ -111,10 +123,10 @@ export class EpochChain {
   }
 
   /** Takes what a `client.json` of a version without epochs lacks from the genesis. */
-  #complete(identity: Uint8Array | undefined): void {
-    const { current } = this;
+  #complete(): void {
+    const { current, identity } = this;
     try {
-      if (identity === undefined || this.#cryptography.hash(identity) !== current.cluster)
+      if (identity === undefined)
         throw new ShapeError(
           "the genesis that came with the handover does not have the digest in client.json",
         );

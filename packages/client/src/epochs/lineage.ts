@@ -1,0 +1,54 @@
+import { ShapeError } from "@destiny/core/kernel/json-shape";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { EpochChain } from "./epoch-chain.ts";
+import { fromBase64 } from "./epoch-page.ts";
+import { HandoverError } from "./errors.ts";
+import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
+
+/** What leads from an earlier `client.json` to the keys of a proof: plain data with bytes in base64, as in the answer to `GET /epochs`. */
+export interface Lineage {
+  /** The genesis, for a `client.json` that names no administrators. */
+  readonly identity?: string | undefined;
+  readonly handovers: readonly string[];
+}
+
+/** Reads a lineage from parsed JSON. Throws `ShapeError`. */
+export function readLineage(json: unknown): Lineage {
+  const { identity, handovers }: Record<string, unknown> = Object(json);
+  const isList = Array.isArray(handovers) && handovers.every((each) => typeof each === "string");
+  if (!isList || !(identity === undefined || typeof identity === "string"))
+    throw new ShapeError('"epochs" must have a list of "handovers" in base64');
+  return { ...(identity !== undefined && { identity }), handovers };
+}
+
+/** The newest description to which a lineage leads from a trusted one. Handovers that do not hold lead nowhere. */
+export async function descend(
+  cluster: ClusterDescription,
+  lineage: Lineage | undefined,
+): Promise<ClusterDescription> {
+  if (lineage === undefined) return cluster;
+  const chain = new EpochChain(cluster);
+  try {
+    await chain.extend({
+      identity: fromBase64(lineage.identity ?? ""),
+      handovers: lineage.handovers.map(fromBase64),
+    });
+  } catch (error) {
+    if (!(error instanceof HandoverError)) throw error;
+  }
+  return chain.current;
+}
+
+/** The oldest epoch of a description that may vouch for a slot, and under whose keys a saved proof `holds`; null if there is none. */
+export async function findVoucher(
+  cluster: ClusterDescription,
+  slotIn: (voucher: Voucher) => number,
+  holds: (epoch: ClusterDescription) => Promise<boolean | null>,
+): Promise<Voucher | null> {
+  for (const voucher of vouchersOf(cluster)) {
+    const { epoch, faults, replyScheme, checkpointScheme } = voucher;
+    const keys = { ...cluster, epoch, faults, replyScheme, checkpointScheme };
+    if (mayVouch(voucher, slotIn(voucher), 0) && (await holds(keys)) === true) return voucher;
+  }
+  return null;
+}

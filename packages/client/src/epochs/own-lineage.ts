@@ -1,0 +1,78 @@
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { type ClusterDescription, withGenesis } from "../cluster-description.ts";
+import { EpochChain } from "./epoch-chain.ts";
+import { extendFrom, type PageSource, pageInTime } from "./epoch-follower.ts";
+import { toBase64 } from "./epoch-page.ts";
+import { HandoverError } from "./errors.ts";
+import type { Lineage } from "./lineage.ts";
+import { vouchersOf } from "./vouching.ts";
+
+/** Each lineage is encoded once, and all replies share it. */
+const lineages = new WeakMap<ClusterDescription, Lineage | undefined>();
+
+/**
+ * The handovers that lead from the first epoch of a chain to its newest keys for replies; undefined if these are the first keys. A
+ * handover has kilobytes for each member, so those that have left the keys unchanged at the end of the chain are left out.
+ */
+export function lineageOf(chain: EpochChain): Lineage | undefined {
+  const { current, handovers, identity } = chain;
+  if (handovers.length === 0) return undefined;
+  if (lineages.has(current)) return lineages.get(current);
+  const needed = handovers.slice(0, Math.max(0, epochOfKeys(current) - (chain.epoch - handovers.length)));
+  const lineage = { ...(identity && { identity: toBase64(identity) }), handovers: needed.map(toBase64) };
+  lineages.set(current, needed.length === 0 ? undefined : lineage);
+  return lineages.get(current);
+}
+
+/** The first epoch from which on the keys for replies have been the present ones, as far as the description knows. */
+function epochOfKeys(cluster: ClusterDescription): number {
+  const vouchers = vouchersOf(cluster);
+  const keys = JSON.stringify(cluster.replyScheme);
+  const other = vouchers.findLast(({ replyScheme }) => JSON.stringify(replyScheme) !== keys);
+  return other === undefined ? (vouchers[0]?.epoch ?? 0) : other.epoch + 1;
+}
+
+/**
+ * The lineage from the genesis, for a client that began in a later epoch: from the first machine that has a chain that holds. Undefined if
+ * none is needed, or if the description lacks the first epoch. Rejects if no machine gives one.
+ */
+export async function fetchLineage(
+  cluster: ClusterDescription,
+  sources: readonly PageSource[],
+  signal: AbortSignal,
+): Promise<Lineage | undefined> {
+  const [first] = vouchersOf(cluster);
+  if (first?.epoch !== 0 || epochOfKeys(cluster) === 0) return undefined;
+  const { faults, replyScheme, checkpointScheme } = first;
+  const origin = { ...cluster, faults, replyScheme, checkpointScheme, earlier: [] };
+  const attempts = sources.map((source) => ({ source, abort: new AbortController() }));
+  const end = (): void => {
+    for (const { abort } of attempts) abort.abort();
+  };
+  signal.throwIfAborted();
+  signal.addEventListener("abort", end, { once: true });
+  try {
+    return lineageOf(
+      await Promise.any(attempts.map(({ source, abort }) => fetchChain(origin, source, abort))),
+    );
+  } finally {
+    signal.removeEventListener("abort", end);
+    end();
+  }
+}
+
+/** `origin` has the keys of epoch 0, and the number of the epoch that the chain must reach. */
+async function fetchChain(
+  origin: ClusterDescription,
+  source: PageSource,
+  abort: AbortController,
+): Promise<EpochChain> {
+  const page = await pageInTime(source, 0, abort);
+  if (digestOf(page.identity) !== origin.cluster) throw new HandoverError("the machine has another genesis");
+  const chain = new EpochChain(withGenesis(origin, decodeJson(page.identity)));
+  await chain.extend(page);
+  if (chain.epoch < page.epoch) await extendFrom(chain, source, { abort });
+  if (chain.epoch < (origin.epoch ?? 0)) throw new HandoverError("the machine lacks handovers");
+  return chain;
+}
