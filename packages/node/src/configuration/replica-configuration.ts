@@ -14,6 +14,7 @@ import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
 import { readEpochs } from "../epochs/chain-files.ts";
 import { standbyKeyOf } from "../epochs/machine-keys.ts";
+import { removalOf } from "../epochs/removal.ts";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
@@ -66,6 +67,8 @@ export interface ReplicaConfiguration {
  */
 export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
   const directory = resolve(folder);
+  const removal = removalOf(directory);
+  if (removal !== null) throw new ConfigurationError(removal);
   const epochs = readEpochs(directory);
   const configuration = configurationIn(directory, epochs);
   if (configuration !== null) return configuration;
@@ -85,15 +88,15 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
 
 /**
  * The configuration for the newest of `epochs` that names the folder's host key; null if none does. `pending` is the description of a
- * change that is not in force yet, and counts as the newest. Throws {@link ConfigurationError}.
+ * change that is not in force yet, and counts as the newest. `keys` is the folder of the secret keys. Throws {@link ConfigurationError}.
  */
 export function configurationIn(
   directory: string,
   epochs: readonly Genesis[],
-  pending?: Genesis,
+  { pending, keys = directory }: { readonly pending?: Genesis | undefined; readonly keys?: string } = {},
 ): ReplicaConfiguration | null {
   const settings = readSettings(join(directory, FILES.settings));
-  const secrets = readReplicaKey(join(directory, FILES.key));
+  const secrets = readReplicaKey(join(keys, FILES.key));
   const hostKey = publicKeyOf(secrets.hostSeed);
   const entryIn = ({ replicas }: Genesis): GenesisReplica | undefined =>
     replicas.find(
@@ -103,7 +106,7 @@ export function configurationIn(
   const genesis = known.findLast((epoch) => entryIn(epoch) !== undefined);
   const self = genesis && entryIn(genesis);
   if (genesis === undefined || self === undefined) return null;
-  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecret("gatewaySeed", directory);
+  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecret("gatewaySeed", keys);
   const signerDirectory = resolve(directory, settings.signer);
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
@@ -119,7 +122,7 @@ export function configurationIn(
     signerSocketPath: socketPathFor(signerDirectory),
     logLevel: settings.logLevel,
     limits: settings.limits,
-    tlsKeyPem: readTlsKey(join(directory, FILES.tlsKey), self),
+    tlsKeyPem: readTlsKey(join(keys, FILES.tlsKey), self),
   };
 }
 

@@ -37,6 +37,11 @@ export class KeyTables {
     this.#genesis = options.identities.map((identity) => [identity]);
   }
 
+  /** The roster that was installed last. */
+  get roster(): Roster {
+    return this.#roster;
+  }
+
   /** Installs the roster of admitted identities that later lookups use. */
   configure(roster: Roster): void {
     this.#roster = roster;

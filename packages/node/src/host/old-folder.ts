@@ -20,23 +20,40 @@ export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerP
   return journal.size <= HEADER_BYTES ? "never-started" : "started";
 }
 
+interface SignerFacts {
+  readonly past: SignerPast;
+  readonly bootEpoch: number;
+  /** Whether the signer is still in an earlier epoch. */
+  readonly advances?: boolean;
+}
+
 /**
  * Decides whether a replica starts with lost memory. Memory is lost if the store is empty (the signer's
  * counters still record what was signed), or if the signer is new (records that the previous signer kept may
  * be missing). Exception in the hybrid model: an empty store beside an unused signer from `destiny init` is a
  * new replica, or a copy that never ran.
+ *
+ * A later epoch begins with an empty log, and its signer with counters at their start. A copy of the previous epoch's folder looks the
+ * same, and must not believe its peers. So there the store counts as empty only if it has never served, the signer that the description
+ * names is never new, and a signer that has yet to advance counts as unused.
  */
 export function originOf(
   { genesis, id, dataDirectory }: ReplicaConfiguration,
   store: Pick<Store, "statistics" | "loadCheckpoint">,
-  { past, bootEpoch }: { readonly past: SignerPast; readonly bootEpoch: number },
+  { past, bootEpoch, advances = false }: SignerFacts,
 ): MemoryOrigin {
   const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
   // A new signer has "started" if the replica crashed after the signer's first start and before its own first record.
-  const isOtherSigner = (readLastSigner(dataDirectory) ?? bootEpoch) !== bootEpoch;
+  const last = readLastSigner(dataDirectory);
+  const isOtherSigner = (last ?? bootEpoch) !== bootEpoch;
   const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);
-  const mayBeCopy = faultsOfGenesis(genesis).kind === "hybrid" && past === "never-started" && isFirstSigner;
+  const isHybrid = faultsOfGenesis(genesis).kind === "hybrid";
   const isEmpty = store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined;
+  if (genesis.epoch !== undefined)
+    return {
+      lost: (hasNewSigner && !isFirstSigner) || (isEmpty && last === null && !(isHybrid && advances)),
+    };
+  const mayBeCopy = isHybrid && past === "never-started" && isFirstSigner;
   return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
 }
 

@@ -4,7 +4,6 @@ import { epochOf } from "../genesis/epoch.ts";
 import { ResultLog } from "../store/log/result-log.ts";
 import type { Store } from "../store/store.ts";
 import { ReplayCheck } from "./replay-check.ts";
-import type { RunningNode } from "./running-node.ts";
 import { StateChecksums } from "./state-checksums.ts";
 import type { HostLog } from "./types.ts";
 
@@ -19,7 +18,11 @@ interface Parts {
 }
 
 /** The life of one `Replica`. What `onStop` gets must have run before the next epoch's replica is made. */
-type Life = Pick<RunningNode, "onStop" | "fail" | "hasFailed">;
+interface Life {
+  onStop(stop: () => Promise<void>): void;
+  fail(error: Error): void;
+  readonly hasFailed: boolean;
+}
 
 /** The service for a replica to run, and the hook for its results. */
 export interface CheckedService {

@@ -99,6 +99,7 @@ export class ReplicaDriver<R extends Driven> {
   readonly #frames: Frames = new Frames();
   readonly #log: MessageLog;
   readonly #pages: PageReader;
+  readonly #unlisten: () => void;
   #effects: Effect[] = [];
   #stepping = false;
   #started = false;
@@ -111,7 +112,7 @@ export class ReplicaDriver<R extends Driven> {
     const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
     this.replica = options.create(outbox);
     this.#gate = new EffectGate(store, (effect) => this.#leave(effect));
-    store.onDurable(() => {
+    this.#unlisten = store.onDurable(() => {
       this.#gate.open();
       this.#ingress.wake();
     });
@@ -141,6 +142,10 @@ export class ReplicaDriver<R extends Driven> {
   /** Number of effects that wait for the disk. */
   get held(): number {
     return this.#gate.held;
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
   }
 
   /** Restores the checkpoint and the log from the store. Call before `start`. Throws DamagedRecordError. */
@@ -188,6 +193,11 @@ export class ReplicaDriver<R extends Driven> {
     return request.valid === true;
   }
 
+  /** Has this machine's signed `Ready` for the pending change ordered. */
+  sayReady(request: Request): void {
+    this.#step(() => this.replica.sayReady?.(request));
+  }
+
   /** Passes clients' certified reads to the replica. */
   get reads(): ReadHandler {
     return {
@@ -200,6 +210,7 @@ export class ReplicaDriver<R extends Driven> {
   /** Stops the driver: later events are ignored and no further effect leaves. */
   stop(): void {
     this.#stopped = true;
+    this.#unlisten();
     this.#timers.close();
     this.#ingress.close();
   }

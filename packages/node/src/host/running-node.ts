@@ -1,148 +1,302 @@
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { EpochSource, MachineReport } from "@destiny/client/epoch-messages";
+import type { EpochNews } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
-import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { holdsState } from "@destiny/core/replica/epochs/learner";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
-import type { Replica } from "@destiny/core/replica/replica";
-import type { SubsystemDescription } from "@destiny/crypto/trusted/subsystem";
-import type { ClientServer } from "../clients/client-server.ts";
-import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { faultsOfGenesis } from "../genesis/check-genesis.ts";
-import type { Mesh } from "../mesh/mesh.ts";
+import { Replica } from "@destiny/core/replica/replica";
+import { encodeHandover } from "@destiny/core/wire/handover";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { openBls } from "@destiny/crypto/bls/open";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import type { ClientPort } from "../clients/client-port.ts";
+import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { type DescribedChange, nextOf } from "../epochs/change-finder.ts";
+import { ChangeFollower } from "../epochs/change-follower.ts";
+import { KnownEpochs } from "../epochs/known-epochs.ts";
+import { promoteNextKeys } from "../epochs/machine-keys.ts";
+import { idleReportOf, reportOf } from "../epochs/machine-report.ts";
+import { areNextKeysInForce } from "../epochs/next-keys.ts";
+import { removeMachine } from "../epochs/removal.ts";
+import { firstStateOf } from "../genesis/epoch.ts";
+import type { Genesis } from "../genesis/genesis.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { Store } from "../store/store.ts";
-import type { ReplicaDriver } from "./replica-driver.ts";
-import type { HostLog, RunningReplica } from "./types.ts";
+import { type Disk, enterAsGuest, enterAsMember, openDisk } from "./disk.ts";
+import { EpochRun } from "./epoch-run.ts";
+import { openClientPort } from "./open-client-server.ts";
+import { Refusals } from "./refusals.ts";
+import { statusOf } from "./run-status.ts";
+import { StopList } from "./stop-list.ts";
+import type { Ending, HostOptions, Role, RunningReplica } from "./types.ts";
 
-/** The parts of a replica that serves. */
-export interface NodeParts {
-  readonly driver: ReplicaDriver<Replica>;
-  readonly store: Store;
-  readonly mesh: Mesh;
-  readonly clients: ClientServer;
-  readonly subsystem: Pick<SubsystemDescription, "tier" | "bootEpoch">;
-}
+/** A replica that learns of the end from a peer gets this long to reach the end itself, which saves it a state transfer. */
+const OWN_END_MILLIS = 400;
 
-/** Minimum interval between log lines for one peer and reason. Every occurrence is still counted. */
-const REPORT_MILLIS = 10_000;
+const ROLE_EVENTS: Record<Role, string> = {
+  member: "serving",
+  fetching: "fetching the state of this epoch before serving",
+  joining: "a pending change names this machine: fetching the state",
+  leaving: "no longer a member: serving the last state until the new members have a stable checkpoint",
+};
 
-/** A running replica: holds its parts, stops them in order, and counts its peers' misbehaviour. */
+/**
+ * A running machine. It starts one `EpochRun` after the other: when an epoch ends, and when a member has fetched the state. Each start
+ * does the same as a start of the process, so a crash at any step is completed by the next start (docs/adr/epochs.md).
+ */
 export class RunningNode implements RunningReplica {
   readonly failed: Promise<Error>;
-  readonly #configuration: ReplicaConfiguration;
-  readonly #log: HostLog;
+  readonly ended: Promise<Ending>;
+  readonly epochs: EpochSource;
+  readonly #options: HostOptions;
+  readonly #known: KnownEpochs;
+  readonly #backend: BlsBackend;
+  readonly #signatures = new SignatureVerifier(openEd25519());
   readonly #startedAt: number = performance.now();
-  readonly #stops: (() => Promise<void>)[] = [];
-  readonly #misbehaviour = new Map<string, number>();
-  readonly #loggedAt = new Map<string, number>();
-  #toldOfStates = false;
+  readonly #parts = new StopList();
+  #configuration: ReplicaConfiguration;
+  #refusals: Refusals;
+  #disk: Disk | undefined;
+  #port: { readonly open: ClientPort; readonly key: string } | undefined;
+  /** The run that started last. It answers for the machine until the next one has started. */
+  #current: { readonly run: EpochRun; readonly follower: ChangeFollower } | undefined;
+  /** The steps that change the run, one after the other. Never rejects. */
+  #steps: Promise<unknown> = Promise.resolve();
+  #onRun: (() => Promise<void>) | undefined;
+  #isOver = false;
   #hasFailed = false;
   #fail: (error: Error) => void = () => {};
-  #parts: NodeParts | null = null;
-  #stopping: Promise<void> | null = null;
+  #end: (ending: Ending) => void = () => {};
 
-  constructor(configuration: ReplicaConfiguration, log: HostLog) {
+  constructor(configuration: ReplicaConfiguration, options: HostOptions) {
     this.#configuration = configuration;
-    this.#log = log;
+    this.#options = options;
+    this.#refusals = new Refusals(options.log);
+    const known = new KnownEpochs(configuration.directory, configuration.epochs);
+    this.#known = known;
     this.failed = new Promise((resolve) => {
       this.#fail = resolve;
     });
+    this.ended = new Promise((resolve) => {
+      this.#end = resolve;
+    });
+    this.epochs = {
+      identity: known.identity,
+      handovers: () => known.handovers,
+      report: () =>
+        this.#current?.run.epoch === known.current
+          ? reportOf(this.#current.run, this.#current.follower)
+          : this.#reportBetweenRuns(),
+    };
+    this.#backend = openBls((line) => options.log("warn", "bls", { line }));
+    this.#parts.onStop(() => this.#backend.close());
+    this.#parts.onStop(() => this.#signatures.close());
+    this.#parts.onStop(() => this.#disk?.close());
+    this.#parts.onStop(() => this.#port?.open.close());
+    this.#parts.onStop(() => this.#current?.run.stop());
+    this.#parts.onStop(() => this.#current?.follower.stop());
+  }
+
+  get configuration(): ReplicaConfiguration {
+    return this.#run.configuration;
+  }
+
+  get role(): Role {
+    return this.#run.role;
   }
 
   get ports(): { mesh: number; client: number } {
-    const { mesh, clients } = this.#running;
-    return { mesh: mesh.port, client: clients.port };
+    return { mesh: this.#run.mesh.port, client: this.#run.lasting.port.port };
   }
 
-  get hasFailed(): boolean {
-    return this.#hasFailed;
+  /** Starts the first run. Call {@link stop} if it rejects. */
+  start(): Promise<void> {
+    const started = this.#enter(this.#configuration);
+    this.#steps = started.catch(() => undefined);
+    return started;
   }
 
-  /** Registers how to stop a part that was just started. Parts are stopped in reverse order. */
-  onStop(stop: () => Promise<void>): void {
-    this.#stops.push(stop);
-  }
-
-  /** Marks the replica as running, once all its parts have started. */
-  run(parts: NodeParts): void {
-    this.#parts = parts;
-  }
-
-  /** Records a fatal error and resolves {@link failed} with it. */
-  fail(error: Error): void {
-    this.#hasFailed = true;
-    this.#fail(error);
-  }
-
-  /** Counts what a peer or client did wrong, under a bounded set of reasons. */
-  report(peer: ReplicaId | undefined, reason: string): void {
-    const key = `${peer ?? "-"} ${reason}`;
-    this.#misbehaviour.set(key, (this.#misbehaviour.get(key) ?? 0) + 1);
-    const now = performance.now();
-    if (now - (this.#loggedAt.get(key) ?? Number.NEGATIVE_INFINITY) < REPORT_MILLIS) return;
-    this.#loggedAt.set(key, now);
-    const count = this.#misbehaviour.get(key) ?? 0;
-    this.#log("warn", "refused", { ...(peer === undefined ? {} : { peer }), reason, count });
-    if (reason === Misbehaviour.OtherState && !this.#toldOfStates) this.#tellOfStates(peer);
-  }
-
-  /**
-   * Tells the operator once that states diverge: nothing repairs this automatically, and the cluster may
-   * stall.
-   */
-  #tellOfStates(peer: ReplicaId | undefined): void {
-    this.#toldOfStates = true;
-    const event =
-      "states differ after the same commands: the service is not deterministic, or a replica is faulty; " +
-      "destiny status shows which replicas agree";
-    this.#log("error", event, peer === undefined ? {} : { peer });
-  }
-
-  status(): NodeStatus {
-    const { driver, store, mesh, clients, subsystem } = this.#running;
-    const { id, genesis } = this.#configuration;
-    const { n, f, quorum } = faultsOfGenesis(genesis);
-    return {
-      replica: id,
-      protocol: genesis.protocol,
-      n,
-      f,
-      quorum,
-      tier: subsystem.tier,
-      bootEpoch: subsystem.bootEpoch,
-      uptimeSeconds: (performance.now() - this.#startedAt) / 1_000,
-      core: driver.replica.status(),
-      peers: mesh.statistics(),
-      clients: clients.statistics(),
-      store: store.statistics(),
-      held: driver.held,
-      misbehaviour: this.#misbehaviour,
+  async watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>> {
+    const first = this.#steps.then(() => {
+      this.#onRun = listener;
+      return listener();
+    });
+    this.#steps = first.catch(() => undefined);
+    await first;
+    return async () => {
+      this.#onRun = undefined;
+      await this.#steps;
     };
   }
 
+  status(): NodeStatus {
+    return statusOf(this.#run, (performance.now() - this.#startedAt) / 1_000);
+  }
+
   prove(key: Uint8Array): ProvenEntry | null {
-    return this.#running.driver.replica.prove(key);
+    const { replica, isStopped } = this.#run.driver;
+    return replica instanceof Replica && !isStopped ? replica.prove(key) : null;
   }
 
   /** Safe to call twice, and before everything is up. */
-  stop(): Promise<void> {
-    this.#stopping ??= this.#undo();
-    return this.#stopping;
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await this.#steps;
+    await this.#parts.stop();
   }
 
-  /** Stops all parts in reverse order, and continues when one of them throws. */
-  async #undo(): Promise<void> {
-    const errors: unknown[] = [];
-    for (const stop of this.#stops.reverse()) {
-      try {
-        await stop();
-      } catch (error) {
-        errors.push(error);
-      }
+  get #run(): EpochRun {
+    return present(this.#current, "a replica that has started").run;
+  }
+
+  #reportBetweenRuns(): MachineReport {
+    const { hostKey } = this.#configuration.self;
+    const { current: epoch } = this.#known;
+    return idleReportOf({ hostKey, role: "fetching", epoch, services: this.#options.services.versions });
+  }
+
+  readonly #onFailure = (error: unknown): void => {
+    this.#hasFailed = true;
+    this.#fail(error instanceof Error ? error : new Error(String(error)));
+  };
+
+  /** Queues a step. It is dropped if another run has started meanwhile. */
+  #then(run: EpochRun, step: () => Promise<void>): void {
+    const isWanted = (): boolean => !this.#isOver && !this.#hasFailed && this.#current?.run === run;
+    this.#steps = this.#steps.then(() => (isWanted() ? step() : undefined)).catch(this.#onFailure);
+  }
+
+  #onNews(run: EpochRun, follower: ChangeFollower, news: EpochNews): void {
+    if (news.type === "change") follower.onChange(news.pending);
+    else if (news.type === "handover") this.#then(run, () => this.#advance([encodeHandover(news.handover)]));
+    else if (news.type === "leave") this.#then(run, () => this.#remove());
+    else if (run.role === "joining") follower.onCaughtUp();
+    else this.#then(run, () => this.#restart());
+  }
+
+  /** Takes handovers that another machine has sent. */
+  async #onHandovers(run: EpochRun, unverified: readonly Uint8Array[]): Promise<void> {
+    const handovers = await this.#known.verified(unverified);
+    if (handovers.length === 0) return;
+    const { replica } = run.driver;
+    const isNear = handovers.length === 1 && replica instanceof Replica && replica.status().epoch.pending;
+    if (isNear) await sleep(OWN_END_MILLIS);
+    this.#then(run, () => this.#advance(handovers));
+  }
+
+  async #advance(handovers: readonly Uint8Array[]): Promise<void> {
+    const ended = this.#known.number;
+    if (!this.#known.append(handovers)) return;
+    const slot = this.#known.all[ended + 1]?.start?.slot ?? 0;
+    this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#known.number });
+    this.#refusals = new Refusals(this.#options.log);
+    await this.#restart();
+  }
+
+  /** Ends the run, and starts the one that the folder calls for. `pending` is the description that names a joining machine. */
+  async #restart(pending?: Genesis): Promise<void> {
+    const { directory, member } = this.#configuration;
+    await this.#finishRun();
+    if (areNextKeysInForce(directory, this.#known.all)) {
+      await this.#disk?.close();
+      this.#disk = undefined;
+      promoteNextKeys(directory);
+      this.#options.log("info", "the next keys are in force, and the former keys are deleted", {});
     }
-    if (errors.length > 0) throw new AggregateError(errors, "not everything stopped cleanly");
+    const configuration = configurationIn(directory, this.#known.all, { pending });
+    if (configuration?.member === member) await this.#enter(configuration);
+    else this.#finishAs("unnamed");
   }
 
-  get #running(): NodeParts {
-    return present(this.#parts, "a replica that has started");
+  async #finishRun(): Promise<void> {
+    await Promise.all([this.#current?.run.finish(), this.#current?.follower.stop()]);
   }
+
+  async #enter(configuration: ReplicaConfiguration): Promise<void> {
+    this.#configuration = configuration;
+    const { current: epoch, number } = this.#known;
+    const distance = (configuration.genesis.epoch ?? 0) - number;
+    if (distance < -1) return this.#remove();
+    this.#disk ??= await openDisk(configuration, this.#options, this.#onFailure);
+    const disk = this.#disk;
+    const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
+    if (distance !== 0) await enterAsGuest(disk, epoch, configuration.directory);
+    const asGuest = distance > 0 ? "joining" : "leaving";
+    const role = distance === 0 ? roleOfMember(epoch, disk.store) : asGuest;
+    const port = await this.#openPort(configuration);
+    const lasting = {
+      ...{ ...this.#options, known: this.#known, disk, port, refusals: this.#refusals },
+      ...{ backend: this.#backend, signatures: this.#signatures },
+      ...{ fail: this.#onFailure, hasFailed: () => this.#hasFailed },
+    };
+    const run: EpochRun = new EpochRun(lasting, {
+      ...{ configuration, role, memory, gathers: this.#current !== undefined || role !== "member" },
+      onNews: (news) => this.#onNews(run, follower, news),
+      onDoubt: () => follower.onDoubt(),
+    });
+    const follower: ChangeFollower = new ChangeFollower(run, {
+      onHandovers: (handovers) => this.#onHandovers(run, handovers),
+      onReplaced: (change) => this.#then(run, () => this.#onReplaced(change)),
+    });
+    await this.#startRun(run, follower);
+  }
+
+  async #startRun(run: EpochRun, follower: ChangeFollower): Promise<void> {
+    try {
+      await run.start();
+    } catch (error) {
+      await run.stop();
+      throw error;
+    }
+    this.#current = { run, follower };
+    follower.start();
+    const { member, self } = run.configuration;
+    const client = `${self.client.host}:${this.ports.client}`;
+    this.#options.log("info", ROLE_EVENTS[run.role], { replica: member, epoch: this.#known.number, client });
+    await this.#onRun?.();
+  }
+
+  /** The port stays open from one epoch to the next, unless its address or its certificate changes. */
+  async #openPort(configuration: ReplicaConfiguration): Promise<ClientPort> {
+    const key = JSON.stringify([configuration.listen.client, configuration.self.certificate.fingerprint]);
+    if (this.#port?.key === key) return this.#port.open;
+    await this.#port?.open.close();
+    const open = await openClientPort(configuration, this.epochs, {
+      report: (peer, reason) => this.#refusals.report(peer, reason),
+    });
+    this.#port = { open, key };
+    return open;
+  }
+
+  /** The change that named this joining machine is cancelled or replaced. */
+  #onReplaced(change: DescribedChange | null): Promise<void> {
+    this.#options.log("info", "the change that named this machine is no longer pending", {});
+    return this.#restart(nextOf(change));
+  }
+
+  async #remove(): Promise<void> {
+    await this.#finishRun();
+    await this.#disk?.close();
+    const { directory, member, genesis } = this.#configuration;
+    removeMachine(directory, member, genesis.epoch ?? 0);
+    this.#finishAs("removed");
+  }
+
+  #finishAs(ending: Ending): void {
+    this.#isOver = true;
+    this.#end(ending);
+  }
+}
+
+function roleOfMember(epoch: Genesis, store: Store): Role {
+  const firstState = firstStateOf(epoch);
+  const saved = firstState === null ? undefined : store.loadCheckpoint();
+  // The first two pages tell whether the state is a tree, and name its root.
+  const pages = [0, 1]
+    .slice(0, saved?.pageCount ?? 0)
+    .map((index) => saved?.page(index) ?? new Uint8Array(0));
+  const restored = saved === undefined ? null : { seq: saved.seq, pages };
+  return holdsState(restored, { firstState, hash: digestOf }, store.nodes) ? "member" : "fetching";
 }

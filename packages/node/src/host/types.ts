@@ -1,4 +1,9 @@
+import type { EpochSource, MachineReport } from "@destiny/client/epoch-messages";
+import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import type { ServiceVersions } from "../epochs/service-versions.ts";
+import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 
 /** The logger of a running replica. */
@@ -8,8 +13,31 @@ export type HostLog = (
   fields: Readonly<Record<string, string | number | boolean>>,
 ) => void;
 
+/** What a replica runs with, beside its configuration. */
+export interface HostOptions {
+  readonly log: HostLog;
+  readonly recorder: HostRecorder;
+  readonly services: ServiceVersions;
+  /** Gives, for each epoch, who is notified of each batch's progress. */
+  readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
+}
+
+/** What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a `Learner`. */
+export type Role = Exclude<MachineReport["role"], "waiting">;
+
+/** Why a machine has nothing more to do. `removed`: it has left the cluster. `unnamed`: the change that it joined for is gone. */
+export type Ending = "removed" | "unnamed";
+
 /** A running replica. */
 export interface RunningReplica {
+  /** Of the newest epoch of which the machine is, was or will be a member. */
+  readonly configuration: ReplicaConfiguration;
+  readonly role: Role;
+  readonly epochs: EpochSource;
+  /** Resolves when the machine has nothing more to do, and must be stopped. */
+  readonly ended: Promise<Ending>;
+  /** Calls the one listener now, and whenever the epoch or the role has changed. Resolves with the function that ends the calls. */
+  watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>>;
   status(): NodeStatus;
   /** The ports that the replica listens on, including any that the operating system chose. */
   readonly ports: { readonly mesh: number; readonly client: number };

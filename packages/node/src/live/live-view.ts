@@ -26,7 +26,7 @@ export interface LiveSource {
  * been silent. The replica is sampled once a second, so the cost does not grow with the number of open pages.
  */
 export class LiveView {
-  readonly #trace: BatchTrace;
+  #trace: BatchTrace;
   readonly #now: () => number;
   readonly #samples: Sample[] = [];
   /** By peer: how many frames had come, and when the last of them did. */
@@ -40,6 +40,12 @@ export class LiveView {
     this.#trace = trace;
     this.#now = now;
     this.#startedAt = now();
+  }
+
+  /** Takes the trace of a new epoch, whose instances count their slots from 0 again. Returns the trace. */
+  follow(trace: BatchTrace): BatchTrace {
+    this.#trace = trace;
+    return trace;
   }
 
   /** Looks at the replica every second from now on. */

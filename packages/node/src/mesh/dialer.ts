@@ -12,6 +12,8 @@ export interface DialerOptions {
   readonly peer: MeshPeer;
   readonly tls: ConnectionOptions;
   readonly limits: MeshLimits;
+  /** Whether the peer is expected at any moment, so that the delay between attempts does not grow. */
+  readonly isExpected: () => boolean;
   readonly onSecure: (socket: TLSSocket) => void;
   /** An attempt failed; the fault is undefined if nobody answered. */
   readonly onFailure: (error: Error, fault: MeshFault | undefined) => void;
@@ -43,7 +45,7 @@ export class Dialer {
   retry(): void {
     if (this.#stopped) return;
     const lasted = performance.now() - this.#securedMillis;
-    if (lasted > this.#options.limits.redialMaxMillis) this.#backoff.reset();
+    if (lasted > this.#options.limits.redialMaxMillis || this.#options.isExpected()) this.#backoff.reset();
     this.#securedMillis = Number.POSITIVE_INFINITY;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#dial(), this.#backoff.next());

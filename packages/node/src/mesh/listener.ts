@@ -9,6 +9,9 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { listen } from "../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 
+/** The ALPN name with which a machine only asks for a listener's certificate. The listener then closes the connection. */
+export const PROBE_PROTOCOL = "destiny-probe/1";
+
 /**
  * Options of a {@link Listener}. The receiver of `onSecure` must call `admitted` once the peer has authenticated,
  * so that the connection no longer counts against the limits on pending connections.
@@ -38,7 +41,8 @@ export class Listener {
 
   private constructor(options: ListenerOptions) {
     this.#options = options;
-    this.#tls = createTlsServer(options.tls, (socket) => this.#onSecure(socket));
+    const ALPNProtocols = [...((options.tls.ALPNProtocols ?? []) as string[]), PROBE_PROTOCOL];
+    this.#tls = createTlsServer({ ...options.tls, ALPNProtocols }, (socket) => this.#onSecure(socket));
     this.#tls.on("tlsClientError", (error, socket) => this.#onTlsError(error, socket));
     this.#tcp = createServer((socket) => this.#onConnection(socket));
   }
@@ -101,7 +105,7 @@ export class Listener {
     const key = keyOf(socket);
     const address = socket.remoteAddress ?? "";
     const raw = this.#pending.get(key);
-    if (raw === undefined) socket.destroy();
+    if (raw === undefined || socket.alpnProtocol === PROBE_PROTOCOL) socket.destroy();
     else this.#options.onSecure(socket, () => this.#release(key, raw, address));
   }
 

@@ -199,11 +199,11 @@ test("a peer whose certificate is not the one of its fingerprint is refused", as
   }
 });
 
-test("to send to ourselves, to a stranger, nothing or too much is our own fault", async () => {
+test("to send to ourselves, nothing or too much is our own fault", async () => {
   const { mesh } = await bed.open(0, { frameBytesMax: 10 });
   const frame = new Uint8Array(10);
   expect(() => mesh.send(0, frame)).toThrow(InvariantViolation);
-  expect(() => mesh.send(9, frame)).toThrow(InvariantViolation);
+  mesh.send(9, frame); // A guest may have gone since its question arrived.
   expect(() => mesh.send(1, new Uint8Array(0))).toThrow(InvariantViolation);
   expect(() => mesh.broadcast(new Uint8Array(11))).toThrow(InvariantViolation);
   mesh.send(1, frame);

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
@@ -9,9 +10,13 @@ import { faultOfHello, identify } from "./greeting.ts";
 import { encodeHello, type Hello, MESH_VERSION } from "./hello.ts";
 import { Link, type LinkOwner } from "./link.ts";
 import { Listener } from "./listener.ts";
-import type { MeshFault, MeshLimits, MeshOptions, PeerStatistics } from "./options.ts";
+import type { MeshFault, MeshGuest, MeshLimits, MeshOptions, PeerStatistics } from "./options.ts";
 import { newPeer, type Peer } from "./peer.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
+
+/** Bytes of frames that may wait for one peer's first link. */
+const EARLY_BYTES_MAX = 4 << 20;
+const DRAIN_POLL_MILLIS = 2;
 
 /**
  * The TLS links between this replica and all others: one per pair, mutually authenticated by pinned
@@ -27,6 +32,7 @@ export class Mesh {
   readonly #limits: MeshLimits;
   readonly #hello: Hello;
   readonly #peers = new Map<ReplicaId, Peer>();
+  readonly #guests = new Map<ReplicaId, Peer>();
   readonly #pins = new Map<Fingerprint, Peer>();
   readonly #dialers = new Map<ReplicaId, Dialer>();
   /** Peers whose current outage has been logged, so that each outage is logged only once. */
@@ -39,6 +45,8 @@ export class Mesh {
   #listener: Listener | undefined;
   #watch: NodeJS.Timeout | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
+  /** Runs while peers are expected at any moment. */
+  #gathering: NodeJS.Timeout | undefined;
   #closed = false;
 
   private constructor(options: MeshOptions, limits: MeshLimits) {
@@ -47,6 +55,7 @@ export class Mesh {
     this.#hello = { version: MESH_VERSION, cluster: options.cluster, replica: options.self };
     for (const address of options.peers) {
       const peer = newPeer(address);
+      if (options.gatherMillis !== undefined) peer.early = { frames: [], bytes: 0 };
       this.#peers.set(peer.id, peer);
       this.#pins.set(address.fingerprint, peer);
     }
@@ -72,13 +81,31 @@ export class Mesh {
     return present(this.#listener, "an open mesh listens").port;
   }
 
+  /** Replaces the guests, whose ids are higher than those of all peers. The link of a guest that stays is kept. */
+  setGuests(guests: readonly MeshGuest[]): void {
+    for (const peer of [...this.#guests.values()]) {
+      const { id, fingerprint } = peer.address;
+      if (guests.some((guest) => guest.id === id && guest.fingerprint === fingerprint)) continue;
+      this.#guests.delete(id);
+      this.#pins.delete(fingerprint);
+      for (const link of [...this.#links]) if (link.peer === peer) link.close();
+    }
+    for (const guest of guests.filter(({ fingerprint }) => !this.#pins.has(fingerprint))) {
+      const peer = newPeer({ ...guest, host: "", port: 0, certPem: "" });
+      if (this.#gathering !== undefined) peer.early = { frames: [], bytes: 0 };
+      this.#guests.set(guest.id, peer);
+      this.#pins.set(guest.fingerprint, peer);
+    }
+  }
+
   /**
-   * Queues a frame for a peer, or drops it. The frame is held until it is written, so its bytes must not
+   * Queues a frame for a peer or a guest, or drops it. The frame is held until it is written, so its bytes must not
    * change any more. Never blocks, whatever the peer does.
    */
   send(to: ReplicaId, frame: Uint8Array): void {
     this.#checkFrame(frame);
-    this.#sendTo(this.#peer(to), frame);
+    const peer = this.#peer(to);
+    if (peer !== undefined) this.#sendTo(peer, frame);
   }
 
   /**
@@ -91,23 +118,25 @@ export class Mesh {
 
   /** Bytes that wait for a peer. */
   backlogBytes(to: ReplicaId): number {
-    return this.#peer(to).link?.backlogBytes ?? 0;
+    return this.#peer(to)?.link?.backlogBytes ?? 0;
   }
 
   /** Whether there is a live link with the peer. */
   linked(to: ReplicaId): boolean {
-    return this.#peer(to).link !== undefined;
+    return this.#peer(to)?.link !== undefined;
   }
 
   /** Stops reading from the peer, also on later links. Frames that were already read are still delivered. */
   pause(peerId: ReplicaId): void {
     const peer = this.#peer(peerId);
+    if (peer === undefined) return;
     peer.paused = true;
     peer.link?.pause();
   }
 
   resume(peerId: ReplicaId): void {
     const peer = this.#peer(peerId);
+    if (peer === undefined) return;
     peer.paused = false;
     peer.link?.resume();
   }
@@ -117,9 +146,17 @@ export class Mesh {
     return [...this.#peers.values()].map((peer) => ({ ...peer.statistics, linked: peer.link !== undefined }));
   }
 
+  /** Waits until the frames for linked peers are written, and at most `millisMax`. */
+  async drain(millisMax: number): Promise<void> {
+    const end = performance.now() + millisMax;
+    const waits = (): boolean => [...this.#peers.keys()].some((id) => this.backlogBytes(id) > 0);
+    while (waits() && performance.now() < end) await sleep(DRAIN_POLL_MILLIS);
+  }
+
   /** Closes all links and the port; frames that wait are dropped. No callback comes after it has returned. */
   async close(): Promise<void> {
     this.#closed = true;
+    clearTimeout(this.#gathering);
     clearInterval(this.#watch);
     clearInterval(this.#heartbeat);
     for (const dialer of this.#dialers.values()) dialer.stop();
@@ -128,7 +165,7 @@ export class Mesh {
   }
 
   async #start(tls: ConnectionOptions): Promise<void> {
-    const { listen, self } = this.#options;
+    const { listen, self, gatherMillis } = this.#options;
     const limits = this.#limits;
     this.#listener = await Listener.open({
       listen,
@@ -139,11 +176,22 @@ export class Mesh {
     });
     this.#watch = setInterval(() => this.#closeStalled(), Math.ceil(limits.stallTimeoutMillis / 4));
     this.#heartbeat = setInterval(() => this.#beat(), limits.heartbeatMillis);
+    if (gatherMillis !== undefined) this.#gathering = setTimeout(() => this.#endGathering(), gatherMillis);
     for (const peer of this.#peers.values()) if (peer.id < self) this.#startDialer(peer, tls);
   }
 
-  #peer(id: ReplicaId): Peer {
-    return present(this.#peers.get(id), "frames go to other replicas of the cluster");
+  #endGathering(): void {
+    this.#gathering = undefined;
+    for (const peer of this.#pins.values()) {
+      peer.statistics.framesDropped += peer.early?.frames.length ?? 0;
+      peer.early = undefined;
+    }
+  }
+
+  /** Undefined for a guest that has gone since its message arrived. */
+  #peer(id: ReplicaId): Peer | undefined {
+    invariant(id !== this.#options.self, "frames go to other replicas of the cluster");
+    return this.#peers.get(id) ?? this.#guests.get(id);
   }
 
   #checkFrame(frame: Uint8Array): void {
@@ -154,8 +202,12 @@ export class Mesh {
   }
 
   #sendTo(peer: Peer, frame: Uint8Array, isUrgent = true): void {
-    if (peer.link === undefined) peer.statistics.framesDropped += 1;
-    else peer.link.send(frame, isUrgent);
+    const { link, early } = peer;
+    if (link !== undefined) link.send(frame, isUrgent);
+    else if (early !== undefined && early.bytes + frame.length <= EARLY_BYTES_MAX) {
+      early.frames.push(frame);
+      early.bytes += frame.length;
+    } else peer.statistics.framesDropped += 1;
   }
 
   #startDialer(peer: Peer, tls: ConnectionOptions): void {
@@ -163,6 +215,7 @@ export class Mesh {
       peer: peer.address,
       tls,
       limits: this.#limits,
+      isExpected: () => this.#gathering !== undefined && peer.early !== undefined,
       onSecure: (socket) => this.#onSecure(socket, peer, () => undefined),
       onFailure: (error, fault) => this.#onDialFailure(peer, error, fault),
     });
@@ -210,6 +263,8 @@ export class Mesh {
     this.#onAuthenticated.get(link)?.();
     this.#unreachable.delete(peer.id);
     if (peer.paused) link.pause();
+    for (const frame of peer.early?.frames ?? []) link.send(frame);
+    peer.early = undefined;
     this.#options.log("link up", { peer: peer.id });
     this.#options.onLink(peer.id, true);
   }

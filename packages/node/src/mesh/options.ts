@@ -13,6 +13,9 @@ export interface MeshPeer {
   readonly certPem: string;
 }
 
+/** A machine that is no member, and may link to this one. A guest dials, and gets no broadcasts. */
+export type MeshGuest = Pick<MeshPeer, "id" | "fingerprint">;
+
 /** Resource limits and timeouts of a mesh. */
 export interface MeshLimits {
   /** Largest frame, in either direction, without its header. */
@@ -83,7 +86,13 @@ export interface MeshOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly certPem: string;
   readonly keyPem: string;
+  /** What the hello names: the cluster's identity, or in a later epoch a digest of the identity and the epoch. */
   readonly cluster: Digest;
+  /**
+   * For this long after the mesh opens, peers are expected at any moment: the mesh redials without backoff, and keeps frames for a peer
+   * whose first link is not up yet. No such time if absent.
+   */
+  readonly gatherMillis?: number | undefined;
   readonly limits?: Partial<MeshLimits>;
   /**
    * Receives a frame from an authenticated peer. The frame is a view whose bytes are never reused. The

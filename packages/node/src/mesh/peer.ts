@@ -19,6 +19,8 @@ export interface Peer {
   link: LiveLink | undefined;
   /** Whether reading from this peer is paused. Also applies to later links. */
   paused: boolean;
+  /** The frames that wait for the peer's first link; undefined if none may wait. */
+  early: { readonly frames: Uint8Array[]; bytes: number } | undefined;
 }
 
 export function newPeer(address: MeshPeer): Peer {
@@ -32,5 +34,5 @@ export function newPeer(address: MeshPeer): Peer {
     framesOut: 0,
     framesDropped: 0,
   };
-  return { id: address.id, address, statistics, link: undefined, paused: false };
+  return { id: address.id, address, statistics, link: undefined, paused: false, early: undefined };
 }

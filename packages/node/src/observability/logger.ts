@@ -2,6 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type Logger, pino, stdTimeFunctions } from "pino";
 import sonicBoom from "sonic-boom";
 import type { LogLevel } from "../configuration/replica-settings.ts";
+import type { HostLog } from "../host/types.ts";
 
 /** Bytes of log lines that may wait for a slow reader; further lines are dropped. */
 const WAITING_BYTES_MAX = 1_048_576;
@@ -59,6 +60,12 @@ export function openLog(options: LogOptions): Log {
 /** The log of one part of the replica. */
 export function partLog(logger: Logger, part: string): Logger {
   return logger.child({ part });
+}
+
+/** The log of the host or of the service, in the form that they take. */
+export function hostLog(log: Log, part: "host" | "service" = "host"): HostLog {
+  const logger = partLog(log.logger, part);
+  return (level, event, fields) => logger[level](fields, event);
 }
 
 function flush(output: sonicBoom.SonicBoom): Promise<void> {

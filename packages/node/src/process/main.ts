@@ -1,9 +1,10 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
+import { readEpochs } from "../epochs/chain-files.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { guardProcess } from "../service/guard-service.ts";
 import { loadService } from "./load-service.ts";
@@ -33,7 +34,8 @@ async function serviceOf(program: string): Promise<ServiceVersion> {
   process.argv = [runtime, program, ...args];
   const { config } = parseArgs({ args, options: OPTIONS, strict: false }).values;
   // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
-  if (typeof config === "string") guardProcess(parametersOf(loadReplicaConfiguration(config).genesis));
+  if (typeof config === "string")
+    guardProcess(parametersOf(present(readEpochs(resolve(config)).at(-1), "the genesis")));
   return loadService(program);
 }
 

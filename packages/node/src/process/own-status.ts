@@ -1,8 +1,7 @@
 import { runningMillis } from "@destiny/system/time/running-time";
-import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { RunningReplica } from "../host/types.ts";
+import type { Role, RunningReplica } from "../host/types.ts";
 import { unreadinessOf } from "../live/cluster-view.ts";
 import type { LiveView } from "../live/live-view.ts";
 import type { Metrics } from "../observability/metrics.ts";
@@ -10,9 +9,14 @@ import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
 
+const UNREADY_ROLES: Record<Exclude<Role, "member">, string> = {
+  joining: "it joins the cluster, and the change that names it is not in force yet",
+  fetching: "it fetches the state with which this epoch began",
+  leaving: "it is no longer a member",
+};
+
 /** The sources of this process's status. */
 export interface OwnStatusParts {
-  readonly configuration: ReplicaConfiguration;
   readonly metrics: Metrics;
   readonly live: LiveView;
   /** Whether the service is the built-in key-value store. */
@@ -24,7 +28,7 @@ export class OwnStatus implements StatusBackend {
   readonly #parts: OwnStatusParts;
   readonly #progress = new ProgressWatch(runningMillis);
   #replica: RunningReplica | null = null;
-  #ports: { readonly http?: number; readonly status?: number } = {};
+  #ports: { readonly http?: number | undefined; readonly status?: number | undefined } = {};
 
   constructor(parts: OwnStatusParts) {
     this.#parts = parts;
@@ -36,13 +40,12 @@ export class OwnStatus implements StatusBackend {
   }
 
   /** Records the port to which an HTTP listener is bound. */
-  listens(listener: "http" | "status", port: number): void {
+  listens(listener: "http" | "status", port: number | undefined): void {
     this.#ports = { ...this.#ports, [listener]: port };
   }
 
   /** Where a replica that runs listens. */
-  addressesOf({ ports }: RunningReplica): NodeAddresses {
-    const { listen } = this.#parts.configuration;
+  addressesOf({ ports, configuration: { listen } }: RunningReplica): NodeAddresses {
     const { http, status } = this.#ports;
     return {
       mesh: { host: listen.mesh.host, port: ports.mesh },
@@ -62,7 +65,8 @@ export class OwnStatus implements StatusBackend {
   status(): StatusReport | null {
     const replica = this.#replica;
     if (replica === null) return null;
-    const { configuration, live, keyValue } = this.#parts;
+    const { live, keyValue } = this.#parts;
+    const { configuration } = replica;
     const status = replica.status();
     live.notePeers(status.peers);
     return statusReport(status, {
@@ -78,7 +82,8 @@ export class OwnStatus implements StatusBackend {
   unreadiness(): readonly string[] {
     const status = this.status();
     if (status === null) return ["the replica is starting"];
-    return unreadinessOf(status);
+    const role = this.#replica?.role ?? "member";
+    return role === "member" ? unreadinessOf(status) : [UNREADY_ROLES[role]];
   }
 
   metrics(): Promise<string> {

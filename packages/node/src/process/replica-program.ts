@@ -5,7 +5,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
 import { guardService } from "../service/guard-service.ts";
-import { newestOf, type Program, STORE_PROGRAM } from "../service/program.ts";
+import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../service/program.ts";
 import { endProcess } from "./end-process.ts";
 import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, FOUNDING_ON_STDIN, runReplica } from "./run-replica.ts";
 import { serve } from "./serve.ts";
@@ -68,6 +68,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       settleService(configuration, replicated, program);
       return serve(configuration, log, replicated, parent);
     },
+    versionsOf(replicated).filter((id) => id !== null),
   );
   return endProcess(code);
 }

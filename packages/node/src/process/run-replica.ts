@@ -1,11 +1,19 @@
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
+import type { ServiceId } from "@destiny/core/service/service";
 import {
+  configurationIn,
   loadReplicaConfiguration,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
+import { readEpochs } from "../epochs/chain-files.ts";
+import { promoteNextKeys } from "../epochs/machine-keys.ts";
+import { areNextKeysInForce } from "../epochs/next-keys.ts";
+import { deleteSecrets, removalOf, removeMachine } from "../epochs/removal.ts";
 import { type Log, openLog } from "../observability/logger.ts";
+import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
 
@@ -56,18 +64,32 @@ const OPTIONS = {
 const USAGE =
   "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
 
-/** Runs one replica from start to stop, and returns the exit code. Never rejects. */
-export async function runReplica(surroundings: Surroundings, start: Start): Promise<ExitCode> {
+/** Runs one replica from start to stop, and returns the exit code. `services` are the versions that the program has. Never rejects. */
+export async function runReplica(
+  surroundings: Surroundings,
+  start: Start,
+  services: readonly ServiceId[] = [],
+): Promise<ExitCode> {
   let log: Log | undefined;
   try {
     checkPlatform();
-    const configuration = loadReplicaConfiguration(configFolder(surroundings.args));
-    log = openLog({ level: configuration.logLevel, replica: configuration.id });
+    const directory = resolve(configFolder(surroundings.args));
+    completeSteps(directory);
+    if (removalOf(directory) !== null) return tellOfRemoval(directory, surroundings);
+    const folder = readNewFolder(directory) ?? loadReplicaConfiguration(directory);
+    const isNew = "keys" in folder;
+    const own = openLog(
+      isNew ? { level: folder.settings.logLevel } : { level: folder.logLevel, replica: folder.member },
+    );
+    log = own;
     const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
-    const replica = await start({ ...configuration, acceptsChangedResults }, log);
-    surroundings.stdout(readyLine(replica, configuration));
-    log.logger.info({ ...replica.addresses, pid: process.pid }, "serving");
-    return await untilTheEnd(replica, surroundings, log);
+    const run = (configuration: ReplicaConfiguration): Promise<Serving> =>
+      start({ ...configuration, acceptsChangedResults }, own);
+    const replica = await (isNew ? serveNewMachine(folder, { log, services, start: run }) : run(folder));
+    surroundings.stdout(readyLine(replica, isNew ? null : folder.member));
+    log.logger.info({ ...replica.addresses, pid: process.pid }, isNew ? "listening" : "serving");
+    const code = await untilTheEnd(replica, surroundings, log);
+    return removalOf(directory) === null ? code : tellOfRemoval(directory, surroundings);
   } catch (error) {
     return explain(error, surroundings, log);
   } finally {
@@ -75,10 +97,33 @@ export async function runReplica(surroundings: Surroundings, start: Start): Prom
   }
 }
 
+/** Completes a rotation of keys or a removal that a crash has interrupted, and removes a machine that left more than one epoch ago. */
+function completeSteps(directory: string): void {
+  if (removalOf(directory) !== null) return deleteSecrets(directory);
+  const epochs = readEpochs(directory);
+  if (epochs.length === 1) return;
+  if (areNextKeysInForce(directory, epochs)) promoteNextKeys(directory);
+  const last = configurationIn(directory, epochs);
+  if (last !== null && !epochs.slice(-2).includes(last.genesis))
+    removeMachine(directory, last.member, last.genesis.epoch ?? 0);
+}
+
+/** The status is 0, so that a supervisor does not start the machine again. */
+function tellOfRemoval(directory: string, { stderr, reason }: Surroundings): ExitCode {
+  const text = removalOf(directory) ?? "";
+  reason?.(text);
+  stderr(`destiny: ${text}`);
+  return ExitCode.Done;
+}
+
 async function untilTheEnd(replica: Serving, surroundings: Surroundings, log: Log): Promise<ExitCode> {
-  const end = await Promise.race([surroundings.told, replica.failed]);
+  const end = await Promise.race([
+    surroundings.told,
+    replica.failed,
+    ...(replica.ended ? [replica.ended] : []),
+  ]);
   if (typeof end === "string") {
-    log.logger.info({ signal: end }, "stopping");
+    log.logger.info(end === "removed" ? { reason: end } : { signal: end }, "stopping");
     await replica.stop();
     log.logger.info("stopped");
     return ExitCode.Done;
@@ -89,9 +134,9 @@ async function untilTheEnd(replica: Serving, surroundings: Surroundings, log: Lo
   return ExitCode.Failed;
 }
 
-/** The line of JSON that tells the parent process that the replica is ready, and at which addresses. */
-function readyLine({ addresses }: Serving, { id }: ReplicaConfiguration): string {
-  return JSON.stringify({ event: "ready", replica: id, pid: process.pid, ...addresses });
+/** The line of JSON that tells the parent process that the replica is ready, and at which addresses. A new machine has no number yet. */
+function readyLine({ addresses }: Serving, member: number | null): string {
+  return JSON.stringify({ event: "ready", replica: member, pid: process.pid, ...addresses });
 }
 
 function configFolder(args: readonly string[]): string {

@@ -204,9 +204,9 @@ export class Store {
     return this.#commit.whenDurable(position);
   }
 
-  /** Calls back with the durable position after every group, in order. */
-  onDurable(callback: (position: number) => void): void {
-    this.#commit.onDurable(callback);
+  /** Calls back with the durable position after every group, in order, until the returned function is called. */
+  onDurable(callback: (position: number) => void): () => void {
+    return this.#commit.onDurable(callback);
   }
 
   /**

@@ -54,7 +54,7 @@ export class GroupCommit {
   readonly #told: GroupCommitListener;
   readonly #watchdog: NodeJS.Timeout;
   readonly #ahead: WriteAhead | null;
-  readonly #listeners: ((position: number) => void)[] = [];
+  #listeners: ((position: number) => void)[] = [];
   #queue: Unit[] = [];
   #waiters: Waiter[] = [];
   #account: Account;
@@ -148,8 +148,11 @@ export class GroupCommit {
   }
 
   /** Calls back with the durable position after every group, in order. */
-  onDurable(listener: (position: number) => void): void {
-    this.#listeners.push(listener);
+  onDurable(listener: (position: number) => void): () => void {
+    this.#listeners = [...this.#listeners, listener];
+    return () => {
+      this.#listeners = this.#listeners.filter((each) => each !== listener);
+    };
   }
 
   /** Resolves when the units added so far are in the file; rejects with {@link StoreFailure} if they never will be. */

@@ -1,0 +1,59 @@
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { shareKeysOf } from "@destiny/crypto/certificates/keys";
+import type { SubsystemDescription } from "@destiny/crypto/trusted/subsystem";
+import { faultsOfGenesis } from "../genesis/check-genesis.ts";
+import { memberOf } from "../genesis/epoch.ts";
+import { clusterOf, type Genesis, type GenesisReplica, parametersOf } from "../genesis/genesis.ts";
+
+/** The public keys by which a description names a signer. */
+export type SignerKeys = Pick<SubsystemDescription, "bootEpoch" | "identityKey" | "shareKey">;
+
+/** Why `next` cannot follow the `present` epoch once the machines with the `required` host keys are ready; null if it can. */
+export function flawOfChange(present: Genesis, next: Genesis, required: readonly string[]): string | null {
+  const epoch = (present.epoch ?? 0) + 1;
+  if (clusterOf(next) !== clusterOf(present)) return "the description is of another cluster";
+  if (next.epoch !== epoch)
+    return `the description is of epoch ${next.epoch}, and the next epoch is ${epoch}`;
+  if (next.protocol !== present.protocol)
+    return `the description names the protocol ${next.protocol}, and the cluster runs ${present.protocol}`;
+  if (!required.every((key) => next.replicas.some(({ hostKey }) => hostKey === key)))
+    return "the change requires a machine that the description does not name";
+  const { n, available } = faultsOfGenesis(next);
+  if (required.length < available)
+    return `the change requires ${required.length} of ${n} members to be ready, and must require at least ${available}`;
+  return flawOfLevel(next) ?? flawOfMembers(present, next);
+}
+
+function flawOfLevel(next: Genesis): string | null {
+  const parameters = parametersOf(next);
+  const level = parameters.featureLevel;
+  if (level > NEWEST_FEATURE_LEVEL)
+    return `the description needs feature level ${level}, and this version of Destiny has ${NEWEST_FEATURE_LEVEL}`;
+  if (!hasFeature(parameters, "applications") || parameters.treeFrom !== 0)
+    return "a later epoch needs feature level 3 and the state as a tree: run destiny upgrade first";
+  return null;
+}
+
+/** A machine finds itself by its host key, its store by its number, and its place in the mesh by its certificate. The three go together. */
+function flawOfMembers(present: Genesis, next: Genesis): string | null {
+  for (const replica of next.replicas) {
+    const byKey = present.replicas.find(({ hostKey }) => hostKey === replica.hostKey);
+    const { fingerprint } = replica.certificate;
+    const byCertificate = present.replicas.find(({ certificate }) => certificate.fingerprint === fingerprint);
+    if (byKey !== byCertificate || (byKey !== undefined && memberOf(byKey) !== memberOf(replica)))
+      return `the description gives replica ${memberOf(replica)} a part of the keys of a present member`;
+  }
+  return null;
+}
+
+/** Why a member cannot run `next` with this signer; null if the description names the signer. */
+export function flawOfSigner(next: Genesis, own: GenesisReplica, signer: SignerKeys): string | null {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+  const isNamed =
+    own.signer.bootEpoch === signer.bootEpoch &&
+    own.signer.identityKey === hex(signer.identityKey) &&
+    shareKeysOf(next.schemes.commits)[own.id] === hex(signer.shareKey);
+  return isNamed
+    ? null
+    : "the description names another signer than the one that it has: make the change again";
+}

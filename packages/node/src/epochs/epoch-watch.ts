@@ -1,0 +1,118 @@
+import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import type { EpochPage } from "@destiny/client/epochs/epoch-page";
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
+import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
+
+/** The shortest time between two rounds of questions. The time doubles with every round, up to `pauseMillisMax`. */
+const PAUSE_MILLIS_MIN = 150;
+const ANSWER_MILLIS = 10_000;
+/** Machines that are asked in one round. */
+const ASKED_MAX = 8;
+
+/** A machine's client port. */
+export interface Informant extends HostPort {
+  /** The certificate that the machine must have. Needed only where its report is used, because handovers prove themselves. */
+  readonly fingerprint?: string | undefined;
+}
+
+export interface EpochWatchOptions {
+  /** Whom to ask now; may be nobody. */
+  readonly informants: () => readonly Informant[];
+  /** The newest epoch that this machine knows. */
+  readonly after: () => number;
+  readonly pauseMillisMax: number;
+  /** Gets each answer. The same machine is not asked again before the promise settles. */
+  readonly onPage: (page: EpochPage, from: Informant) => Promise<void>;
+  readonly onSilence?: (from: Informant, error: Error) => void;
+  readonly failed: (error: Error) => void;
+}
+
+/** A member's client port, with its certificate. */
+export function informantOf({ client, certificate }: GenesisReplica): Informant {
+  return { ...client, fingerprint: certificate.fingerprint };
+}
+
+/** The members in a `client.json` that the operator has put into a machine's folder, for a machine that knows no address that still answers. */
+export function informantsInFolder(directory: string): Informant[] {
+  const path = join(directory, CLUSTER_FILES.client);
+  if (!existsSync(path)) return [];
+  try {
+    return readClusterFile(path, "").replicas.map(({ clientHost: host, clientPort: port }) => ({
+      host,
+      port,
+    }));
+  } catch {
+    // The file is only a hint, and may be half copied.
+    return [];
+  }
+}
+
+/** Asks other machines for handovers and reports, again and again, at a bounded rate. */
+export class EpochWatch {
+  readonly #options: EpochWatchOptions;
+  /** The open questions, by address and certificate. */
+  readonly #asking = new Map<string, AbortController>();
+  #timer: NodeJS.Timeout | undefined;
+  #pauseMillis = PAUSE_MILLIS_MIN;
+  #askedAt = performance.now();
+  #isStopped = false;
+
+  constructor(options: EpochWatchOptions) {
+    this.#options = options;
+    this.soon();
+  }
+
+  /** Asks as soon as the rate allows, because there is a sign that the epoch has ended. */
+  soon(): void {
+    this.#pauseMillis = PAUSE_MILLIS_MIN;
+    this.#schedule();
+  }
+
+  /** No callback comes afterwards. */
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+    for (const question of this.#asking.values()) question.abort();
+  }
+
+  #schedule(): void {
+    clearTimeout(this.#timer);
+    if (this.#isStopped) return;
+    const delay = Math.max(0, this.#askedAt + this.#pauseMillis - performance.now());
+    this.#timer = setTimeout(() => this.#round(), delay);
+  }
+
+  #round(): void {
+    const { informants, pauseMillisMax, failed } = this.#options;
+    this.#askedAt = performance.now();
+    this.#pauseMillis = Math.min(pauseMillisMax, this.#pauseMillis * 2);
+    this.#schedule();
+    const left = [...informants()];
+    for (let asked = 0; asked < ASKED_MAX && left.length > 0; asked += 1)
+      for (const informant of left.splice(randomInt(left.length), 1)) this.#ask(informant).catch(failed);
+  }
+
+  async #ask(informant: Informant): Promise<void> {
+    const { after, onPage, onSilence } = this.#options;
+    const { host, port, fingerprint } = informant;
+    const key = `${host} ${port} ${fingerprint}`;
+    if (this.#asking.has(key)) return;
+    const question = new AbortController();
+    this.#asking.set(key, question);
+    const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_MILLIS);
+    try {
+      const options = { after: after(), fingerprint, signal: question.signal };
+      const page = await fetchEpochs({ host, port }, options).catch((error: Error) => error);
+      if (this.#isStopped) return;
+      if (page instanceof Error) onSilence?.(informant, page);
+      else await onPage(page, informant);
+    } finally {
+      clearTimeout(late);
+      this.#asking.delete(key);
+    }
+  }
+}

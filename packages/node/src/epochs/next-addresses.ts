@@ -1,0 +1,71 @@
+import { clientContext, fingerprintOf, openTls } from "@destiny/client/open-tls";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { memberOf } from "../genesis/epoch.ts";
+import type { Genesis, GenesisReplica, HostPort } from "../genesis/genesis.ts";
+import { Listener, PROBE_PROTOCOL } from "../mesh/listener.ts";
+import { DEFAULT_LIMITS } from "../mesh/options.ts";
+
+const PROBE_MILLIS = 3_000;
+const WILDCARDS = ["::", "0.0.0.0"];
+
+/**
+ * Why a member of the next epoch cannot be reached at its next addresses; null if it can. A member that gets new keys still shows the
+ * certificate that it has in the `present` epoch.
+ */
+export async function unreachability(next: GenesisReplica, present: Genesis): Promise<string | null> {
+  const before = present.replicas.find((replica) => memberOf(replica) === memberOf(next));
+  const expected = [next, before ?? next].map(({ certificate }) => certificate.fingerprint);
+  for (const address of [next.mesh, next.client]) {
+    const found = await certificateAt(address).catch((error: Error) => error);
+    const who = `replica ${memberOf(next)} at ${address.host}:${address.port}`;
+    if (found instanceof Error) return `it cannot reach ${who} (${found.message})`;
+    if (!expected.includes(found)) return `another machine answers in place of ${who}`;
+  }
+  return null;
+}
+
+function certificateAt(address: HostPort): Promise<string> {
+  const tls = { secureContext: clientContext(), ALPNProtocols: [PROBE_PROTOCOL], rejectUnauthorized: false };
+  return new Promise((resolve, reject) => {
+    openTls(address, tls, AbortSignal.timeout(PROBE_MILLIS), {
+      failed: reject,
+      secured: (socket) => {
+        resolve(fingerprintOf(socket) ?? "");
+        // The listener closes the connection. Closing it here could cut the handshake's last message off.
+        socket.on("error", () => undefined).setTimeout(PROBE_MILLIS, () => socket.destroy());
+        socket.resume();
+      },
+    });
+  });
+}
+
+/**
+ * Occupies the addresses at which a machine will listen in the next epoch and does not listen yet. That shows that the machine can
+ * listen there, and lets the others probe the addresses. Throws `ConfigurationError`, and leaves nothing open then.
+ */
+export async function occupyNextAddresses(
+  now: ReplicaConfiguration,
+  next: ReplicaConfiguration,
+): Promise<Listener[]> {
+  const listeners: Listener[] = [];
+  try {
+    for (const field of ["mesh", "client", "http", "status"] as const) {
+      const listen = next.listen[field];
+      if (listen === null || overlaps(listen, now.listen[field])) continue;
+      const tls = { cert: next.self.certificate.pem, key: next.tlsKeyPem };
+      const onSecure = (socket: { destroy(): void }): void => socket.destroy();
+      listeners.push(
+        await Listener.open({ listen, tls, limits: DEFAULT_LIMITS, onSecure, onFault: () => {} }),
+      );
+    }
+  } catch (error) {
+    await Promise.all(listeners.map((listener) => listener.close()));
+    throw error;
+  }
+  return listeners;
+}
+
+function overlaps(one: HostPort, other: HostPort | null): boolean {
+  if (one.port !== other?.port) return false;
+  return one.host === other.host || WILDCARDS.includes(one.host) || WILDCARDS.includes(other.host);
+}

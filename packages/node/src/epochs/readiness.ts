@@ -1,0 +1,156 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { toDigest } from "@destiny/core/wire/reader";
+import { readyFields } from "@destiny/core/wire/ready";
+import { Request } from "@destiny/core/wire/request";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import {
+  openFastShares,
+  openReplyShares,
+  type ReplicaConfiguration,
+} from "../configuration/replica-configuration.ts";
+import { type Genesis, preambleOf } from "../genesis/genesis.ts";
+import { openSchemes } from "../genesis/open-schemes.ts";
+import type { EpochRun } from "../host/epoch-run.ts";
+import type { Listener } from "../mesh/listener.ts";
+import type { DescribedChange } from "./change-finder.ts";
+import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
+import { hexOfDigest } from "./machine-report.ts";
+import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
+import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./next-keys.ts";
+
+const RETRY_MILLIS_MIN = 100;
+const RETRY_MILLIS_MAX = 1_000;
+const CHECKING = "it is checking the change";
+/** A reason is logged once it has held for this long, because a new machine takes a moment to answer. */
+const PATIENCE_MILLIS = 3_000;
+
+export interface ReadinessOptions {
+  /** The checks begin when this promise has resolved. */
+  readonly after: Promise<unknown>;
+  /** Whether the machine holds a recent state. */
+  readonly isCaughtUp: () => boolean;
+}
+
+/** Checks, again and again, whether this machine can run the next epoch, and then says `Ready` under its next host key. */
+export class Readiness {
+  readonly #run: EpochRun;
+  readonly #change: DescribedChange;
+  readonly #options: ReadinessOptions;
+  readonly #startedAt = performance.now();
+  #unready: string | null = null;
+  #logged: string | null = null;
+  #areKeysSound = false;
+  #listeners: Listener[] | undefined;
+  #wake: () => void = () => {};
+  #isStopped = false;
+
+  constructor(run: EpochRun, change: DescribedChange, options: ReadinessOptions) {
+    this.#run = run;
+    this.#change = change;
+    this.#options = options;
+    if (this.#isRequired()) this.#unready = CHECKING;
+    options.after.then(() => this.#repeat()).catch(run.lasting.fail);
+  }
+
+  /** Why the machine is not ready, as a sentence for operators; null if it is ready or not required. */
+  get unready(): string | null {
+    return this.#unready;
+  }
+
+  /** Checks again at once. */
+  retry(): void {
+    this.#wake();
+  }
+
+  /** Releases the next addresses. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#wake();
+    await Promise.all(this.#listeners?.splice(0).map((listener) => listener.close()) ?? []);
+  }
+
+  /** Also true for keys in `next/`, which the operator may have drawn since the last look. */
+  #isRequired(): boolean {
+    const own = hostKeysIn(this.#run.configuration);
+    return this.#required().some((key) => own.includes(key));
+  }
+
+  #required(): string[] {
+    return this.#change.approved.change.required.map(hexOfDigest);
+  }
+
+  async #repeat(): Promise<void> {
+    for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
+      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : null;
+      if (this.#isStopped) return this.stop();
+      if (outcome !== null && typeof outcome !== "string") return this.#sayReady(outcome);
+      this.#note(outcome);
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, pause);
+        this.#wake = () => resolve(clearTimeout(timer));
+      });
+    }
+  }
+
+  #note(unready: string | null): void {
+    this.#unready = unready;
+    if (unready === null || unready === this.#logged) return;
+    if (performance.now() - this.#startedAt < PATIENCE_MILLIS) return;
+    this.#logged = unready;
+    this.#run.lasting.log("warn", "not ready for the pending change", { reason: unready });
+  }
+
+  /** The machine's configuration in the next epoch, or the reason why it is not ready. Throws `ConfigurationError` for a reason too. */
+  async #check(): Promise<ReplicaConfiguration | string> {
+    const { epoch, configuration, lasting } = this.#run;
+    const { next } = this.#change;
+    if (next instanceof ConfigurationError) return `it cannot run the description: ${next.message}`;
+    const required = this.#required();
+    const flaw = flawOfChange(epoch, next, required);
+    if (flaw !== null) return flaw;
+    const own = nextConfigurationOf(configuration, lasting.known.all, next);
+    if (own === null) return `the description names its host key, but not as replica ${configuration.member}`;
+    const isRotating = own.self.hostKey !== configuration.self.hostKey;
+    const signer = isRotating ? nextSignerOf(configuration.directory) : lasting.disk.signer.description;
+    const otherSigner = flawOfSigner(next, own.self, signer);
+    if (otherSigner !== null) return otherSigner;
+    await this.#checkKeys(next, own);
+    this.#listeners ??= await occupyNextAddresses(configuration, own);
+    if (!this.#options.isCaughtUp()) return "it is fetching the state";
+    const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
+    const reasons = await Promise.all(others.map((other) => unreachability(other, epoch)));
+    const unreached = reasons.find((reason) => reason !== null);
+    if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
+    return lasting.services.readiness(next) ?? own;
+  }
+
+  async #checkKeys(next: Genesis, own: ReplicaConfiguration): Promise<void> {
+    if (this.#areKeysSound) return;
+    const { backend } = this.#run.lasting;
+    await openSchemes(next, backend, new CheckQueue(backend));
+    openReplyShares(own, backend);
+    openFastShares(own, backend);
+    this.#areKeysSound = true;
+  }
+
+  #sayReady({ self, secrets }: ReplicaConfiguration): void {
+    const { epoch, driver, lasting } = this.#run;
+    const { change, digest } = this.#change.approved;
+    const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
+    const fields = readyFields(toDigest(Buffer.from(self.hostKey, "hex")), { ...change, change: digest });
+    const request = Request.create(fields, digestOf, (own) =>
+      key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
+    );
+    this.#unready = null;
+    lasting.log("info", "ready for the pending change", { epoch: change.epoch, serial: change.serial });
+    driver.sayReady(request);
+  }
+}
+
+function reasonOf(error: unknown): string {
+  if (error instanceof ConfigurationError) return error.message;
+  throw error;
+}

@@ -1,0 +1,32 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { FILES } from "../configuration/replica-files.ts";
+import { readSettings } from "../configuration/replica-settings.ts";
+import { replaceFile } from "../files/replace-file.ts";
+import { NEXT_FOLDER } from "./machine-keys.ts";
+
+/** The file that marks the folder of a removed machine. Its text is for the operator. */
+const NOTICE = "removed.txt";
+const SIGNER_KEYS = "signer.json";
+
+/** Marks a folder as that of a machine that has left the cluster after `epoch`, and then deletes the folder's secret keys. */
+export function removeMachine(directory: string, member: number, epoch: number): void {
+  const text =
+    `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +
+    "Its secret keys are deleted. To use the machine again, make a new folder with destiny keys";
+  replaceFile(join(directory, NOTICE), `${text}\n`);
+  deleteSecrets(directory);
+}
+
+/** The sentence that says that the machine of this folder was removed; null if it was not. */
+export function removalOf(directory: string): string | null {
+  const path = join(directory, NOTICE);
+  return existsSync(path) ? `${directory}: ${readFileSync(path, "utf8").trim()}` : null;
+}
+
+/** Deletes the secret keys of a removed machine. A start repeats this, in case a crash has interrupted it. */
+export function deleteSecrets(directory: string): void {
+  const signer = resolve(directory, readSettings(join(directory, FILES.settings)).signer);
+  const own = [FILES.key, FILES.tlsKey, NEXT_FOLDER].map((name) => join(directory, name));
+  for (const path of [...own, join(signer, SIGNER_KEYS)]) rmSync(path, { recursive: true, force: true });
+}

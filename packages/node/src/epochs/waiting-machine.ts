@@ -1,0 +1,117 @@
+import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { EpochPage } from "@destiny/client/epochs/epoch-page";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { ServiceId } from "@destiny/core/service/service";
+import { ClientPort } from "../clients/client-port.ts";
+import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import type { HostPort } from "../genesis/genesis.ts";
+import type { HostLog } from "../host/types.ts";
+import { readEpochs } from "./chain-files.ts";
+import { ChangeFinder, nextOf } from "./change-finder.ts";
+import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";
+import { KnownEpochs } from "./known-epochs.ts";
+import type { MachineKeys } from "./machine-keys.ts";
+import { hexOfDigest, idleReportOf, pendingReportOf } from "./machine-report.ts";
+
+const PAUSE_MILLIS = 700;
+/** The operator is told when no member has answered for this long. */
+const SILENCE_MILLIS = 10_000;
+
+export interface WaitingOptions {
+  readonly directory: string;
+  readonly keys: MachineKeys;
+  /** Where the port for clients listens. */
+  readonly listen: HostPort;
+  readonly services: readonly ServiceId[];
+  readonly log: HostLog;
+}
+
+/** A new machine that no change names yet. It follows the cluster's epochs, and asks the members for the pending change. */
+export class WaitingMachine {
+  /** Resolves when a pending change or an epoch names this machine. */
+  readonly named: Promise<ReplicaConfiguration>;
+  readonly #options: WaitingOptions;
+  readonly #known: KnownEpochs;
+  #finder: ChangeFinder;
+  #watch: EpochWatch | undefined;
+  #port: ClientPort | undefined;
+  #heardAt = performance.now();
+  #resolve: (configuration: ReplicaConfiguration) => void = () => {};
+  #reject: (error: Error) => void = () => {};
+
+  private constructor(options: WaitingOptions) {
+    this.#options = options;
+    this.#known = new KnownEpochs(options.directory, readEpochs(options.directory));
+    this.#finder = new ChangeFinder(this.#known.current);
+    this.named = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
+  /** Listens, and begins to ask. Throws {@link ConfigurationError}. */
+  static async open(options: WaitingOptions): Promise<WaitingMachine> {
+    const machine = new WaitingMachine(options);
+    await machine.#start();
+    return machine;
+  }
+
+  async #start(): Promise<void> {
+    const { directory, keys, listen } = this.#options;
+    const known = this.#known;
+    this.#port = await ClientPort.open({
+      ...{ listen, certPem: keys.card.certificate.pem, keyPem: keys.tlsKeyPem, report: () => undefined },
+      epochs: { identity: known.identity, handovers: () => known.handovers, report: () => this.#report() },
+    });
+    this.#watch = new EpochWatch({
+      informants: () => [...known.current.replicas.map(informantOf), ...informantsInFolder(directory)],
+      after: () => known.number,
+      pauseMillisMax: PAUSE_MILLIS,
+      onPage: (page, from) => this.#onPage(page, from),
+      onSilence: (from, error) => this.#onSilence(from, error),
+      failed: this.#reject,
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#watch?.stop();
+    await this.#port?.close();
+  }
+
+  async #onPage({ handovers, report }: EpochPage, from: Informant): Promise<void> {
+    const known = this.#known;
+    this.#heardAt = performance.now();
+    if (known.append(await known.verified(handovers))) this.#finder = new ChangeFinder(known.current);
+    this.#finder.note(from.fingerprint, report);
+    const pending = nextOf(this.#finder.pending);
+    const { hostKey } = this.#options.keys.card;
+    const isNamed = [...known.all, pending].some((each) =>
+      each?.replicas.some((one) => one.hostKey === hostKey),
+    );
+    const configuration = isNamed ? configurationIn(this.#options.directory, known.all, { pending }) : null;
+    if (configuration !== null) this.#resolve(configuration);
+  }
+
+  #onSilence({ host, port }: Informant, { message }: Error): void {
+    if (performance.now() - this.#heardAt < SILENCE_MILLIS) return;
+    this.#heardAt = performance.now();
+    this.#options.log("warn", "no member of the cluster answers", {
+      address: `${host}:${port}`,
+      reason: message,
+    });
+  }
+
+  #report(): MachineReport {
+    const { keys, services } = this.#options;
+    const { hostKey } = keys.card;
+    const report = idleReportOf({ hostKey, role: "waiting", epoch: this.#known.current, services });
+    const { approved, next } = this.#finder.pending ?? {};
+    if (
+      !(next instanceof ConfigurationError) ||
+      !approved?.change.required.map(hexOfDigest).includes(hostKey)
+    )
+      return report;
+    const unready = `it cannot run the description: ${next.message}`;
+    return { ...report, serial: approved.change.serial, pending: pendingReportOf(approved), unready };
+  }
+}

@@ -1,0 +1,115 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { STATE_KINDS } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
+import { fromDigest } from "@destiny/core/wire/reader";
+import type { SignerBirth } from "@destiny/crypto/trusted/signer-directory";
+import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { replaceFile } from "../files/replace-file.ts";
+import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
+import { bindSubsystem, canReadmit } from "../genesis/open-schemes.ts";
+import { dataPath } from "../store/opening.ts";
+import { Store } from "../store/store.ts";
+import { confirmSigner, originOf, pastOfSigner, type SignerPast } from "./old-folder.ts";
+import { StopList } from "./stop-list.ts";
+import type { HostOptions } from "./types.ts";
+
+/** The file with the member number for which a new machine has fetched the state. */
+const JOINED_AS = "joined-as";
+
+/** A machine's store and trusted signer, which stay open from one epoch to the next. */
+export interface Disk {
+  readonly store: Store;
+  readonly signer: SpawnedSigner;
+  readonly past: SignerPast;
+  close(): Promise<void>;
+}
+
+/** Opens the store, which starts the signer once the data folder is locked. Nothing is left running if it rejects. */
+export async function openDisk(
+  configuration: ReplicaConfiguration,
+  { log, recorder }: HostOptions,
+  failed: (error: Error) => void,
+): Promise<Disk> {
+  const { genesis, preamble, id, member, limits, signerDirectory, signerSocketPath } = configuration;
+  claimData(configuration);
+  const parts = new StopList();
+  const past = pastOfSigner(configuration);
+  let signer: SpawnedSigner | undefined;
+  const keeper = async (): Promise<SpawnedSigner> => {
+    const onLog = (text: string): void => log("warn", "signer", { text: text.trimEnd() });
+    const birth = birthOf(genesis, id);
+    signer = await spawnSigner(signerDirectory, { socketPath: signerSocketPath, birth, onLog });
+    parts.onStop(signer.close);
+    return signer;
+  };
+  try {
+    const store = await Store.open({
+      ...{ dir: configuration.dataDirectory, cluster: preamble.cluster, replica: member, keeper, failed },
+      historyBytesMax: limits.historyBytesMax,
+      keptKinds: STATE_KINDS,
+      synced: (records, seconds) => recorder.groupSynced(records, seconds),
+    });
+    parts.onStop(() => store.close());
+    const started = present(signer, "the signer that keeps the store's records");
+    return { store, signer: started, past, close: () => parts.stop() };
+  } catch (error) {
+    await parts.stop();
+    throw error;
+  }
+}
+
+/**
+ * A store belongs to one member number. A machine may have fetched the state for a cancelled change that gave it another number, and
+ * deletes that store.
+ */
+function claimData({ directory, dataDirectory, member, epochs, genesis }: ReplicaConfiguration): void {
+  const path = join(directory, JOINED_AS);
+  const before = existsSync(path) ? Number(readFileSync(path, "utf8")) : null;
+  if (before === member || (before === null && epochs.includes(genesis))) return;
+  if (before !== null) rmSync(dataPath(dataDirectory), { force: true });
+  replaceFile(path, `${member}\n`);
+}
+
+/** Brings a guest's store into an epoch. Each call is safe to repeat. */
+export async function enterAsGuest({ store }: Disk, epoch: Genesis, directory: string): Promise<void> {
+  const number = epoch.epoch ?? 0;
+  if (store.epoch > number) {
+    throw new ConfigurationError(
+      `the data in ${directory} is of epoch ${store.epoch}, and the handovers there lead only to epoch ${number}: ` +
+        "copy the folder epochs/ from another replica",
+    );
+  }
+  await store.beginEpoch(number);
+}
+
+/** Brings a member's store and signer into its epoch, and returns whether its memory of that epoch is lost. Safe to repeat. */
+export async function enterAsMember(disk: Disk, configuration: ReplicaConfiguration): Promise<MemoryOrigin> {
+  const { store, signer, past } = disk;
+  const { genesis, id, preamble, directory } = configuration;
+  const { bootEpoch } = signer.description;
+  const advances = signer.description.preamble.configuration < preamble.configuration;
+  const memory = originOf(configuration, store, { past, bootEpoch, advances });
+  // After a crash, the advanced signer beside an empty log must not look like lost data.
+  if (advances && !memory.lost) await confirmSigner(configuration, store, bootEpoch);
+  await enterAsGuest(disk, genesis, directory);
+  await bindSubsystem(genesis, id, signer);
+  return memory;
+}
+
+/** The parameters for creating a signer that replaces a lost one; undefined if the cluster has no readmission. */
+function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
+  if (!canReadmit(genesis)) return undefined;
+  const cluster = Buffer.from(fromDigest(preambleOf(genesis).cluster)).toString("hex");
+  const birth = {
+    cluster,
+    replica,
+    instances: instanceCountOf(genesis),
+    scheme: genesis.schemes.commits.kind,
+  };
+  return genesis.epoch === undefined ? birth : { ...birth, epoch: genesis.epoch };
+}

@@ -1,0 +1,254 @@
+import type { EpochNews } from "@destiny/core/effects/effects";
+import type { Outbox } from "@destiny/core/effects/port";
+import { hasFeature } from "@destiny/core/kernel/features";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
+import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
+import { Replica } from "@destiny/core/replica/replica";
+import type { Roster } from "@destiny/core/wire/roster";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import type { MultisigMember } from "@destiny/crypto/certificates/keys";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import type { ClientPort } from "../clients/client-port.ts";
+import type { ClientServer } from "../clients/client-server.ts";
+import {
+  openFastShares,
+  openReplyShares,
+  type ReplicaConfiguration,
+} from "../configuration/replica-configuration.ts";
+import { guestsOf, outsidersOf } from "../epochs/guests.ts";
+import type { KnownEpochs } from "../epochs/known-epochs.ts";
+import { standbyKeyOf } from "../epochs/machine-keys.ts";
+import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
+import { firstStateOf } from "../genesis/epoch.ts";
+import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
+import { canReadmit } from "../genesis/open-schemes.ts";
+import type { Mesh } from "../mesh/mesh.ts";
+import type { Disk } from "./disk.ts";
+import { executionOptionsOf, openVerifier, type Verifying } from "./from-genesis.ts";
+import { confirmSigner, refusalOfOldFolder } from "./old-folder.ts";
+import { openClientServer } from "./open-client-server.ts";
+import { withHistory } from "./open-history.ts";
+import { openMesh } from "./open-mesh.ts";
+import { openReplayCheck } from "./open-replay-check.ts";
+import type { Refusals } from "./refusals.ts";
+import { ReplicaDriver } from "./replica-driver.ts";
+import { StopList } from "./stop-list.ts";
+import { introduce, membersOf } from "./subsystems.ts";
+import { timeOptionsOf } from "./time-options.ts";
+import type { HostOptions, Role } from "./types.ts";
+
+/** At the end of an epoch, a peer that is behind needs the frames that are still queued for it. */
+const DRAIN_MILLIS = 100;
+const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
+  fetching: "member",
+  joining: "joining",
+  leaving: "leaving",
+};
+
+/** What a machine keeps from one run to the next. */
+export interface Lasting extends HostOptions {
+  readonly known: KnownEpochs;
+  readonly disk: Disk;
+  readonly port: ClientPort;
+  readonly backend: BlsBackend;
+  readonly signatures: SignatureVerifier;
+  readonly refusals: Refusals;
+  readonly fail: (error: Error) => void;
+  readonly hasFailed: () => boolean;
+}
+
+export interface EpochRunOptions {
+  readonly configuration: ReplicaConfiguration;
+  readonly role: Role;
+  readonly memory: MemoryOrigin | undefined;
+  /** Whether the peers start their runs at about the same time. */
+  readonly gathers: boolean;
+  readonly onNews: (news: EpochNews) => void;
+  /** Called on a sign that a peer is in another epoch. */
+  readonly onDoubt: () => void;
+}
+
+/**
+ * One `Replica` or one `Learner` in the newest known epoch, with everything that knows positions: verifier, driver, mesh, and the
+ * connections of clients. None of these parts passes into another epoch.
+ */
+export class EpochRun {
+  readonly epoch: Genesis;
+  readonly role: Role;
+  readonly configuration: ReplicaConfiguration;
+  readonly lasting: Lasting;
+  readonly #options: EpochRunOptions;
+  readonly #previous: Genesis | undefined;
+  readonly #parts = new StopList();
+  #verifying: Verifying | undefined;
+  #driver: ReplicaDriver<Replica | Learner> | undefined;
+  #mesh: Mesh | undefined;
+  #clients: ClientServer | undefined;
+  #standbyKey: MultisigMember | undefined;
+  #next: Genesis | undefined;
+
+  constructor(lasting: Lasting, options: EpochRunOptions) {
+    this.lasting = lasting;
+    this.#options = options;
+    this.epoch = lasting.known.current;
+    this.#previous = lasting.known.all.at(-2);
+    this.role = options.role;
+    this.configuration = options.configuration;
+    this.#next = options.role === "joining" ? options.configuration.genesis : undefined;
+  }
+
+  get driver(): ReplicaDriver<Replica | Learner> {
+    return present(this.#driver, "a run that has started");
+  }
+
+  get mesh(): Mesh {
+    return present(this.#mesh, "a run that has started");
+  }
+
+  /** Undefined unless the role is `member`. */
+  get clients(): ClientServer | undefined {
+    return this.#clients;
+  }
+
+  /** The signers that were readmitted in this epoch. */
+  get roster(): Roster {
+    return present(this.#verifying, "a run that has started").keys.roster;
+  }
+
+  /** The public key with which this machine signs replies once the cluster gives up its threshold key; null if the cluster has none. */
+  get standbyKey(): MultisigMember | null {
+    if (this.epoch.schemes.replies.kind !== "threshold") return null;
+    this.#standbyKey ??= standbyKeyOf(this.configuration.secrets, this.lasting.backend).member;
+    return this.#standbyKey;
+  }
+
+  /** Starts the parts in dependency order, so that no input arrives before its consumer exists. Call {@link stop} if it rejects. */
+  async start(): Promise<void> {
+    const { configuration, epoch } = this;
+    const { backend, signatures, disk, port, refusals, log } = this.lasting;
+    const self = this.#self();
+    this.#verifying = await openVerifier(epoch, backend, signatures);
+    const create = this.role === "member" ? await this.#replicaMaker() : this.#learnerMaker(self);
+    const driver = this.#createDriver(self, create, this.#verifying);
+    this.#driver = driver;
+    this.#parts.onStop(() => driver.stop());
+    await driver.recover();
+
+    const mesh = await openMesh({
+      ...{ ...this.#options, epoch, self, driver, log },
+      isChangePending: () => this.#next !== undefined || this.role !== "member",
+      report: (peer, fault) => refusals.report(peer, fault),
+    });
+    this.#mesh = mesh;
+    this.#parts.onStop(() => mesh.close());
+    this.expect(this.#next);
+    driver.start();
+    const { replica } = driver;
+    if (!(replica instanceof Replica)) return;
+    await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
+    const clients = await openClientServer(configuration, { driver, replica, port, refusals });
+    this.#clients = clients;
+    this.#parts.onStop(() => clients.close());
+  }
+
+  /** Lets the machines link that a pending description adds; undefined if no change is pending. */
+  expect(next: Genesis | undefined): void {
+    this.#next = next;
+    if (this.role === "member" || this.role === "fetching")
+      this.#mesh?.setGuests(guestsOf(this.epoch, this.#previous, next));
+  }
+
+  /** Stops at the end of the epoch. Clients are told first, so that they connect to the next epoch while this machine enters it. */
+  async finish(): Promise<void> {
+    this.#driver?.stop();
+    await this.#clients?.close();
+    await this.#mesh?.drain(DRAIN_MILLIS);
+    await this.stop();
+  }
+
+  stop(): Promise<void> {
+    return this.#parts.stop();
+  }
+
+  #self(): ReplicaId {
+    const { id, self } = this.configuration;
+    if (this.role === "member" || this.role === "fetching") return id;
+    const guests = guestsOf(this.epoch, this.#previous, this.#next);
+    const own = guests.find(({ fingerprint }) => fingerprint === self.certificate.fingerprint);
+    return present(own, "a machine that is no member is a guest").id;
+  }
+
+  async #replicaMaker(): Promise<(outbox: Outbox) => Replica> {
+    const { configuration, epoch } = this;
+    const { disk, known, services, observerOf, log, fail, hasFailed } = this.lasting;
+    const { store, signer } = disk;
+    const identities = canReadmit(epoch)
+      ? { genesis: membersOf(epoch), own: await introduce(signer) }
+      : undefined;
+    const life = {
+      onStop: (stop: () => Promise<void>) => this.#parts.onStop(stop),
+      fail,
+      get hasFailed() {
+        return hasFailed();
+      },
+    };
+    const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
+    const { ordering, replies } = protocolOf(epoch.protocol);
+    const options = {
+      ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
+      ...{ observer: observerOf?.(configuration), convert: services.convert },
+      ...executionOptionsOf(epoch),
+      ...timeOptionsOf(log),
+      ...withHistory(checked, configuration, { store, identity: known.identity }),
+    };
+    return (outbox) => new Replica({ ...options, outbox });
+  }
+
+  #learnerMaker(self: ReplicaId): (outbox: Outbox) => Learner {
+    const { epoch } = this;
+    const options = {
+      ...{ self, hash: digestOf, memory: this.#options.memory, firstState: firstStateOf(epoch) },
+      role: LEARNER_ROLES[this.role as keyof typeof LEARNER_ROLES],
+      faults: faultsOfGenesis(epoch),
+      parameters: parametersOf(epoch),
+      leavers: outsidersOf(epoch, this.#previous).length,
+    };
+    return (outbox) => new Learner({ ...options, outbox });
+  }
+
+  #createDriver(
+    self: ReplicaId,
+    create: (outbox: Outbox) => Replica | Learner,
+    { verifier, ...keys }: Verifying,
+  ): ReplicaDriver<Replica | Learner> {
+    const { configuration, epoch } = this;
+    const { disk, backend, recorder, refusals, fail } = this.lasting;
+    return new ReplicaDriver({
+      ...{ self, create, verifier, recorder, store: disk.store, failed: fail },
+      separateCertificates: hasFeature(parametersOf(epoch), "separateCertificates"),
+      links: {
+        send: (to, frame) => this.#mesh?.send(to, frame),
+        broadcast: (frame, isUrgent) => this.#mesh?.broadcast(frame, isUrgent),
+        pause: (peer) => this.#mesh?.pause(peer),
+        resume: (peer) => this.#mesh?.resume(peer),
+      },
+      jobs: {
+        ...{ ...keys, preamble: preambleOf(epoch), subsystem: disk.signer },
+        hostKey: openEd25519().keyFromSeed(Buffer.from(configuration.secrets.hostSeed, "hex")),
+        shareSigner: openReplyShares(configuration, backend),
+        fastSigner: openFastShares(configuration, backend),
+      },
+      reply: (reply) => this.#clients?.send(reply.client, reply),
+      onEpoch: this.#options.onNews,
+      report: (peer, reason) => {
+        refusals.report(peer, reason);
+        if (reason === Misbehaviour.OldMemory) fail(refusalOfOldFolder(configuration));
+      },
+    });
+  }
+}

@@ -1,0 +1,77 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Driven } from "@destiny/core/replica/driven";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { linkNameOf } from "../epochs/guests.ts";
+import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
+import { Mesh } from "../mesh/mesh.ts";
+import type { MeshFault, MeshPeer } from "../mesh/options.ts";
+import type { ReplicaDriver } from "./replica-driver.ts";
+import type { HostLog } from "./types.ts";
+
+/** The machines of a new epoch enter it at different moments, normally within this time. */
+const GATHER_MILLIS = 3_000;
+/** What a correct machine causes that has not learnt of a change yet, or that has the address of a replaced member. */
+const FAULTS_OF_A_CHANGE: readonly MeshFault[] = [
+  "cluster",
+  "certificate",
+  "claim",
+  "direction",
+  "handshake",
+];
+
+export interface EpochMeshOptions {
+  readonly configuration: ReplicaConfiguration;
+  readonly epoch: Genesis;
+  /** A member's position, or a guest's id. */
+  readonly self: ReplicaId;
+  readonly driver: ReplicaDriver<Driven>;
+  /** Whether the peers open their meshes at about the same time. */
+  readonly gathers: boolean;
+  readonly isChangePending: () => boolean;
+  readonly report: (peer: ReplicaId | undefined, fault: MeshFault) => void;
+  /** Called on a sign that a peer is in another epoch. */
+  readonly onDoubt: () => void;
+  readonly log: HostLog;
+}
+
+/** Opens the links to the members of one epoch. */
+export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
+  const { configuration, epoch, self, driver, gathers, isChangePending, report, onDoubt, log } = options;
+  const gathersUntil = performance.now() + (gathers ? GATHER_MILLIS : 0);
+  const isChanging = (): boolean => isChangePending() || performance.now() < gathersUntil;
+  return Mesh.open({
+    self,
+    peers: epoch.replicas.flatMap((replica) => (replica.id === self ? [] : peerOf(replica, options))),
+    listen: configuration.listen.mesh,
+    certPem: configuration.self.certificate.pem,
+    keyPem: configuration.tlsKeyPem,
+    cluster: linkNameOf(epoch),
+    gatherMillis: gathers ? GATHER_MILLIS : undefined,
+    limits: { backlogBytesMax: configuration.limits.meshBacklogBytesMax },
+    onFrame: (from, frame) => driver.onFrame(from, frame),
+    onLink: (peer, up) => {
+      log("info", up ? "link up" : "link down", peer < epoch.replicas.length ? { peer } : { guest: peer });
+      if (up) driver.onLink();
+      else onDoubt();
+    },
+    report: (peer, fault) => {
+      if (fault === "cluster") onDoubt();
+      if (!isChanging() || !FAULTS_OF_A_CHANGE.includes(fault)) report(peer, fault);
+    },
+    log: (event, fields) => log("debug", event, fields),
+  });
+}
+
+/**
+ * A joining machine prefers the addresses of the approved change to those that a member has told it, and leaves out the member whose
+ * address it has taken over.
+ */
+function peerOf(replica: GenesisReplica, { configuration, epoch }: EpochMeshOptions): MeshPeer[] {
+  const { fingerprint, pem } = replica.certificate;
+  const { genesis, self } = configuration;
+  const isJoining = (genesis.epoch ?? 0) > (epoch.epoch ?? 0);
+  const approved = genesis.replicas.find(({ certificate }) => certificate.fingerprint === fingerprint);
+  const { host, port } = (isJoining && epoch.epoch === undefined && approved ? approved : replica).mesh;
+  if (isJoining && host === self.mesh.host && port === self.mesh.port) return [];
+  return [{ id: replica.id, host, port, fingerprint, certPem: pem }];
+}

@@ -1,0 +1,51 @@
+import { Replica, type ReplicaStatus } from "@destiny/core/replica/replica";
+import type { ClientServerStatistics } from "../clients/options.ts";
+import { newTraffic } from "../clients/traffic.ts";
+import { faultsOfGenesis } from "../genesis/check-genesis.ts";
+import { epochOf } from "../genesis/epoch.ts";
+import type { NodeStatus } from "../observability/node-status.ts";
+import type { EpochRun } from "./epoch-run.ts";
+
+const NO_CLIENTS: ClientServerStatistics = {
+  ...{ connections: 0, clients: 0, underWayBytes: 0, accepted: 0 },
+  ...newTraffic(),
+};
+
+/** The status of a machine in any role. */
+export function statusOf(run: EpochRun, uptimeSeconds: number): NodeStatus {
+  const { epoch, configuration, driver, mesh, clients } = run;
+  const { disk, refusals } = run.lasting;
+  const { n, f, quorum } = faultsOfGenesis(epoch);
+  const { tier, bootEpoch } = disk.signer.description;
+  return {
+    ...{ replica: configuration.id, protocol: epoch.protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds },
+    core: coreStatusOf(run),
+    peers: mesh.statistics(),
+    clients: clients?.statistics() ?? NO_CLIENTS,
+    store: disk.store.statistics(),
+    held: driver.held,
+    misbehaviour: refusals.counts,
+  };
+}
+
+/** A learner executes nothing, so its status names the checkpoint that it holds, and its transfer. */
+export function coreStatusOf({ driver: { replica }, epoch }: EpochRun): ReplicaStatus {
+  if (replica instanceof Replica) return replica.status();
+  const { held, transfer } = replica.status();
+  const seq = held ?? 0;
+  const { number, slotsBefore } = epochOf(epoch);
+  return {
+    ...{ executed: seq, stable: seq, checkpoint: { seq, root: null }, transfer, transfers: 0, lag: null },
+    ...{
+      commands: 0,
+      clients: 0,
+      queuedBytes: 0,
+      peers: [],
+      instances: [],
+      configuration: 0,
+      admittedWith: 0,
+    },
+    time: { agreed: 0, deferred: 0, scheduled: 0, clocksDisagree: false },
+    epoch: { number, slotsBefore, serial: 0, pending: null, finalSlot: null },
+  };
+}

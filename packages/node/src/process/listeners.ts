@@ -1,0 +1,81 @@
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import type { StatusBackend } from "../gateway/backend.ts";
+import { type GatewayOptions, HttpGateway } from "../gateway/http-gateway.ts";
+import { statusRoute } from "../gateway/routes.ts";
+import type { GenesisReplica } from "../genesis/genesis.ts";
+import { type Log, partLog } from "../observability/logger.ts";
+
+/** From the first byte of an HTTP request to its last. */
+const REQUEST_TIMEOUT_MILLIS = 30_000;
+
+/** What a machine's HTTP listeners need of its configuration. */
+export interface ListenerSettings extends Pick<ReplicaConfiguration, "listen" | "limits" | "hostNames"> {
+  readonly self: Pick<GenesisReplica, "client" | "http" | "status">;
+}
+
+/** The options that the gateway and the status listener share. */
+export function httpOptionsOf({
+  limits,
+  hostNames,
+  self,
+}: ListenerSettings): Pick<GatewayOptions, "limits" | "hostNames" | "genesisNames"> {
+  return {
+    limits: {
+      connectionsMax: limits.httpConnectionsMax,
+      commandsMax: limits.httpCommandsMax,
+      requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
+    },
+    hostNames,
+    genesisNames: [self.client, self.http, self.status].flatMap((address) => address?.host ?? []),
+  };
+}
+
+/** Opens the read-only status listener, which allows monitoring without write access. */
+export async function openStatusListener(
+  settings: ListenerSettings,
+  backend: StatusBackend,
+  log: Log,
+): Promise<HttpGateway | undefined> {
+  if (settings.listen.status === null) return undefined;
+  const logger = partLog(log.logger, "status");
+  return HttpGateway.open({
+    ...httpOptionsOf(settings),
+    listen: settings.listen.status,
+    setting: "listen.status",
+    answer: (request) => statusRoute(request, backend),
+    origins: [],
+    answered: () => undefined,
+    unexpected: (err) => logger.error({ err }, "unexpected"),
+  });
+}
+
+/** An HTTP listener that stays open from one epoch to the next, unless the machine moves. */
+export class MovingListener {
+  readonly #field: "http" | "status";
+  #listener: HttpGateway | undefined;
+  #place: string | undefined;
+
+  constructor(field: "http" | "status") {
+    this.#field = field;
+  }
+
+  /** Opens the listener, anew if its address or its names have changed. Returns its port; undefined if the machine has none. */
+  async follow(
+    settings: ListenerSettings,
+    open: () => Promise<HttpGateway | undefined>,
+  ): Promise<number | undefined> {
+    const place = JSON.stringify([settings.listen[this.#field], httpOptionsOf(settings).genesisNames]);
+    if (place !== this.#place) {
+      await this.close();
+      this.#listener = await open();
+      this.#place = place;
+    }
+    return this.#listener?.port;
+  }
+
+  async close(): Promise<void> {
+    const listener = this.#listener;
+    this.#listener = undefined;
+    await listener?.close();
+  }
+}

@@ -1,0 +1,146 @@
+import { Bundler } from "@destiny/client/bundler";
+import { type Client, connect } from "@destiny/client/client";
+import type { ReplicaAddress } from "@destiny/client/cluster-description";
+import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import { present } from "@destiny/core/kernel/invariant";
+import type { ServiceVersions } from "../epochs/service-versions.ts";
+import type { GatewayBackend, RouteContext } from "../gateway/backend.ts";
+import { ClientRelays } from "../gateway/client-relays.ts";
+import { EventStreams } from "../gateway/event-streams.ts";
+import { gatewayEvents } from "../gateway/gateway-events.ts";
+import { HttpGateway } from "../gateway/http-gateway.ts";
+import { provableKey } from "../gateway/proof-access.ts";
+import { route } from "../gateway/routes.ts";
+import { takesEntityTags } from "../gateway/store/store-routes.ts";
+import { describeEpochs } from "../genesis/describe-cluster.ts";
+import type { RunningReplica } from "../host/types.ts";
+import type { LiveView } from "../live/live-view.ts";
+import { wallClock } from "../live/wall-clock.ts";
+import { type Log, partLog } from "../observability/logger.ts";
+import type { Metrics } from "../observability/metrics.ts";
+import type { StatusReport } from "../observability/status-report.ts";
+import { factsInForce } from "./facts-on-demand.ts";
+import { httpOptionsOf, MovingListener } from "./listeners.ts";
+import type { OwnStatus } from "./own-status.ts";
+
+export interface GatewayParts {
+  readonly replica: RunningReplica;
+  readonly services: ServiceVersions;
+  readonly metrics: Metrics;
+  readonly live: LiveView;
+  readonly own: OwnStatus;
+  readonly log: Log;
+}
+
+/**
+ * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client with its own key, so it retries
+ * requests, verifies replies and follows epochs like any other client.
+ */
+export class OwnGateway {
+  readonly #parts: GatewayParts;
+  readonly #listener = new MovingListener("http");
+  /** The client of the present gateway key, and for a while those of former keys. */
+  readonly #clients = new Set<Client>();
+  #present: { readonly key: string; readonly client: Client; readonly context: RouteContext } | undefined;
+
+  constructor(parts: GatewayParts) {
+    this.#parts = parts;
+  }
+
+  /** To be called after each start of a run. A joining machine has no gateway yet, because the cluster may not admit its key. */
+  async follow(): Promise<void> {
+    const { replica, own } = this.#parts;
+    const { configuration, role } = replica;
+    if (configuration.listen.http === null || role === "joining") return;
+    if (this.#present?.key !== configuration.self.gatewayKey) await this.#connect();
+    own.listens("http", await this.#listener.follow(configuration, () => this.#listen()));
+  }
+
+  async close(): Promise<void> {
+    await this.#listener.close();
+    await Promise.all([...this.#clients].map((client) => client.close()));
+  }
+
+  async #connect(): Promise<void> {
+    const { replica, log } = this.#parts;
+    const { epochs, secrets, limits, self, id } = replica.configuration;
+    const logger = partLog(log.logger, "gateway");
+    const cluster = describeEpochs(epochs);
+    const locate = (address: ReplicaAddress): ReplicaAddress => locally(address, replica);
+    const pool = { epochs: new EpochFollower(cluster), locate };
+    const client = await connect({
+      cluster,
+      pool,
+      seed: Uint8Array.from(Buffer.from(secrets.gatewaySeed, "hex")),
+      coordinator: replica.role === "leaving" ? "assigned" : id,
+      // The other replicas may start much later, so the gateway does not wait for them.
+      awaitReplicas: false,
+      log: (line) => logger.warn(line),
+    });
+    this.#clients.add(client);
+    const former = this.#present?.client;
+    // The commands that the former key has signed may still be answered.
+    if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
+    const backend = backendOf(this.#parts, client, new ClientRelays(cluster, pool));
+    const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
+    this.#present = { key: self.gatewayKey, client, context };
+  }
+
+  #listen(): Promise<HttpGateway> {
+    const { replica, metrics, log } = this.#parts;
+    const { configuration } = replica;
+    const context = (): RouteContext => present(this.#present, "a gateway has a client").context;
+    return HttpGateway.open({
+      ...httpOptionsOf(configuration),
+      listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
+      setting: "listen.http",
+      answer: (request) => route(request, context()),
+      takesEntityTags: (request) => takesEntityTags(request, context()),
+      origins: configuration.origins,
+      answered: (method, status, seconds) => metrics.httpAnswered(method, status, seconds),
+      unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
+    });
+  }
+}
+
+function backendOf(parts: GatewayParts, client: Client, relays: ClientRelays): GatewayBackend {
+  const { replica, services, live, own, log } = parts;
+  const { limits, genesis } = replica.configuration;
+  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
+  const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
+  return {
+    execute: async (operation, deadlineMillis) => {
+      const received = wallClock();
+      const { reply, position } = await bundler.execute(operation, { deadlineMillis });
+      const { seq, entry } = reply;
+      const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
+      live.answered(answer, received);
+      return answer;
+    },
+    prove: (key) => replica.prove(provableKey(replica.configuration, key)),
+    relays,
+    epochs: replica.epochs,
+    service: factsInForce(services, genesis, client.id),
+    events: gatewayEvents(client, client.cluster.cluster),
+    streams: new EventStreams({
+      unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
+    }),
+    status,
+    unreadiness: () => own.unreadiness(),
+    live: () => live.report(status),
+    slot: (seq) => live.slot(replica.configuration.id, seq),
+    metrics: () => own.metrics(),
+  };
+}
+
+/** Replaces this replica's advertised client address with its local listening address. */
+function locally(address: ReplicaAddress, { configuration, ports }: RunningReplica): ReplicaAddress {
+  const { self, listen } = configuration;
+  const isOwn = address.fingerprint === self.certificate.fingerprint;
+  // A client may learn of this replica's move before the replica does.
+  if (!isOwn || address.clientHost !== self.client.host || address.clientPort !== self.client.port)
+    return address;
+  const { host } = listen.client;
+  const clientHost = host === "0.0.0.0" || host === "::" ? "127.0.0.1" : host;
+  return { ...address, clientHost, clientPort: ports.client };
+}
