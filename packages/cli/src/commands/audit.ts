@@ -2,8 +2,9 @@ import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type AuditReport, auditHistory } from "@destiny/node/history/audit";
+import type { AuditedChange } from "@destiny/node/history/audited-changes";
 import type { Finding } from "@destiny/node/history/finding";
-import { loadAuditedService } from "@destiny/node/process/audited-service";
+import { loadAuditedServices } from "@destiny/node/process/audited-service";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { EXIT } from "../output/failure.ts";
@@ -16,13 +17,15 @@ const EXAMPLES = `
 Examples:
   destiny audit history --connect client.json
   destiny audit history --connect client.json --program service.ts --json
+  destiny audit history --connect client.json --from cluster.export
 
-Needs no network, and changes nothing. Verifies every certificate and signature, executes every command from the
-genesis on, and compares the results and the states with the certified ones. Name the cluster that you trust with
---connect, --dir or --cluster. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage.`;
+Needs no network, and changes nothing. Verifies every handover, certificate and signature, executes every command
+from the genesis or the export on, and compares the results and the states with the certified ones. Name the cluster
+that you trust with --connect, --dir or --cluster. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage.`;
 
 interface AuditOptions extends Pick<ClientOptions, "dir" | "connect"> {
   readonly program?: string;
+  readonly from?: string;
   readonly cluster?: Digest;
   readonly json?: true;
 }
@@ -32,7 +35,11 @@ export function auditCommand(): Command {
   const command = new Command("audit")
     .description("verify a followed history offline, and execute it again from the genesis")
     .argument("<folder>", "the folder that destiny follow has written")
-    .addOption(programOption());
+    .addOption(programOption())
+    .option(
+      "--from <export>",
+      "begin with the state of this export, for a history that lacks the first slots",
+    );
   return withClusterOptions(command)
     .addOption(
       new Option("--cluster <identity>", 'the field "cluster" of client.json, instead of the file').argParser(
@@ -54,8 +61,8 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
   const cluster = options.cluster ?? (isNamed ? findCluster(options).cluster : undefined);
   const [progress, start] = [new Progress(), performance.now()];
   const report = await auditHistory({
-    ...{ dir: folder, cluster, signal: interruption(), log: note },
-    service: (genesis) => loadAuditedService(genesis, options.program, note),
+    ...{ dir: folder, cluster, from: options.from, signal: interruption(), log: note },
+    services: (genesis) => loadAuditedServices(genesis, options.program, note),
     onProgress: ({ holdsThrough, commands }) => progress.update(`slot ${holdsThrough}, ${commands} commands`),
   }).finally(() => progress.clear());
   const seconds = round((performance.now() - start) / 1_000);
@@ -70,7 +77,7 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
 }
 
 function describe(folder: string, report: AuditReport, seconds: number): string {
-  const { cluster, finding, holdsThrough, stateThrough, commands, checkpoints, certificates } = report;
+  const { cluster, finding, holdsThrough, stateThrough, commands, checkpoints, certificates, after } = report;
   if (cluster === null) return finding === null ? "" : describeFinding(folder, finding);
   const { name, protocol, service, identity, isTrusted } = cluster;
   const facts = formatPairs([
@@ -80,7 +87,10 @@ function describe(folder: string, report: AuditReport, seconds: number): string 
       service === null ? "not named in the genesis" : `${service.name}, version ${service.version}`,
     ],
     ["certificates", `${certificates} verified`],
-    ["commands", `${commands} executed in ${seconds} s`],
+    [
+      "commands",
+      `${commands} executed in ${seconds} s${after === 0 ? "" : `, on the export's state after slot ${after}`}`,
+    ],
     [
       "checkpoints",
       checkpoints === 0 ? "none compared" : `${checkpoints} equal, the last at slot ${stateThrough}`,
@@ -93,7 +103,19 @@ function describe(folder: string, report: AuditReport, seconds: number): string 
       : `${describeFinding(folder, finding)}\nThe history holds only up to ${reach}.`;
   const caveat =
     "No trusted cluster was named: compare the identity above with your client.json, or give --connect.";
-  return [facts, "", verdict, ...(isTrusted ? [] : [caveat])].join("\n");
+  return [facts, "", ...report.changes.flatMap(describeChange), verdict, ...(isTrusted ? [] : [caveat])].join(
+    "\n",
+  );
+}
+
+function describeChange(change: AuditedChange): string[] {
+  const { after, difference, approvedBy, administrators, isExecuted } = change;
+  return [
+    ...difference,
+    `  approved by ${approvedBy.length} of ${administrators} administrators: ${approvedBy.join(", ")}`,
+    `  in force after slot ${after}; ${isExecuted ? "the executed state is the certified one" : "certified, but not executed by this audit"}`,
+    "",
+  ];
 }
 
 function describeFinding(

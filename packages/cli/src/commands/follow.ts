@@ -1,9 +1,14 @@
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ReadRefusedError } from "@destiny/client/errors";
+import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
+import { readExportFile } from "@destiny/node/export/export-file";
+import { hexOf } from "@destiny/node/history/finding";
 import { type FollowProgress, followHistory } from "@destiny/node/history/follow";
+import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { type ClientOptions, findCluster, seedOf, withClusterOptions } from "../cluster/find-cluster.ts";
-import { Failure } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
@@ -13,16 +18,18 @@ const EXAMPLES = `
 Examples:
   destiny follow --dir cluster --out history             until Ctrl-C
   destiny follow --connect client.json --out history --once
+  destiny follow --connect client.json --out history --from cluster.export
 
-Writes pages of the history that the replicas have certified, from the genesis on, and continues where the folder
-ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax bytes. destiny audit checks
-the folder.`;
+Writes pages of the history that the replicas have certified, from the genesis on and through all epochs, and
+continues where the folder ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax
+bytes, and a new machine has no earlier slots. Otherwise begin with --from. destiny audit checks the folder.`;
 
 /** Without a terminal, the progress is a line at this interval at most. */
 const LINE_MILLIS = 10_000;
 
 interface FollowOptions extends Omit<ClientOptions, "coordinator"> {
   readonly out: string;
+  readonly from?: string;
   readonly once?: true;
   readonly json?: true;
 }
@@ -34,6 +41,7 @@ export function followCommand(): Command {
     .requiredOption("--out <folder>", "where the history is written; created if it does not exist");
   return withClusterOptions(command)
     .option("--key <file>", "key of the client (default: client.key beside the description, or a new key)")
+    .option("--from <export or slot>", "begin a new folder after the state of an export, or with a slot")
     .option("--once", "stop at the slot that the cluster has executed now")
     .addOption(
       new Option("--deadline <seconds>", "with --once, give up after this long without a page")
@@ -48,12 +56,14 @@ export function followCommand(): Command {
 async function follow(options: FollowOptions): Promise<void> {
   const { out, once, json, deadline } = options;
   const [signal, progress] = [interruption(), new Progress()];
+  const cluster = findCluster(options);
+  const from = options.from === undefined ? undefined : await firstSlotOf(options.from, cluster);
   let lineAt = Number.NEGATIVE_INFINITY;
   const done = await followHistory({
-    ...{ cluster: findCluster(options), seed: seedOf(options), dir: out, signal },
+    ...{ cluster, from, seed: seedOf(options), dir: out, signal },
     once: once && { deadlineMillis: deadline * 1_000 },
     onProgress: (now) => {
-      if (now.pages === 0) return progress.line(`following ${startOf(now)} into ${out}`);
+      if (now.pages === 0) return progress.line(`following ${startOf(now, from)} into ${out}`);
       if (performance.now() < lineAt + LINE_MILLIS || now.slot === 0)
         return progress.update(describe(out, now));
       lineAt = performance.now();
@@ -68,8 +78,23 @@ async function follow(options: FollowOptions): Promise<void> {
   if (once) signal.throwIfAborted();
 }
 
-function startOf({ slot }: FollowProgress): string {
-  return slot === 0 ? "from the genesis" : `from slot ${slot + 1}`;
+async function firstSlotOf(from: string, { cluster }: ClusterDescription): Promise<number> {
+  if (/^\d+$/.test(from) && !isThere(from)) {
+    if (Number(from) <= COUNTER_MAX) return Math.max(1, Number(from));
+    throw new UsageError(
+      `there is no slot ${from}: give --from a slot of the cluster, or the file of an export`,
+    );
+  }
+  const exported = await readExportFile(from, { isPreview: true });
+  if (exported.cluster === hexOf(cluster)) return exported.slot + 1;
+  throw new UsageError(
+    `${from} is an export of the cluster ${exported.cluster}: name an export of this cluster. A cluster that was made from an export needs no --from`,
+  );
+}
+
+function startOf({ slot }: FollowProgress, from: number | undefined): string {
+  if (slot === 0) return from === undefined ? "from the beginning" : `from slot ${from}`;
+  return `from slot ${slot + 1}`;
 }
 
 function describe(out: string, { slot, pages, bytes }: FollowProgress): string {
@@ -87,6 +112,6 @@ function explainRefusal(error: unknown): never {
   }
   if (error.code !== ReadRefusal.Unsupported) throw error;
   throw new Failure(
-    "this cluster records no history: only clusters that version 0.3.0 or later has created do",
+    "this cluster records no history: a cluster needs feature level 3, to which destiny upgrade raises it",
   );
 }

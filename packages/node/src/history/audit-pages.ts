@@ -5,17 +5,19 @@ import type { Check } from "@destiny/core/wire/check";
 import { addRequestChecks, assignCheck } from "@destiny/core/wire/client-checks";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { handoverFile } from "../epochs/chain-files.ts";
+import type { EpochKeys } from "./epoch-keys.ts";
+import type { EpochReplay } from "./epoch-replay.ts";
 import { type Finding, FindingError } from "./finding.ts";
-import type { Page } from "./page-files.ts";
+import type { HistoryEpochs } from "./history-epochs.ts";
 import { PageReader, type ReadPage, type StoredRecord } from "./page-reader.ts";
 import { decodeRecord, type HistoryRecord } from "./records.ts";
-import type { Replay } from "./replay.ts";
 
 /** How far an audit has come. */
 export interface AuditProgress {
   /** Up to and including this slot the history is certified and complete, and all results are equal. */
   readonly holdsThrough: SequenceNumber;
-  /** The slot of the last checkpoint whose state is equal; 0 if there was none. */
+  /** The slot of the last checkpoint whose state is equal, or of the state with which the audit began. */
   readonly stateThrough: SequenceNumber;
   readonly commands: number;
   readonly checkpoints: number;
@@ -24,10 +26,11 @@ export interface AuditProgress {
 
 export interface AuditPagesOptions {
   readonly dir: string;
-  readonly replay: Replay;
-  readonly isCertified: (page: Page) => Promise<boolean>;
-  /** Verifies clients' signatures, and stores each verdict in the check's subject. */
-  readonly verify: (checks: readonly Check[]) => Promise<void>;
+  readonly epochs: HistoryEpochs;
+  readonly keys: EpochKeys;
+  readonly replay: EpochReplay;
+  /** The last slot of the state with which the replay begins. */
+  readonly after: SequenceNumber;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: AuditProgress) => void) | undefined;
 }
@@ -36,7 +39,8 @@ export interface AuditPagesOptions {
 export async function auditPages(
   options: AuditPagesOptions,
 ): Promise<AuditProgress & { readonly finding: Finding | null }> {
-  const { dir, replay, signal, onProgress } = options;
+  const { dir, epochs, after, signal, onProgress } = options;
+  const { replay } = options.replay;
   let [holdsThrough, certificates] = [0, 0];
   const progress = (): AuditProgress => {
     const { commands, checkpoints } = replay;
@@ -44,43 +48,62 @@ export async function auditPages(
     return { holdsThrough, ...state, commands, certificates };
   };
   try {
-    for (const page of new PageReader(dir).pages()) {
-      await auditPage(page, options);
+    for (const page of new PageReader(dir, after + 1).pages()) {
+      await checkCertificate(page, options);
+      await execute(page, options);
       holdsThrough = Math.max(0, page.to.slot - 1);
       certificates += 1;
       onProgress?.(progress());
       await setImmediate(); // Lets a signal arrive.
       signal?.throwIfAborted();
     }
-    return { ...progress(), finding: null };
+    return { ...progress(), finding: await epochs.read(dir) };
   } catch (error) {
     if (!(error instanceof FindingError)) throw error;
     const { finding } = error;
-    if (finding.kind === "result") holdsThrough = (finding.slot ?? 1) - 1;
+    if (finding.kind === "result" || finding.kind === "handover")
+      holdsThrough = (finding.slot ?? holdsThrough + 1) - 1;
     if (finding.kind === "state") holdsThrough = replay.checkpoints.last;
     return { ...progress(), finding };
   }
 }
 
-async function auditPage(page: ReadPage, { replay, isCertified, verify }: AuditPagesOptions): Promise<void> {
-  if (!(await isCertified(page))) {
-    const message =
-      "The checksums of this page match, but its certificate does not: the page was changed on purpose, or is of another cluster.";
-    throw new FindingError({ kind: "uncertified", message, ...page.place, slot: page.from.slot });
-  }
-  const records = page.records.map((stored) => ({ stored, record: recordIn(stored) }));
-  const checks: Check[] = [];
+async function checkCertificate(page: ReadPage, { dir, epochs, keys }: AuditPagesOptions): Promise<void> {
+  if (await keys.isCertified(page)) return;
+  // A follower may have added a handover meanwhile. Or a handover that does not hold is the cause.
+  const cause = await epochs.read(dir);
+  if (await keys.isCertified(page)) return;
+  const message =
+    "The checksums of this page match, but no epoch that may vouch for its slots has signed it: the page was changed on purpose, " +
+    `or is of another cluster, or ${handoverFile(epochs.all.length)} is missing.`;
+  throw new FindingError(cause ?? { kind: "uncertified", message, ...page.place, slot: page.from.slot });
+}
+
+async function execute(page: ReadPage, { epochs, keys, replay, after }: AuditPagesOptions): Promise<void> {
+  const records = page.records
+    .map((stored) => ({ stored, record: recordIn(stored) }))
+    .filter(({ record }) => record.seq > after);
+  const checks = new Map<number, Check[]>();
   for (const { record } of records) {
-    if (record.type === "assignment") checks.push(assignCheck(record.request));
-    if (record.type !== "entry") continue;
-    for (const request of requestsOf(record.value, digestOf)) addRequestChecks(request, checks);
+    const epoch = epochs.epochOf(record.seq);
+    checks.set(epoch, addChecks(record, checks.get(epoch) ?? []));
   }
-  await verify(checks);
+  for (const [epoch, ofEpoch] of checks) await keys.verify(epoch, ofEpoch);
   for (const { stored, record } of records) {
     const difference = replay.apply(record);
+    if (difference === null) continue;
     const { body: _, ...place } = stored;
-    if (difference !== null) throw new FindingError({ ...difference, ...place });
+    throw new FindingError(difference.file === undefined ? { ...difference, ...place } : difference);
   }
+  const difference = replay.finish(page.to.slot - 1);
+  if (difference !== null) throw new FindingError(difference);
+}
+
+function addChecks(record: HistoryRecord, checks: Check[]): Check[] {
+  if (record.type === "assignment") checks.push(assignCheck(record.request));
+  if (record.type !== "entry") return checks;
+  for (const request of requestsOf(record.value, digestOf)) addRequestChecks(request, checks);
+  return checks;
 }
 
 /** Decodes a record. Throws {@link FindingError}. */

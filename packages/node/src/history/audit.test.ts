@@ -139,7 +139,7 @@ beforeEach(() => {
 afterAll(() => rmSync(parent, { recursive: true, force: true }));
 
 function audit(service: Service = new Ledger(), cluster = clusterOf(genesis)): Promise<AuditReport> {
-  return auditHistory({ dir, cluster, service: async () => service });
+  return auditHistory({ dir, cluster, services: async () => ({ open: () => service, convert: () => true }) });
 }
 
 /** The part of an audit that needs no keys, which is fast enough to try many places. */

@@ -1,35 +1,29 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { verifyRead } from "@destiny/client/certified-reader";
-import { ProofVerifier } from "@destiny/client/proof-verifier";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Digest } from "@destiny/core/kernel/ids";
-import type { Identities } from "@destiny/core/replica/membership";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import type { Service, ServiceId } from "@destiny/core/service/service";
-import { fromDigest } from "@destiny/core/wire/reader";
-import { openBls } from "@destiny/crypto/bls/open";
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { ServiceId } from "@destiny/core/service/service";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
-import { describeCluster } from "../genesis/describe-cluster.ts";
 import type { Genesis } from "../genesis/genesis.ts";
-import { canReadmit } from "../genesis/open-schemes.ts";
-import { parseIdentity } from "../genesis/read-genesis.ts";
-import { executionOptionsOf, openVerifier } from "../host/from-genesis.ts";
-import { membersOf } from "../host/subsystems.ts";
-import { type AuditPagesOptions, type AuditProgress, auditPages, recordIn } from "./audit-pages.ts";
-import { type Finding, FindingError } from "./finding.ts";
-import { fileName, fileNumbersIn, HEAD_FILE, type Page } from "./page-files.ts";
-import { PageReader } from "./page-reader.ts";
-import { encodeSpan } from "./questions.ts";
-import { Replay } from "./replay.ts";
+import { type AuditPagesOptions, type AuditProgress, auditPages } from "./audit-pages.ts";
+import { type AuditedChange, changesOf } from "./audited-changes.ts";
+import { readBeginning } from "./beginning.ts";
+import { EpochKeys } from "./epoch-keys.ts";
+import { type AuditedServices, EpochReplay } from "./epoch-replay.ts";
+import { loadExportedStart, slotsBeforeHistory } from "./exported-start.ts";
+import { type Finding, FindingError, hexOf } from "./finding.ts";
+import { HistoryEpochs } from "./history-epochs.ts";
+import { fileNumbersIn, HEAD_FILE } from "./page-files.ts";
+import type { GenesisRecord } from "./records.ts";
 import { ScratchNodes } from "./scratch-nodes.ts";
 
 export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" | "onProgress"> {
   /** The identity of the cluster that the auditor trusts. If absent, the auditor must compare the identity in the report. */
   readonly cluster?: Digest | undefined;
-  /** Makes the cluster's service in its initial state, as a replica would run it. */
-  readonly service: (genesis: Genesis) => Promise<Service>;
+  /** Loads the cluster's program. It gets the configuration of the first epoch that is executed. */
+  readonly services: (first: Genesis) => Promise<AuditedServices>;
+  /** The path of an export. The audit then takes that state as given, and executes the later slots. */
+  readonly from?: string | undefined;
   readonly log?: ((line: string) => void) | undefined;
 }
 
@@ -45,17 +39,17 @@ export interface AuditReport extends AuditProgress {
     readonly protocol: string;
     readonly service: ServiceId | null;
   } | null;
+  /** The last slot of the export's state, with which the audit began; 0 for the genesis. */
+  readonly after: SequenceNumber;
+  /** The changes of epoch that the folder proves, oldest first. */
+  readonly changes: readonly AuditedChange[];
   readonly finding: Finding | null;
 }
 
-/** The genesis that a history begins with. */
-interface Beginning {
-  readonly genesis: Genesis;
-  readonly identity: Digest;
-  readonly isPartitioned: boolean;
-}
-
-const NOTHING: AuditProgress = {
+const NOTHING: Omit<AuditReport, "finding"> = {
+  cluster: null,
+  after: 0,
+  changes: [],
   holdsThrough: 0,
   stateThrough: 0,
   commands: 0,
@@ -64,90 +58,66 @@ const NOTHING: AuditProgress = {
 };
 
 /**
- * Audits a follower's folder offline: the genesis, every certificate, that nothing is missing, and that the service computes every
+ * Audits a follower's folder offline: the genesis, every handover and certificate, that nothing is missing, and that the service computes every
  * certified root. Changes nothing in the folder.
- * @throws ConfigurationError when the folder is no follower's
+ * @throws ConfigurationError when the folder is no follower's, or the export or the program does not fit the history
  */
 export async function auditHistory(options: AuditOptions): Promise<AuditReport> {
   const { dir } = options;
   const isFolder = statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
   if (!(isFolder && (existsSync(join(dir, HEAD_FILE)) || fileNumbersIn(dir).length > 0)))
     throw new ConfigurationError(`${dir} has no history: name the folder that a follower has written`);
-  let beginning: Beginning;
+  let beginning: GenesisRecord;
   try {
-    beginning = readBeginning(options);
+    beginning = readBeginning(dir, options.cluster);
   } catch (error) {
-    if (error instanceof FindingError) return { cluster: null, ...NOTHING, finding: error.finding };
+    if (error instanceof FindingError) return { ...NOTHING, finding: error.finding };
     throw error;
   }
-  const { name, protocol, service = null } = beginning.genesis;
-  const identity = hexOf(beginning.identity);
+  const epochs = new HistoryEpochs(beginning.identity);
+  const { name, protocol, service = null } = epochs.at(0);
+  const identity = hexOf(digestOf(beginning.identity));
   const cluster = { identity, isTrusted: options.cluster !== undefined, name, protocol, service };
-  return { cluster, ...(await execute(beginning, options)) };
-}
-
-function readBeginning({ dir, cluster }: AuditOptions): Beginning {
-  for (const { records } of new PageReader(dir).pages()) {
-    const [stored] = records;
-    if (stored === undefined) continue;
-    const { body: _, ...place } = stored;
-    const record = recordIn(stored);
-    if (record.type !== "genesis") break;
-    const identity = digestOf(record.identity);
-    if (cluster !== undefined && identity !== cluster) {
-      const message = `The history begins with the genesis of the cluster ${hexOf(identity)}, not of ${hexOf(cluster)}.`;
-      throw new FindingError({ kind: "cluster", message, ...place, slot: 0 });
-    }
-    return { genesis: parseIdentity(record.identity), identity, isPartitioned: record.isPartitioned };
-  }
-  const message = "The history has no genesis: the follower has not received its first pages.";
-  throw new FindingError({ kind: "missing", message, file: fileName(1), slot: 0 });
+  // From the genesis, the history holds as far as it needs no faulty handover. `auditPages` reports that handover.
+  const finding = await epochs.read(dir);
+  if (finding !== null && options.from !== undefined) return { ...NOTHING, cluster, finding };
+  return { cluster, ...(await execute(epochs, beginning, options)) };
 }
 
 async function execute(
-  { genesis, isPartitioned }: Beginning,
+  epochs: HistoryEpochs,
+  { isPartitioned }: GenesisRecord,
   options: AuditOptions,
 ): Promise<Omit<AuditReport, "cluster">> {
-  const service = await options.service(genesis);
-  const { log = () => undefined } = options;
-  const description = describeCluster(genesis);
-  const [backend, signatures, nodes] = [
-    openBls(genesis.schemes.replies.kind === "list" ? () => undefined : log),
-    new SignatureVerifier(),
-    new ScratchNodes(),
-  ];
+  const { from, signal } = options;
+  if (from === undefined) checkBeginsEmpty(epochs);
+  const [keys, nodes] = [new EpochKeys(epochs, options.log), new ScratchNodes()];
   try {
-    const { verifier, pi } = await openVerifier(genesis, backend, signatures);
-    const proofs = new ProofVerifier(pi, description);
-    const isCertified = (page: Page): Promise<boolean> =>
-      verifyRead(description, { ...page, topic: ReadTopic.History, question: encodeSpan(page) }, proofs);
-    const execution = {
-      ...executionOptionsOf(genesis),
-      identities: identitiesOf(genesis),
-      service,
-      isPartitioned: () => isPartitioned,
-    };
-    const replay = new Replay(execution, nodes);
-    return await auditPages({ ...options, replay, isCertified, verify: (all) => verifier.clientsOnly(all) });
+    const start = from === undefined ? null : await loadExportedStart(from, { epochs, nodes }, signal);
+    const { epoch: first = 0, slot: after = 0 } = start ?? {};
+    const services = await options.services(epochs.at(first));
+    const replay = new EpochReplay({ epochs, services, isPartitioned, nodes, start });
+    const found = await auditPages({ ...options, epochs, keys, replay, after });
+    if (found.finding === null && found.holdsThrough > 0 && found.holdsThrough < after) {
+      throw new ConfigurationError(
+        `the history ends with slot ${found.holdsThrough}, and ${from} has the state after slot ${after}: follow further, or name an earlier export`,
+      );
+    }
+    const changes = changesOf(epochs, (ended) => ended >= first && ended < replay.unfinished);
+    return { ...found, holdsThrough: Math.max(found.holdsThrough, after), after, changes };
   } finally {
-    await Promise.all([backend.close(), signatures.close(), nodes.close()]);
+    await Promise.all([keys.close(), nodes.close()]);
   }
 }
 
-/** An audit has no trusted subsystem. Execution does not read `own`, which only tells a replica when to ask for readmission. */
-function identitiesOf(genesis: Genesis): Identities | undefined {
-  const none = new Uint8Array(0);
-  const own = {
-    bootEpoch: 0,
-    tier: 0,
-    identityKey: none,
-    shareKey: none,
-    shareProof: none,
-    attestation: none,
-  };
-  return canReadmit(genesis) ? { genesis: membersOf(genesis), own } : undefined;
-}
-
-function hexOf(digest: Digest): string {
-  return Buffer.from(fromDigest(digest)).toString("hex");
+function checkBeginsEmpty(epochs: HistoryEpochs): void {
+  const slot = slotsBeforeHistory(epochs);
+  if (slot === 0) return;
+  const why =
+    epochs.at(0).start === undefined
+      ? "was raised to feature level 3"
+      : "was made from an export of a cluster";
+  throw new ConfigurationError(
+    `the history begins after slot ${slot}, where this cluster ${why}: give --from an export of that slot or a later one`,
+  );
 }

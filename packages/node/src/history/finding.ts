@@ -1,4 +1,5 @@
-import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import { fromDigest } from "@destiny/core/wire/reader";
 
 /** A range of bytes in a file of a follower's folder. */
 export interface FilePlace {
@@ -13,9 +14,10 @@ export interface Finding extends Partial<FilePlace> {
   /**
    * `damaged`: bytes were changed, added or removed. `missing`: a file or the last pages are gone. `torn`: the last write is incomplete.
    * `uncertified`: the replicas have not signed these bytes. `cluster`: the history is that of another cluster. `result` and `state`: the
-   * service computes something else than the replicas have certified.
+   * service computes something else than the replicas have certified. `handover`: a handover is no proof of the next epoch, or the
+   * history ends its epoch otherwise.
    */
-  readonly kind: "damaged" | "missing" | "torn" | "uncertified" | "cluster" | "result" | "state";
+  readonly kind: "damaged" | "missing" | "torn" | "uncertified" | "cluster" | "result" | "state" | "handover";
   /** What is wrong, in sentences. */
   readonly message: string;
   readonly slot?: SequenceNumber;
@@ -38,4 +40,9 @@ export class FindingError extends Error {
     super(finding.message);
     this.finding = finding;
   }
+}
+
+/** A digest or a key as findings and reports show it. */
+export function hexOf(digest: Digest): string {
+  return Buffer.from(fromDigest(digest)).toString("hex");
 }

@@ -9,6 +9,7 @@ import { decodeRequest, encodeSpan, PAGE_BYTES_MAX, type Position } from "./ques
 
 const NEVER = new AbortController().signal;
 const NOTHING = new Uint8Array(0);
+const firstSlot = (): number => 1;
 const at = (slot: number): Position => ({ slot, offset: 0 });
 
 function readOf(from: number, to: number): CertifiedRead {
@@ -38,9 +39,12 @@ function refusing(...replicas: number[]): (options: ReadOptions) => undefined {
   };
 }
 
-function memoryWriter(): { end: Position; append(page: Page): void } {
+function memoryWriter(): { end: Position; append(page: Page): void; beginAt(slot: number): void } {
   return {
     end: at(1),
+    beginAt(slot) {
+      this.end = at(slot);
+    },
     append({ to }) {
       this.end = to;
     },
@@ -66,7 +70,7 @@ test("a page is gone when all replicas refuse it twice", async () => {
 });
 
 test("a single run that gets no page says which replicas lack it and which are down", async () => {
-  const options = { signal: NEVER, once: { deadlineMillis: 20 } };
+  const options = { signal: NEVER, firstSlot, once: { deadlineMillis: 20 } };
   await expect(copyPages(fetcherOf(refusing(0), [2]), memoryWriter(), options)).rejects.toThrow(
     "replica 0 cannot have slot 1 certified, replica 2 cannot be reached (refused)",
   );
@@ -79,9 +83,13 @@ test("a follower takes full pages without a pause, and pauses after one that is 
     return { from, to: at(from.slot + 1), answer, certificate: NOTHING };
   };
   const fetcher = { page, end: async () => at(9), obstacle: null };
-  expect(await copyPages(fetcher, memoryWriter(), { signal: AbortSignal.timeout(100) })).toMatchObject({
+  expect(
+    await copyPages(fetcher, memoryWriter(), { signal: AbortSignal.timeout(100), firstSlot }),
+  ).toMatchObject({
     pages: 4,
   });
   const once = { deadlineMillis: 500 };
-  expect(await copyPages(fetcher, memoryWriter(), { signal: NEVER, once })).toMatchObject({ slot: 8 });
+  expect(await copyPages(fetcher, memoryWriter(), { signal: NEVER, once, firstSlot })).toMatchObject({
+    slot: 8,
+  });
 });

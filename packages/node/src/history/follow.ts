@@ -1,16 +1,19 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { CertifiedReader, verifyRead } from "@destiny/client/certified-reader";
+import { CertifiedReader } from "@destiny/client/certified-reader";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import { PageFetcher } from "./page-fetcher.ts";
+import { FollowedEpochs } from "./followed-epochs.ts";
+import { HistoryGoneError, PageFetcher } from "./page-fetcher.ts";
 import { PageWriter } from "./page-writer.ts";
-import { comparePositions, encodeSpan, PAGE_BYTES_MAX, type Position } from "./questions.ts";
+import { comparePositions, FIRST_SLOT, PAGE_BYTES_MAX, type Position } from "./questions.ts";
 
 /** The pause after a page that is not full. A trickle of commands then costs the cluster at most one certificate a second. */
 const PAUSE_MILLIS = 1_000;
 /** How often a follower that waits looks for the reason. */
 const WATCH_MILLIS = 2_000;
+
+type Fetcher = Pick<PageFetcher, "end" | "page" | "obstacle">;
 
 /** How far a follower has come. */
 export interface FollowProgress {
@@ -26,6 +29,8 @@ export interface FollowOptions {
   /** The seed of the follower's key; a new key if absent. */
   readonly seed?: Uint8Array | undefined;
   readonly dir: string;
+  /** The first slot of a new folder. By default the first slot that the cluster has recorded. */
+  readonly from?: SequenceNumber | undefined;
   /** Ends the run, which then resolves with its progress. */
   readonly signal: AbortSignal;
   /** If present, the run ends at the slot that the cluster has executed at its start, and fails after so long without a page. */
@@ -37,37 +42,77 @@ export interface FollowOptions {
 }
 
 /**
- * Appends a cluster's certified history to a folder, from where the folder ends. Rejects with `HistoryGoneError`, with `ReadRefusedError`,
+ * Appends a cluster's certified history to a folder, from where the folder ends and through all epochs. Rejects with `HistoryGoneError`, with `ReadRefusedError`,
  * and with `ConfigurationError` for a folder that cannot be used.
  */
 export async function followHistory(options: FollowOptions): Promise<FollowProgress> {
-  const { cluster, seed, dir } = options;
-  const writer = await PageWriter.open(dir, (page) =>
-    verifyRead(cluster, { ...page, topic: ReadTopic.History, question: encodeSpan(page) }),
-  );
-  const reader = new CertifiedReader({ cluster, seed });
+  const { cluster, seed, dir, signal } = options;
+  const epochs = new FollowedEpochs(dir, cluster);
+  const writer = await PageWriter.open(dir, (last) => epochs.resume(last));
+  let reader: CertifiedReader | undefined;
   try {
-    return await copyPages(new PageFetcher(reader), writer, options);
+    checkFrom(writer.end, options);
+    // A cluster whose replies had no proofs may have been raised to a level that has a history.
+    if (epochs.description.replyScheme.kind === "plain") await epochs.look(signal);
+    reader = new CertifiedReader({ cluster: epochs.description, seed });
+    const firstSlot = (): SequenceNumber => options.from ?? epochs.firstSlot();
+    return await copyPages(withHandovers(reader, epochs), writer, { ...options, firstSlot });
   } finally {
     writer.close();
-    await reader.close();
+    await reader?.close();
   }
+}
+
+function checkFrom(end: Position, { dir, from = 1 }: FollowOptions): void {
+  if (comparePositions(end, FIRST_SLOT) <= 0 || from <= end.slot) return;
+  throw new ConfigurationError(
+    `${dir} ends with slot ${end.slot - 1}, and a history has no gaps: to begin at slot ${from}, choose a new folder`,
+  );
+}
+
+/** A fetcher that stores the handovers which an answer needs before it gives that answer. The reader follows the epochs by itself. */
+function withHandovers(reader: CertifiedReader, epochs: FollowedEpochs): Fetcher {
+  const fetcher = new PageFetcher(reader);
+  const reached = async <T>(answer: T, signal: AbortSignal): Promise<T> => {
+    await epochs.reach(reader.cluster, signal);
+    return answer;
+  };
+  return {
+    get obstacle() {
+      return epochs.obstacle ?? fetcher.obstacle;
+    },
+    end: async (signal) => reached(await fetcher.end(signal), signal),
+    async page(from, signal) {
+      try {
+        return await reached(await fetcher.page(from, signal), signal);
+      } catch (error) {
+        if (!(error instanceof HistoryGoneError)) throw error;
+        await epochs.reach(reader.cluster, signal);
+        throw new HistoryGoneError(from.slot, epochs.lossOf(from.slot));
+      }
+    },
+  };
 }
 
 /** The loop of {@link followHistory}. */
 export async function copyPages(
-  fetcher: Pick<PageFetcher, "end" | "page" | "obstacle">,
-  writer: Pick<PageWriter, "end" | "append">,
-  options: Omit<FollowOptions, "cluster" | "seed" | "dir">,
+  fetcher: Fetcher,
+  writer: Pick<PageWriter, "end" | "append" | "beginAt">,
+  options: Omit<FollowOptions, "cluster" | "seed" | "dir" | "from"> & {
+    readonly firstSlot: () => SequenceNumber;
+  },
 ): Promise<FollowProgress> {
   const { once, onProgress } = options;
   const watch = new Watch(fetcher, options);
   const signal = AbortSignal.any([options.signal, watch.late]);
   let progress = { slot: lastSlotBefore(writer.end), pages: 0, bytes: 0 };
+  const passGenesis = (): void => {
+    if (comparePositions(writer.end, FIRST_SLOT) === 0) writer.beginAt(options.firstSlot());
+  };
   try {
     onProgress?.(progress);
     const end = once === undefined ? null : await fetcher.end(signal);
-    while (end === null || comparePositions(writer.end, end) < 0) {
+    for (passGenesis(); end === null || comparePositions(writer.end, end) < 0; passGenesis()) {
       const page = await fetcher.page(writer.end, signal);
       writer.append(page);
       const bytes = progress.bytes + page.answer.length;

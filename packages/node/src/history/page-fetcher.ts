@@ -8,6 +8,16 @@ import { comparePositions, decodeSpan, encodeRequest, type Position } from "./qu
 /** The replicas have deleted a part of the history, or have never had it. */
 export class HistoryGoneError extends Error {
   override readonly name = "HistoryGoneError";
+
+  /** `cause` says in sentences why the replicas lack the slot, if that is known. */
+  constructor(slot: number, cause: string | null = null) {
+    const what = slot <= 1 ? "the start of the history" : `slot ${slot}, so this history cannot be continued`;
+    super(
+      `the replicas no longer have ${what}. ${cause === null ? "" : `${cause} `}Each replica keeps limits.auditBytesMax bytes, and lacks the ` +
+        "slots that a state transfer has skipped. Continue with a copy of another follower's folder, or run destiny export and follow " +
+        "into a new folder with --from that export. Replicas whose results differ refuse in the same way: see destiny status",
+    );
+  }
 }
 
 /** How many times all replicas must refuse a page before the page counts as gone. One round can fail because of an overload. */
@@ -57,21 +67,17 @@ export class PageFetcher {
   /** The page that begins at a position, as soon as the cluster has executed so far. Rejects with {@link HistoryGoneError}. */
   async page(from: Position, signal: AbortSignal): Promise<Page> {
     this.#slot = from.slot;
-    for (let round = 1; round <= ROUNDS; round += 1) {
+    for (let rounds = 0; rounds < ROUNDS; ) {
+      const { epoch } = this.#reader.cluster;
       const page = await this.#unlessAllRefuse(from, signal);
       this.#refusers.clear();
       if (page !== null) return page;
       // Replicas also refuse when they cannot reach each other. This waits until they can.
       await this.end(signal);
+      // All links close at the end of an epoch, which looks like a refusal.
+      rounds = this.#reader.cluster.epoch === epoch ? rounds + 1 : 0;
     }
-    const what =
-      from.slot <= 1
-        ? "the start of the history, which an audit needs. A follower must begin before the replicas delete the first slot"
-        : `slot ${from.slot}, so this history cannot be continued`;
-    throw new HistoryGoneError(
-      `the replicas no longer have ${what}. Each replica keeps limits.auditBytesMax bytes, and lacks the slots that a state ` +
-        "transfer has skipped. Continue with a copy of another follower's folder. Replicas whose results differ refuse in the same way: see destiny status",
-    );
+    throw new HistoryGoneError(from.slot);
   }
 
   async #unlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
@@ -89,7 +95,7 @@ export class PageFetcher {
         onRefusal: (replica, refusal) => {
           if (refusal === ReadRefusal.Unavailable) this.#refusers.add(replica);
           else this.#refusers.delete(replica);
-          if (this.#refusers.size === this.#reader.cluster.faults.n) stop.abort();
+          if (this.#refusers.size >= this.#reader.cluster.faults.n) stop.abort();
         },
       });
       return { ...decodeSpan(question), ...rest };

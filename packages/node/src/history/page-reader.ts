@@ -15,7 +15,7 @@ import {
   pageAt,
   type StoredPage,
 } from "./page-files.ts";
-import { comparePositions, type Position, START } from "./questions.ts";
+import { comparePositions, FIRST_SLOT, type Position, START } from "./questions.ts";
 
 /** The frame before a page's answer is never longer. */
 const PAGE_FRAME_BYTES_MAX = 1_200;
@@ -37,14 +37,17 @@ export interface ReadPage extends Page {
 export class PageReader {
   readonly #dir: string;
   readonly #head: Head | null;
+  readonly #firstSlotMax: SequenceNumber;
   #position: Position = START;
   /** The beginning of a record that the next page continues. */
   #begun: Buffer = Buffer.alloc(0);
   /** The end of the last page. */
   #last: FilePlace = { file: fileName(1), offset: 0, length: 0 };
 
-  constructor(dir: string) {
+  /** After the genesis, the history may begin at any slot up to `firstSlotMax`. */
+  constructor(dir: string, firstSlotMax: SequenceNumber = 1) {
     this.#dir = dir;
+    this.#firstSlotMax = firstSlotMax;
     // The head is read first, because a follower may add pages meanwhile.
     const path = join(dir, HEAD_FILE);
     this.#head = existsSync(path) ? decodeHead(readFileSync(path)) : null;
@@ -79,7 +82,16 @@ export class PageReader {
 
   #take(page: StoredPage, place: FilePlace): ReadPage {
     const { slot } = this.#position;
-    if (comparePositions(page.from, this.#position) !== 0) {
+    const order = comparePositions(page.from, this.#position);
+    const beginsLate =
+      comparePositions(this.#position, FIRST_SLOT) === 0 && order > 0 && page.from.offset === 0;
+    if (beginsLate && page.from.slot > this.#firstSlotMax) {
+      const message =
+        `The history begins with slot ${page.from.slot}: the follower began there, or the pages before are missing. ` +
+        `To audit the rest, give --from an export of slot ${page.from.slot - 1} or later.`;
+      throw new FindingError({ kind: "missing", message, ...this.#last, slot: this.#firstSlotMax });
+    }
+    if (order !== 0 && !beginsLate) {
       const message = `The page after this place begins in slot ${page.from.slot}: pages are missing, repeated or in the wrong order.`;
       throw new FindingError({ kind: "missing", message, ...this.#last, slot });
     }

@@ -47,7 +47,7 @@ export class PageWriter {
   }
 
   /**
-   * Opens or creates a folder, and removes a torn tail. `isOurs` verifies the certificate of the last page.
+   * Opens or creates a folder, and removes a torn tail. `isOurs` gets the last page, and tells whether the folder is the cluster's.
    * @throws ConfigurationError when the folder is in use, is damaged, or has other files or the history of another cluster
    */
   static async open(
@@ -70,6 +70,11 @@ export class PageWriter {
   /** The position after the last page. */
   get end(): Position {
     return this.#end;
+  }
+
+  /** Has the next page begin at a later slot. Only for a folder that has nothing but the genesis. */
+  beginAt(slot: number): void {
+    this.#end = { slot, offset: 0 };
   }
 
   /** Makes a page that begins at `end` durable. */

@@ -14,6 +14,9 @@ export interface Position {
 /** The beginning of the history. Slot 0 holds the genesis. */
 export const START: Position = { slot: 0, offset: 0 };
 
+/** The place after the genesis. */
+export const FIRST_SLOT: Position = { slot: 1, offset: 0 };
+
 /** A question about the history: which bytes lie from `from` to before `to`? */
 export interface Span {
   readonly from: Position;

@@ -1,44 +1,62 @@
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { createExecutionState, type ExecutionStateOptions } from "@destiny/core/replica/execution-state";
-import type { ExecutedRequest, Executor } from "@destiny/core/replica/executor";
-import { TreeForm } from "@destiny/core/replica/tree-form";
+import {
+  createExecutionState,
+  type ExecutionState,
+  type ExecutionStateOptions,
+} from "@destiny/core/replica/execution-state";
+import type { ExecutedRequest } from "@destiny/core/replica/executor";
+import { savedTree, TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { fromDigest } from "@destiny/core/wire/reader";
 import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
-import type { Finding } from "./finding.ts";
+import { type Finding, hexOf } from "./finding.ts";
 import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
 
+const NO_PART: Uint8Array = new Uint8Array(0);
 const CAUSES = "The service is not the one that the replicas ran, or is not deterministic.";
 
 export type ReplayOptions = Omit<ExecutionStateOptions, "self" | "replies" | "push" | "onResults">;
 
+/** A state other than the initial one, whose tree is among the nodes. */
+export interface ReplayStart {
+  /** The last slot that the state includes. */
+  readonly slot: SequenceNumber;
+  readonly rootId: number;
+  /** Whether an epoch begins with this state. */
+  readonly opensEpoch: boolean;
+}
+
 /** Executes the records of a history as a replica does, and compares the roots of the results and of the state with the recorded ones. */
 export class Replay {
-  readonly #executor: Executor;
-  readonly #form: TreeForm;
   readonly #nodes: ScratchNodes;
+  readonly #hot: HotNodes;
+  #state: ExecutionState;
+  #form: TreeForm;
   #executed: readonly ExecutedRequest[] = [];
-  #checkpoint = 0;
+  #checkpoint: SequenceNumber;
   #checkpoints = 0;
+  #commandsBefore = 0;
 
-  constructor(options: ReplayOptions, nodes: ScratchNodes) {
-    const state = createExecutionState({
-      ...options,
-      // These two decide only who sends replies.
-      ...{ self: 0, replies: "proven" },
-      push: () => undefined,
-      onResults: (_, executed) => {
-        this.#executed = executed;
-      },
-    });
-    this.#executor = state.executor;
+  constructor(options: ReplayOptions, nodes: ScratchNodes, start: ReplayStart | null = null) {
     this.#nodes = nodes;
-    this.#form = new TreeForm(new HotNodes(options.hash, nodes), state);
+    this.#hot = new HotNodes(options.hash, nodes);
+    this.#checkpoint = start?.slot ?? 0;
+    [this.#state, this.#form] = this.#open(options, start);
   }
 
   get commands(): number {
-    return this.#executor.commands;
+    return this.#commandsBefore + this.#state.executor.commands;
+  }
+
+  /** The slot in which the epoch has ended; null before the end. */
+  get finalSlot(): SequenceNumber | null {
+    return this.#state.members.finalSlot;
+  }
+
+  /** The digest of the change that is pending, or that has ended the epoch. */
+  get change(): Digest | undefined {
+    return this.#state.members.pending?.digest;
   }
 
   /** The slot of the last checkpoint whose root was equal, and the number of such checkpoints. */
@@ -50,20 +68,56 @@ export class Replay {
   apply(record: HistoryRecord): Finding | null {
     if (record.type === "entry") return this.#execute(record);
     if (record.type === "checkpoint") return this.#take(record);
-    if (record.type === "assignment") this.#executor.assign(record.request);
+    if (record.type === "assignment") this.#state.executor.assign(record.request);
     return null;
   }
 
+  /** Writes all changes to the tree, and returns the tree's digest. */
+  seal(): Digest {
+    this.#rootWith(NO_PART);
+    return present(this.#form.saved?.digest ?? undefined, "a sealed tree");
+  }
+
+  /** Begins the next epoch on the tree that {@link seal} has left. */
+  enter(options: ReplayOptions): void {
+    const rootId = present(this.#form.saved?.id, "a sealed tree");
+    this.#commandsBefore = this.commands;
+    [this.#state, this.#form] = this.#open(options, { rootId, opensEpoch: true });
+  }
+
+  #open(options: ReplayOptions, start: Omit<ReplayStart, "slot"> | null): [ExecutionState, TreeForm] {
+    const state = createExecutionState({
+      ...options,
+      // These two decide only who sends replies.
+      ...{ self: 0, replies: "proven" },
+      push: () => undefined,
+      onResults: (_, executed) => {
+        this.#executed = executed;
+      },
+    });
+    const form = new TreeForm(this.#hot, state);
+    if (start === null) return [state, form];
+    const { pages } = savedTree(NO_PART, start.rootId, { end: this.#hot.end, dropped: [] });
+    const restore = (): void => void form.restore(pages.map(({ bytes }) => bytes));
+    if (start.opensEpoch) state.enterEpoch(restore);
+    else restore();
+    return [state, form];
+  }
+
+  #rootWith(part: Uint8Array): Digest {
+    const taken = present(this.#form.take(part).advance(Number.POSITIVE_INFINITY), "a whole checkpoint");
+    this.#nodes.drop(taken.saved.nodes?.dropped ?? []);
+    return taken.root;
+  }
+
   #execute(record: EntryRecord): Finding | null {
-    const root = this.#executor.execute(record)?.root ?? null;
+    const root = this.#state.executor.execute(record)?.root ?? null;
     this.#form.relieve(Number.POSITIVE_INFINITY);
     return root === record.root ? null : describeDifference(record, this.#executed);
   }
 
   #take({ seq, part, root }: CheckpointRecord): Finding | null {
-    const taken = present(this.#form.take(part).advance(Number.POSITIVE_INFINITY), "a whole checkpoint");
-    this.#nodes.drop(taken.saved.nodes?.dropped ?? []);
-    if (taken.root !== root) {
+    if (this.#rootWith(part) !== root) {
       const message =
         "The state after this slot is not the certified one, although all results are. " +
         `A command in the slots ${this.#checkpoint + 1} to ${seq} has changed the state or emitted events differently` +
@@ -89,7 +143,7 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
     return { ...place, message: `The results of ${among} are not the certified ones: ${counts}. ${CAUSES}` };
   }
   const { request, index, operation, result } = found;
-  const client = Buffer.from(fromDigest(request.client)).toString("hex");
+  const client = hexOf(request.client);
   const text = describeOperation(operation);
   const message = `A result is not the certified one: ${text} of the client ${client} ${describeResult(result)}. ${CAUSES}`;
   return { ...place, message, command: { client, timestamp: request.timestamp, index, text } };

@@ -11,18 +11,31 @@ const NODE_OVERHEAD = 200;
 
 /** The nodes of a state that is thrown away afterwards. What exceeds the memory goes to a database in the temporary folder. */
 export class ScratchNodes implements NodeStore {
-  readonly end: number = 1;
   readonly left: readonly number[] = [];
   readonly isBehind: boolean = false;
   readonly #memoryBytesMax: number;
   readonly #young = new Map<number, Uint8Array>();
   #youngBytes = 0;
+  #end = 1;
   /** Dropped nodes that are still in the database. */
   #dropped: number[] = [];
   #disk: { readonly folder: string; readonly database: RootDatabase<Uint8Array, number> } | null = null;
 
   constructor(memoryBytesMax: number = MEMORY_BYTES_MAX) {
     this.#memoryBytesMax = memoryBytesMax;
+  }
+
+  /** The number after those that {@link add} has given. */
+  get end(): number {
+    return this.#end;
+  }
+
+  /** Stores a copy of a node of the first state, and returns the node's number. */
+  add(record: Uint8Array): number {
+    const id = this.#end;
+    this.#end += 1;
+    this.write(id, new Uint8Array(record));
+    return id;
   }
 
   read(id: number): Uint8Array | undefined {

@@ -1,36 +1,49 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
-import { applyAccessRules } from "../genesis/access-rules.ts";
+import { ServiceVersions } from "../epochs/service-versions.ts";
+import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
-import { guardForGenesis, guardProcess } from "../service/guard-service.ts";
-import { describeService, isSameService, newestOf } from "../service/program.ts";
+import type { AuditedServices } from "../history/epoch-replay.ts";
+import { guardProcess } from "../service/guard-service.ts";
+import {
+  describeService,
+  describeVersions,
+  isSameService,
+  STORE_PROGRAM,
+  versionsOf,
+} from "../service/program.ts";
 import { loadService } from "./load-service.ts";
 import { interceptReplicaProgram } from "./replica-program.ts";
 
 /**
- * Loads a cluster's service as its replicas run it: guarded, and with the founding data. Without a program the service is the key-value
- * store. Throws `ConfigurationError` if the genesis names another service.
+ * Loads the versions of a cluster's service as its replicas run them. Without a file the service is the key-value store. The result throws
+ * `ConfigurationError` at an epoch whose version the program lacks.
  */
-export async function loadAuditedService(
-  genesis: Genesis,
-  program: string | undefined,
+export async function loadAuditedServices(
+  first: Genesis,
+  file: string | undefined,
   log: (line: string) => void,
-): Promise<Service> {
+): Promise<AuditedServices> {
   // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
-  if (program !== undefined) guardProcess(parametersOf(genesis));
-  const service =
-    program === undefined
-      ? new KeyValue()
-      : newestOf(await Promise.race([interceptReplicaProgram(), loadService(program)]));
-  const given = service.id ?? null;
-  if (genesis.service !== undefined && !isSameService(genesis.service, given)) {
-    const has = program === undefined ? "" : `, and ${program} has ${describeService(given)}`;
+  if (file !== undefined) guardProcess(parametersOf(first));
+  const program =
+    file === undefined ? STORE_PROGRAM : await Promise.race([interceptReplicaProgram(), loadService(file)]);
+  const ids = versionsOf(program);
+  const check = ({ service, epoch = 0 }: Genesis): void => {
+    if (service === undefined || ids.some((id) => isSameService(service, id))) return;
+    const has = file === undefined ? "" : `, and ${file} has ${describeVersions(ids)}`;
     throw new ConfigurationError(
-      `the cluster runs ${describeService(genesis.service)}${has}: name the module of that service with --program FILE`,
+      `in epoch ${epoch} the cluster runs ${describeService(service)}${has}: name the module that has all versions with --program FILE`,
     );
-  }
-  const guarded = guardForGenesis(service, genesis, (_, event) => log(event));
-  applyAccessRules(guarded, genesis);
-  return guarded;
+  };
+  const versions = new ServiceVersions(program, { log: (_, event) => log(event) });
+  return {
+    open(genesis) {
+      check(genesis);
+      return versions.open(genesis);
+    },
+    convert(change) {
+      check(decodeDescription(change.description));
+      return versions.convert(change);
+    },
+  };
 }

@@ -1,0 +1,56 @@
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { describeDifference } from "../epochs/changes/difference.ts";
+import { administratorsOf, memberOf } from "../genesis/epoch.ts";
+import { clusterOf, type Genesis } from "../genesis/genesis.ts";
+import { hexOf } from "./finding.ts";
+import type { HistoryEpochs } from "./history-epochs.ts";
+
+/** The address that `parseIdentity` gives to a replica, in the line that says that the replica leaves. */
+const MADE_UP_ADDRESS = / at replica-\d+\.invalid:1/;
+
+/** A change of epoch that a handover proves. */
+export interface AuditedChange {
+  /** The epoch that the change has begun. */
+  readonly epoch: number;
+  /** The last slot before that epoch. */
+  readonly after: SequenceNumber;
+  /** What has changed, in the words that the administrators saw: a heading, and an indented line for each difference. */
+  readonly difference: readonly string[];
+  /** The public keys of the administrators whose approvals are valid, in hexadecimal. */
+  readonly approvedBy: readonly string[];
+  /** How many administrators the ended epoch had, and how many had to approve. */
+  readonly administrators: number;
+  readonly threshold: number;
+  /** Whether the audit has executed the end of the epoch before, and has found the handover's slot and state. */
+  readonly isExecuted: boolean;
+}
+
+/** The changes between the epochs. `isExecuted` gets the number of an ended epoch. */
+export function changesOf(epochs: HistoryEpochs, isExecuted: (ended: number) => boolean): AuditedChange[] {
+  return epochs.handovers.map(({ slot, approved: { change, approvals } }, ended) => {
+    const next = epochs.at(ended + 1);
+    const before = ended === 0 ? withAddressesOf(next, epochs.at(0)) : epochs.at(ended);
+    const { keys, threshold } = administratorsOf(before);
+    const signers = new Set(approvals.filter(({ valid }) => valid === true).map(({ key }) => hexOf(key)));
+    const { epoch, serial } = change;
+    const proposal = { cluster: hexOf(clusterOf(next)), epoch, serial, next, approvals: [] };
+    return {
+      ...{ epoch, after: slot },
+      difference: describeDifference(before, { ...proposal, required: change.required.map(hexOf) }).map(
+        (line) => line.replace(MADE_UP_ADDRESS, ""),
+      ),
+      approvedBy: keys.filter((key) => signers.has(key)),
+      ...{ administrators: keys.length, threshold, isExecuted: isExecuted(ended) },
+    };
+  });
+}
+
+/** A history's genesis has no addresses, so a move in the first change cannot be told. */
+function withAddressesOf(next: Genesis, genesis: Genesis): Genesis {
+  const replicas = genesis.replicas.map((replica) => {
+    const { mesh, client, http, status } =
+      next.replicas.find((each) => memberOf(each) === memberOf(replica)) ?? replica;
+    return { ...replica, mesh, client, http, status };
+  });
+  return { ...genesis, replicas };
+}

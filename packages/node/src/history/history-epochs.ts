@@ -1,0 +1,109 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { REAL_CRYPTOGRAPHY } from "@destiny/client/epochs/chain-cryptography";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { HandoverError } from "@destiny/client/epochs/errors";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { approvalChecks } from "@destiny/core/wire/change";
+import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { handoverFile, readHandover } from "../epochs/chain-files.ts";
+import { describeCluster } from "../genesis/describe-cluster.ts";
+import { genesisAfter } from "../genesis/description.ts";
+import type { Genesis } from "../genesis/genesis.ts";
+import { parseIdentity } from "../genesis/read-genesis.ts";
+import { type Finding, hexOf } from "./finding.ts";
+import type { Span } from "./questions.ts";
+
+/** The epochs of a history: the genesis, and what verified handovers lead to. */
+export class HistoryEpochs {
+  readonly #chain: EpochChain;
+  readonly #all: Genesis[];
+  readonly #handovers: Handover[] = [];
+  /** The epoch that has signed the last page. */
+  #signer = 0;
+
+  /** `identity` has the bytes whose digest is the cluster's identity. */
+  constructor(identity: Uint8Array) {
+    // The parsed genesis has made-up addresses, which in format 1 would give another identity.
+    this.#all = [{ ...parseIdentity(identity), identity: hexOf(digestOf(identity)) }];
+    this.#chain = new EpochChain(describeCluster(this.at(0)));
+  }
+
+  /** The configuration of each epoch. */
+  get all(): readonly Genesis[] {
+    return this.#all;
+  }
+
+  /** The one at index i ends epoch i. Each approval has its verdict. */
+  get handovers(): readonly Handover[] {
+    return this.#handovers;
+  }
+
+  /** What a client needs of the newest epoch. In epoch 0 the addresses lead nowhere. */
+  get description(): ClusterDescription {
+    return this.#chain.current;
+  }
+
+  at(epoch: number): Genesis {
+    return present(this.#all[epoch], "a known epoch");
+  }
+
+  /** The epoch that has ordered a slot, as far as the handovers tell. */
+  epochOf(slot: SequenceNumber): number {
+    return this.#handovers.findLastIndex((each) => each.slot < slot) + 1;
+  }
+
+  /** Verifies and appends the handover that ends the newest epoch. Rejects with `HandoverError`. Calls must not overlap. */
+  async add(bytes: Uint8Array): Promise<void> {
+    const [ended, keys] = [this.#chain.epoch, this.#chain.current];
+    await this.#chain.extend({ handovers: [bytes] });
+    if (this.#chain.epoch === ended) throw new HandoverError("it is the handover of an earlier epoch");
+    const handover = decodeHandover(bytes, digestOf);
+    await REAL_CRYPTOGRAPHY.verify(approvalChecks(handover.approved), keys);
+    this.#all.push(genesisAfter(handover));
+    this.#handovers.push(handover);
+  }
+
+  /** Appends the further handovers in a follower's folder. Returns what is wrong with the first that does not hold. */
+  async read(dir: string): Promise<Finding | null> {
+    for (;;) {
+      const next = this.#all.length;
+      const file = handoverFile(next);
+      const hasLater = existsSync(join(dir, handoverFile(next + 1)));
+      const bytes = readHandover(dir, next);
+      if (bytes === "missing")
+        return hasLater ? { kind: "missing", message: "The file is missing.", file } : null;
+      const finding = await this.#addStored(bytes);
+      if (finding !== null) return { ...finding, file };
+    }
+  }
+
+  /** Whether an epoch has signed a page for which it may vouch. An epoch vouches for its own slots and earlier ones, never for later ones. */
+  async isVouched({ to }: Span, hasSigned: (epoch: number) => Promise<boolean>): Promise<boolean> {
+    const first = this.epochOf(to.offset === 0 ? to.slot - 1 : to.slot);
+    const epochs = [...this.#all.keys()].slice(first);
+    // A follower moves from epoch to epoch, so the signer of the last page is tried first.
+    const likely = Math.max(0, this.#signer - first);
+    for (const epoch of [...epochs.slice(likely), ...epochs.slice(0, likely)]) {
+      if (!(await hasSigned(epoch))) continue;
+      this.#signer = epoch;
+      return true;
+    }
+    return false;
+  }
+
+  async #addStored(bytes: Uint8Array | "damaged"): Promise<Finding | null> {
+    if (bytes === "damaged") return { kind: "damaged", message: "The file does not match its checksum." };
+    try {
+      await this.add(bytes);
+      return null;
+    } catch (error) {
+      if (!(error instanceof HandoverError)) throw error;
+      const message = `The checksum matches, but this is no proof of epoch ${this.#all.length}: ${error.message}.`;
+      return { kind: "handover", message };
+    }
+  }
+}
