@@ -8,6 +8,7 @@ import { jsonOption } from "./options.ts";
 const EXAMPLES = `
 Examples:
   destiny key new alice.key >> clients.txt      makes a key, and adds its id to a list for init --clients
+  destiny key new ada.key >> admins.txt         likewise for an administrator: see destiny admins --help
   destiny key show cluster/client.key
 
 The file is secret. The id is public: it is db.id at the client, and context.caller in a service.`;
@@ -29,7 +30,7 @@ export function keyCommand(): Command {
     .addOption(jsonOption())
     .action(showKey);
   return new Command("key")
-    .description("make a client key, or print the id of one")
+    .description("make the key of a client or an administrator, or print the id of one")
     .addCommand(make)
     .addCommand(show)
     .addHelpText("after", EXAMPLES);

@@ -5,6 +5,17 @@ import { delimiter, dirname, join, relative } from "node:path";
 export const COMMAND_GROUPS = {
   "Run a cluster:": ["up", "demo", "init", "key", "keys", "start", "roll-back", "compact", "build-native"],
   "Back it up:": ["export"],
+  "Change its members and versions:": [
+    "replace",
+    "rotate",
+    "add",
+    "remove",
+    "move",
+    "admins",
+    "upgrade",
+    "approve",
+    "change",
+  ],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],

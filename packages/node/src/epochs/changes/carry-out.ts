@@ -61,8 +61,8 @@ export async function carryOut(
     const next = await awaitEnd(survey.current, proposal, { onProgress, signal });
     if (next === null) return survey.epochs;
     const epochs = [...survey.epochs, next];
-    updateClientFile(survey.clientFile, epochs);
     await awaitStable(next, { onProgress, signal });
+    updateClientFile(survey.clientFile, epochs);
     return epochs;
   } finally {
     over.abort();

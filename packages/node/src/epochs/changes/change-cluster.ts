@@ -47,10 +47,10 @@ export async function cancelChange(directory: string, options: ChangeOptions = {
     await carryOut(survey, fullyApproved(survey, proposeCancellation(survey), options), options);
 }
 
-/** Completes the change that has begun the present epoch: updates `client.json`, and waits for a stable checkpoint. */
+/** Completes the change that has begun the present epoch: waits for a stable checkpoint, and updates `client.json`. */
 export async function settle(survey: Survey, options: WatchOptions): Promise<readonly Genesis[]> {
-  updateClientFile(survey.clientFile, survey.epochs);
   if (survey.current.epoch !== undefined) await awaitStable(survey.current, options);
+  updateClientFile(survey.clientFile, survey.epochs);
   return survey.epochs;
 }
 

@@ -72,7 +72,12 @@ export function submitterSeed(
 /** Replaces a `client.json` of an earlier epoch than the last of these. Throws {@link ConfigurationError}. */
 export function updateClientFile(path: string, epochs: readonly Genesis[]): void {
   const { epoch = 0 } = isThere(path) ? readClusterFile(path, "restore it") : {};
-  if (epoch < epochs.length - 1) replaceJsonFile(path, clusterDescriptionToJson(describeEpochs(epochs)));
+  if (epoch >= epochs.length - 1) return;
+  try {
+    replaceJsonFile(path, clusterDescriptionToJson(describeEpochs(epochs)));
+  } catch (error) {
+    throw new ConfigurationError(`epoch ${epochs.length - 1} is in force, but ${(error as Error).message}`);
+  }
 }
 
 /** A folder that this user may not enter has no file for this user. */

@@ -19,6 +19,8 @@ export type ChangeProgress =
       readonly obstacles: readonly Obstacle[];
     }
   | { readonly type: "ended"; readonly epoch: number; readonly slot: number }
+  /** The next epoch has no stable checkpoint yet. */
+  | { readonly type: "entering"; readonly obstacles: readonly Obstacle[] }
   /** `absent` are the members that have not entered the epoch yet. */
   | { readonly type: "stable"; readonly epoch: number; readonly absent: readonly number[] };
 
@@ -34,6 +36,8 @@ export function describeProgress(progress: ChangeProgress): readonly string[] {
       ];
     case "ended":
       return [`epoch ${progress.epoch} ended at slot ${progress.slot}`];
+    case "entering":
+      return progress.obstacles.map(({ text }) => text);
     case "stable": {
       const absent = progress.absent.length === 0 ? [] : [`not in it yet: ${nameReplicas(progress.absent)}`];
       return [[`epoch ${progress.epoch} has a stable checkpoint`, ...absent].join("; ")];

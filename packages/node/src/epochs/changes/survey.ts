@@ -26,6 +26,7 @@ import { type Proposal, proposalOf } from "./proposal.ts";
 /** Members disagree for a moment while a change executes or an epoch begins. */
 const ATTEMPTS = 8;
 const PAUSE_MILLIS = 500;
+const REMEDY = "name the folder of a cluster with --dir, or its client.json with --connect";
 
 type Member = Machine & { readonly member: number };
 
@@ -39,15 +40,23 @@ export interface Survey extends Basis {
   /** The number of changes that the present epoch has accepted. */
   readonly serial: number;
   readonly pending: Proposal | null;
+  /** Why the conversion of the last change has failed, as one member reports it; null if none has. */
+  readonly failure: string | null;
+  /** The name of the service, which a genesis need not have. */
+  readonly serviceName: string | undefined;
+  /** The numbers of the members that do not answer. */
+  readonly silent: readonly number[];
 }
 
 /**
  * Finds the present epoch of the cluster that a `client.json` of any epoch describes. Throws {@link ChangeError} if too few members
- * answer, or one answers with a version that has no epochs.
+ * answer, or one answers with a version that has no epochs. `known` stands in for the file's content.
  */
-export async function surveyCluster(clientFile: string, signal?: AbortSignal): Promise<Survey> {
-  const remedy = "name the folder of a cluster with --dir, or its client.json with --connect";
-  const known = readClusterFile(clientFile, remedy);
+export async function surveyCluster(
+  clientFile: string,
+  signal?: AbortSignal,
+  known: ClusterDescription = readClusterFile(clientFile, REMEDY),
+): Promise<Survey> {
   const first = await askAll(machinesOf(known), 0, signal);
   const own = ownGenesis(clientFile, known);
   const genesis = own ?? fetchedGenesis(known, first);
@@ -138,15 +147,23 @@ function votersOf({ epoch = 0 }: Genesis, answers: readonly Answer[]): MachineRe
   return answers.flatMap(({ report }) => (report?.role === "member" && report.epoch === epoch ? report : []));
 }
 
+function silentOf({ replicas }: Genesis, answers: readonly Answer[]): number[] {
+  return replicas.filter(({ id }) => answers[id]?.report === null).map(memberOf);
+}
+
 function checkPatience(current: Genesis, answers: readonly Answer[], attempt: number): void {
   const { oneCorrect, n } = faultsOfGenesis(current);
-  const silent = current.replicas.filter(({ id }) => answers[id]?.report === null).map(memberOf);
+  const silent = silentOf(current, answers);
   if (n - silent.length < oneCorrect)
     throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
   if (attempt < ATTEMPTS) return;
   throw new ChangeError(
     `no ${oneCorrect} replicas report the same members and the same pending change: see destiny status`,
   );
+}
+
+function nameOf({ services }: MachineReport): string | undefined {
+  return services[0]?.name;
 }
 
 /** Null unless f + 1 members agree. */
@@ -176,6 +193,8 @@ function agreedSurvey(
   return {
     ...{ clientFile: found.clientFile, cluster, current, epochs: found.epochs.with(-1, current) },
     ...{ serial: agreed.serial, signers: agreed.signers, pending: change && proposalOf(cluster, change) },
+    ...{ failure: agreed.failure, silent: silentOf(current, answers) },
+    serviceName: current.service?.name ?? agreeing(voters, oneCorrect, nameOf).map(nameOf)[0],
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };
 }

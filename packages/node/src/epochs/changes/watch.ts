@@ -68,9 +68,14 @@ export async function awaitStable(genesis: Genesis, { onProgress, signal }: Watc
     const stable = reports.filter(isIn).filter((report) => report.isStable || report.epoch > epoch);
     if (stable.length >= faultsOfGenesis(genesis).oneCorrect)
       stableAt = Math.min(stableAt, performance.now());
-    const absent = replicas.filter(({ id }) => !isIn(reports[id])).map(memberOf);
+    const late = replicas.filter(({ id }) => !isIn(reports[id]));
+    const absent = late.map(memberOf);
     if (performance.now() - stableAt >= (absent.length === 0 ? 0 : STRAGGLER_MILLIS))
       return onProgress?.({ type: "stable", epoch, absent });
+    const obstacles = late.map((replica) =>
+      obstacleOf(replica, reports[replica.id] ?? null, "has not entered the epoch yet"),
+    );
+    onProgress?.({ type: "entering", obstacles });
     await pause(count, signal);
   }
 }
@@ -132,7 +137,9 @@ export function judge(
   const obstacles = awaited.map((replica) => {
     const moving = round.present[current.replicas.findIndex(({ hostKey }) => hostKey === replica.hostKey)];
     const isReadmitted = pendings.some(({ readmitted }) => readmitted.includes(replica.hostKey));
-    return obstacleOf(replica, round.next[replica.id] ?? moving ?? null, isReadmitted);
+    if (isReadmitted)
+      return obstacle(replica, "readmitted", "has got a new signer since the change was drafted");
+    return obstacleOf(replica, round.next[replica.id] ?? moving ?? null, "has not said yet that it is ready");
   });
   return { type: "waiting", ready: ready.length, required: required.length, obstacles };
 }
@@ -146,23 +153,19 @@ function whyGone(reports: readonly MachineReport[], serial: number): string {
   return "the change has been cancelled";
 }
 
-function obstacleOf(replica: GenesisReplica, report: MachineReport | null, isReadmitted: boolean): Obstacle {
+function obstacleOf(replica: GenesisReplica, report: MachineReport | null, otherwise: string): Obstacle {
+  const { host, port } = replica.client;
+  if (report === null) return obstacle(replica, "silent", `does not answer at ${host}:${port}`);
+  const { fetched, unready, role } = report;
+  if (fetched !== null)
+    return obstacle(replica, "fetching", `is fetching the state: ${Math.floor(100 * fetched)} %`);
+  if (unready !== null) return obstacle(replica, "unready", `is not ready: ${unready}`);
+  return obstacle(replica, "unready", role === "waiting" ? "has not heard of the change yet" : otherwise);
+}
+
+function obstacle(replica: GenesisReplica, kind: Obstacle["kind"], predicate: string): Obstacle {
   const member = memberOf(replica);
-  const say = (kind: Obstacle["kind"], text: string): Obstacle => ({
-    member,
-    kind,
-    text: `replica ${member} ${text}`,
-  });
-  if (isReadmitted) return say("readmitted", "has got a new signer since the change was drafted");
-  if (report === null)
-    return say("silent", `does not answer at ${replica.client.host}:${replica.client.port}`);
-  if (report.fetched !== null)
-    return say("fetching", `is fetching the state: ${Math.floor(100 * report.fetched)} %`);
-  if (report.unready !== null) return say("unready", `is not ready: ${report.unready}`);
-  return say(
-    "unready",
-    report.role === "waiting" ? "has not heard of the change yet" : "has not said yet that it is ready",
-  );
+  return { member, kind, text: `replica ${member} ${predicate}` };
 }
 
 async function pause(count: number, signal: AbortSignal | undefined): Promise<void> {

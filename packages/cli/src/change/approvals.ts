@@ -1,0 +1,94 @@
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { readChangeFile, writeChangeFile } from "@destiny/node/epochs/changes/change-file";
+import {
+  digestOfProposal,
+  missingApprovals,
+  type Proposal,
+  publicKeyOf,
+} from "@destiny/node/epochs/changes/proposal";
+import type { Survey } from "@destiny/node/epochs/changes/survey";
+import { administratorsOf } from "@destiny/node/genesis/epoch";
+import { isThere } from "@destiny/system/files/read-text";
+import { shellWord } from "../output/command-name.ts";
+import { EXIT, UsageError } from "../output/failure.ts";
+import { type ChangeOptions, clusterWords } from "./change-options.ts";
+import type { ChangeOutput } from "./change-output.ts";
+
+const CHANGE_FILE = "change.json";
+
+interface Scene {
+  readonly survey: Survey;
+  readonly options: ChangeOptions;
+  readonly output: ChangeOutput;
+}
+
+/** The administrators' keys in these files. */
+export function readSeeds({ current }: Survey, files: readonly string[]): Uint8Array[] {
+  const { keys } = administratorsOf(current);
+  return files.map((file) => {
+    if (!isThere(file)) throw new UsageError(`${file} is missing: name an administrator's key`);
+    const seed = readClientKey(file);
+    if (keys.includes(publicKeyOf(seed))) return seed;
+    throw new UsageError(
+      current.administrators === undefined
+        ? "this cluster has no administrators yet, so its hosts approve: give --config with a replica's folder"
+        : `${file} is not the key of an administrator of epoch ${current.epoch ?? 0}`,
+    );
+  });
+}
+
+/** How many have approved, in words. */
+export function describeApprovals({ current }: Survey, { approvals }: Proposal): string {
+  const { keys, threshold } = administratorsOf(current);
+  const who = current.administrators === undefined ? "hosts" : "administrators";
+  const needed = approvals.length < threshold ? `, and ${threshold} must approve` : "";
+  return `approved by ${approvals.length} of ${keys.length} ${who}${needed}`;
+}
+
+/** The proposal with the approvals that an earlier run of the same command has left in its file, and that others have added there. */
+export function withSavedApprovals(proposal: Proposal, { out = CHANGE_FILE }: ChangeOptions): Proposal {
+  const saved = savedIn(out);
+  if (saved === null || digestOfProposal(saved) !== digestOfProposal(proposal)) return proposal;
+  return { ...proposal, approvals: [...proposal.approvals, ...saved.approvals] };
+}
+
+/** Writes a proposal for further approvals. The status is 1 unless `--out` has asked for that, so that no script takes the change as made. */
+export function leaveForApproval(scene: Scene, proposal: Proposal): void {
+  const { out, out: file = CHANGE_FILE } = scene.options;
+  if (isThere(file)) checkReplaceable(file, proposal, out !== undefined);
+  saveProposal(scene, proposal, file);
+  if (out === undefined) process.exitCode = EXIT.failed;
+}
+
+/** Writes a proposal, and says what comes next. */
+export function saveProposal({ survey, options, output }: Scene, proposal: Proposal, file: string): void {
+  writeChangeFile(file, proposal);
+  const missing = missingApprovals(proposal, survey.current);
+  const [name, where] = [shellWord(file), clusterWords(options)];
+  const how = survey.current.administrators === undefined ? "--config REPLICA" : `--key FILE ${where}`;
+  output.line(`the change is in ${file}, and is not submitted`);
+  if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}`);
+  output.line(`Submit it:   destiny change ${name} ${where}`);
+  output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
+}
+
+/** A file is replaced only if it is a change, and without `--out` only if no approvals of another open change are lost. */
+function checkReplaceable(file: string, proposal: Proposal, isNamed: boolean): void {
+  const saved = savedIn(file);
+  if (saved === null) throw new UsageError(`${file} exists and is no change: name another file with --out`);
+  const isOutdated =
+    saved.cluster === proposal.cluster &&
+    (saved.epoch !== proposal.epoch || saved.serial !== proposal.serial);
+  if (isNamed || isOutdated || digestOfProposal(saved) === digestOfProposal(proposal)) return;
+  throw new UsageError(`${file} holds another change: delete that file, or name another with --out`);
+}
+
+function savedIn(file: string): Proposal | null {
+  try {
+    const saved = readChangeFile(file);
+    digestOfProposal(saved);
+    return saved;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,64 @@
+import type { Choices } from "@destiny/node/epochs/changes/plan";
+import { type Command, Option } from "commander";
+import { withClusterOptions } from "../cluster/find-cluster.ts";
+import { jsonOption, whole } from "../commands/options.ts";
+import { shellWord } from "../output/command-name.ts";
+
+const MEMBER_MAX = 65_535;
+
+/** The options of the commands that draft, approve or submit a change. */
+export interface ChangeOptions extends Choices {
+  readonly dir?: string;
+  readonly connect?: string;
+  readonly key?: readonly string[];
+  readonly clientKey?: string;
+  readonly out?: string;
+  readonly dryRun?: true;
+  readonly json?: true;
+}
+
+/** Reads a member number. */
+export const memberNumber: (text: string) => number = whole(0, MEMBER_MAX);
+
+/** Adds the options of a command that signs. */
+export function withApprovalOptions(command: Command): Command {
+  return withClusterOptions(command)
+    .option(
+      "--key <file>",
+      "an administrator's key; may be repeated (default: admin.key beside client.json)",
+      (file: string, others: readonly string[] = []) => [...others, file],
+    )
+    .option("--dry-run", "show the difference, and change nothing")
+    .addOption(jsonOption());
+}
+
+/** Adds the options of a command that signs and submits. */
+export function withSubmitOptions(command: Command): Command {
+  return withApprovalOptions(command)
+    .option(
+      "--client-key <file>",
+      "submits the change if the cluster lists its clients (default: client.key)",
+    )
+    .option("--out <file>", "write the change to this file for destiny approve, and do not submit it");
+}
+
+/** Adds the options of a command that drafts a change. */
+export function withDraftOptions(command: Command): Command {
+  return withSubmitOptions(command)
+    .addOption(
+      new Option(
+        "--without <member>",
+        "do not wait for this member, which is down; may be repeated",
+      ).argParser((text, others: readonly number[] = []) => [
+        ...others,
+        ...text.split(",").map(memberNumber),
+      ]),
+    )
+    .option("--replace-pending", "take the place of another change that is pending");
+}
+
+/** The option that names the cluster, for a command that a message suggests. */
+export function clusterWords({ dir, connect }: ChangeOptions): string {
+  if (connect !== undefined) return `--connect ${shellWord(connect)}`;
+  return dir === undefined ? "--connect client.json" : `--dir ${shellWord(dir)}`;
+}

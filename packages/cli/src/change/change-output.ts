@@ -1,0 +1,67 @@
+import { type ChangeProgress, describeProgress, type Obstacle } from "@destiny/node/epochs/changes/progress";
+import { note, printJson, printLine } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
+
+/** Most obstacles vanish by themselves within this time. A state transfer is reported this often. */
+const PATIENCE_MILLIS = 3_000;
+
+const ADVICE: Partial<Record<Obstacle["kind"], (member: number) => string>> = {
+  silent: (member) => `start it, or draft the change again with --without ${member}`,
+  readmitted: () => "draft the change again",
+};
+
+/** How a command has ended. */
+export type Outcome = "done" | "in-force" | "dry-run" | "written" | "cancelled" | "nothing-pending";
+
+/** What a change command prints: results on standard output, as lines or as one JSON value, and progress on standard error. */
+export class ChangeOutput {
+  readonly #isJson: boolean;
+  readonly #clock: () => number;
+  readonly #obstacles = new Map<number, { readonly cause: string; since: number; shown?: string }>();
+  #difference: readonly string[] = [];
+  #readiness = "";
+
+  constructor({ json }: { readonly json?: true }, clock: () => number = () => performance.now()) {
+    this.#isJson = json === true;
+    this.#clock = clock;
+  }
+
+  difference(lines: readonly string[]): void {
+    this.#difference = lines;
+    for (const line of lines) this.line(line);
+  }
+
+  /** Descriptions and reports hold text of others. */
+  line(text: string): void {
+    if (!this.#isJson) printLine(printable(text));
+  }
+
+  readonly onProgress = (progress: ChangeProgress): void => {
+    const [first = ""] = describeProgress(progress);
+    if (progress.type === "ended" || progress.type === "stable") note(first);
+    if (progress.type === "waiting" && first !== this.#readiness) {
+      this.#readiness = first;
+      note(first);
+    }
+    if ("obstacles" in progress)
+      for (const obstacle of progress.obstacles) this.#tell(obstacle, progress.type === "waiting");
+  };
+
+  /** `epoch` is the epoch that is in force now. */
+  end(outcome: Outcome, epoch: number, more: object = {}): void {
+    if (this.#isJson)
+      printJson({ outcome, epoch, difference: this.#difference.map((line) => line.trim()), ...more });
+  }
+
+  #tell({ member, kind, text }: Obstacle, canDraft: boolean): void {
+    const [now, cause] = [this.#clock(), kind === "fetching" ? kind : text];
+    const known = this.#obstacles.get(member);
+    const entry = known?.cause === cause ? known : { cause, since: now };
+    this.#obstacles.set(member, entry);
+    if (now - entry.since < PATIENCE_MILLIS || entry.shown === text) return;
+    entry.since = now;
+    entry.shown = text;
+    const advice = canDraft ? ADVICE[kind]?.(member) : undefined;
+    note(printable(advice === undefined ? text : `${text}: ${advice}`));
+  }
+}

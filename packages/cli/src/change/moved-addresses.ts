@@ -1,0 +1,50 @@
+import { isIPv6 } from "node:net";
+import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import { isLoopback } from "@destiny/node/configuration/addresses";
+import type { HostPort } from "@destiny/node/genesis/genesis";
+import { InvalidArgumentError } from "commander";
+import { UsageError } from "../output/failure.ts";
+
+const PORT_MAX = 65_535;
+
+/** A host, and perhaps the port for other replicas. */
+export interface NewAddress {
+  readonly host: string;
+  readonly port: number | undefined;
+}
+
+/** Reads `HOST`, `HOST:PORT` or `[IPv6]:PORT`. */
+export function parseAddress(text: string): NewAddress {
+  if (isIPv6(text)) return { host: text.toLowerCase(), port: undefined };
+  const [, v6, name, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]{1,253}))(?::(\d+))?$/i.exec(text.trim()) ?? [];
+  const [host, port] = [v6 ?? name, digits === undefined ? undefined : Number(digits)];
+  const isWildcard = host === "0.0.0.0" || host === "::";
+  if (host !== undefined && !isWildcard && port !== 0 && (port ?? 1) <= PORT_MAX)
+    return { host: host.toLowerCase(), port };
+  throw new InvalidArgumentError(
+    "Give the host that the others reach, as db7.example.org or db7.example.org:7100.",
+  );
+}
+
+/** A member's addresses at a new place. The other ports keep their distance to the port for replicas. */
+export function movedAddresses(
+  old: MemberAddresses,
+  { host, port = old.mesh.port }: NewAddress,
+): MemberAddresses {
+  const moved = (address: HostPort): HostPort => {
+    const next = address.port + port - old.mesh.port;
+    if (next >= 1 && next <= PORT_MAX) return { host, port: next };
+    throw new UsageError(
+      `the member's other ports follow port ${port}, and one would be ${next}: give another port`,
+    );
+  };
+  // An HTTP listener on a loopback address stays there, where other machines do not reach it.
+  const exposed = (address: HostPort | null): HostPort | null =>
+    address === null || (isLoopback(address.host) && !isLoopback(host)) ? null : moved(address);
+  return {
+    mesh: moved(old.mesh),
+    client: moved(old.client),
+    http: exposed(old.http),
+    status: exposed(old.status),
+  };
+}

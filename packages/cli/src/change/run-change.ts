@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from "node:util";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { carryOut, checkNextMembers } from "@destiny/node/epochs/changes/carry-out";
+import { settle } from "@destiny/node/epochs/changes/change-cluster";
+import { nameReplicas } from "@destiny/node/epochs/changes/change-error";
+import { firstAdministrator, seedsAtHand } from "@destiny/node/epochs/changes/cluster-folder";
+import { describeDifference } from "@destiny/node/epochs/changes/difference";
+import { draftNext } from "@destiny/node/epochs/changes/draft";
+import { type Intent, isInForce } from "@destiny/node/epochs/changes/intent";
+import { isPending, propose } from "@destiny/node/epochs/changes/plan";
+import { approve, missingApprovals, type Proposal } from "@destiny/node/epochs/changes/proposal";
+import { type Survey, surveyCluster } from "@destiny/node/epochs/changes/survey";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import { descriptionPath } from "../cluster/find-cluster.ts";
+import { Failure } from "../output/failure.ts";
+import { interruption } from "../output/interruption.ts";
+import { note } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
+import { describeApprovals, leaveForApproval, readSeeds, withSavedApprovals } from "./approvals.ts";
+import { type ChangeOptions, clusterWords } from "./change-options.ts";
+import { ChangeOutput } from "./change-output.ts";
+
+/** What the steps of one command share. */
+export interface ChangeRun {
+  readonly survey: Survey;
+  readonly options: ChangeOptions;
+  readonly output: ChangeOutput;
+}
+
+/** Finds the present epoch of the cluster that the options name. */
+export async function beginRun(options: ChangeOptions): Promise<ChangeRun> {
+  const survey = await surveyCluster(descriptionPath(options), interruption());
+  return { survey, options, output: new ChangeOutput(options) };
+}
+
+/** Drafts a change, shows the difference, and takes the change as far as the keys at hand allow. */
+export async function runChange(
+  options: ChangeOptions,
+  intentOf: (survey: Survey) => Intent | Promise<Intent>,
+): Promise<void> {
+  const run = await beginRun(options);
+  const { survey, output } = run;
+  const intent = await intentOf(survey);
+  if (isInForce(survey.epochs, survey.current, intent)) return confirmInForce(run);
+
+  // Without administrators the hosts approve, and --key names the administrator that the cluster gets.
+  const hasNone = survey.current.administrators === undefined;
+  const first =
+    hasNone && intent.type !== "admins" ? firstAdministrator(survey, options.key?.[0]) : undefined;
+  const seeds = hasNone || options.key === undefined ? seedsAtHand(survey) : readSeeds(survey, options.key);
+  const proposal = propose(survey, draftNext(survey, intent, first?.administrators), options);
+  await checkNextMembers(survey, proposal, interruption());
+  showDifference(run, proposal);
+  if (first !== undefined && !options.dryRun) {
+    first.save();
+    output.line(`the administrator's key is ${first.path}: keep it safe, every later change needs it`);
+  }
+  await finish(run, approve(withSavedApprovals(proposal, options), survey.current, seeds));
+}
+
+/** Prints what a proposal changes in the present epoch. */
+export function showDifference({ survey, output }: ChangeRun, proposal: Proposal): void {
+  const replaces = survey.pending !== null && proposal.next !== null && !isPending(survey, proposal);
+  const more = replaces ? ["  takes the place of the pending change"] : [];
+  output.difference([...describeDifference(survey.current, proposal), ...more]);
+  if (survey.current.administrators !== undefined || survey.silent.length === 0) return;
+  note(
+    `no answer from ${nameReplicas(survey.silent)}: a replica that is down must get this version of Destiny before it starts again`,
+  );
+}
+
+/** Submits and watches a proposal that has its approvals, and otherwise writes it to a file. */
+export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> {
+  const { survey, options, output } = run;
+  const isAccepted = isPending(survey, proposal);
+  output.line(isAccepted ? "the cluster has accepted this change" : describeApprovals(survey, proposal));
+  if (options.dryRun) return output.end("dry-run", survey.epochs.length - 1);
+  if (!isAccepted && (missingApprovals(proposal, survey.current) > 0 || options.out !== undefined))
+    return leaveForApproval(run, proposal);
+
+  const clientSeed = options.clientKey === undefined ? undefined : readClientKey(options.clientKey);
+  const watching = { onProgress: output.onProgress, signal: interruption(), clientSeed };
+  const epochs = await carryOut(survey, proposal, watching).catch((error) => explain(error, options));
+  if (proposal.next === null) {
+    output.line("the change is cancelled");
+    return output.end("cancelled", epochs.length - 1);
+  }
+  const { replicas } = proposal.next;
+  const gone = survey.current.replicas.filter((old) =>
+    replicas.every(
+      ({ hostKey, client }) => hostKey !== old.hostKey && !isDeepStrictEqual(client, old.client),
+    ),
+  );
+  if (gone.length > 0) output.line(`the old ${nameReplicas(gone.map(memberOf))} may be switched off`);
+  output.line(`epoch ${epochs.length - 1} is in force; ${survey.clientFile} is updated`);
+  output.end("done", epochs.length - 1);
+}
+
+/** Ends a command that finds the cluster as it should be. */
+export async function confirmInForce(run: ChangeRun): Promise<void> {
+  await settleRun(run);
+  const epoch = run.survey.epochs.length - 1;
+  run.output.line(`nothing to change: epoch ${epoch} is already as this command would make it`);
+  run.output.end("in-force", epoch);
+}
+
+/** Does what an interrupted command has left undone after the end of an epoch. */
+export async function settleRun({ survey, options, output }: ChangeRun): Promise<void> {
+  if (options.dryRun) return;
+  const watching = { onProgress: output.onProgress, signal: interruption() };
+  await settle(survey, watching).catch((error) => explain(error, options));
+}
+
+function explain(error: unknown, options: ChangeOptions): never {
+  if (error instanceof Error) error.message = printable(error.message);
+  if (!interruption().aborted) throw error;
+  const where = clusterWords(options);
+  throw new Failure(
+    `interrupted, and a change that the cluster has accepted goes on. Watch it with destiny change ${where}, ` +
+      `or cancel it with destiny change --cancel ${where}`,
+  );
+}

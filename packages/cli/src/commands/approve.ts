@@ -1,0 +1,74 @@
+import { join } from "node:path";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { readEpochs } from "@destiny/node/epochs/chain-files";
+import { readChangeFile } from "@destiny/node/epochs/changes/change-file";
+import { hostSeedOf, seedsAtHand } from "@destiny/node/epochs/changes/cluster-folder";
+import { checkProposal } from "@destiny/node/epochs/changes/plan";
+import { approve } from "@destiny/node/epochs/changes/proposal";
+import { type Survey, surveyCluster } from "@destiny/node/epochs/changes/survey";
+import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
+import { Command } from "commander";
+import { describeApprovals, readSeeds, saveProposal } from "../change/approvals.ts";
+import { type ChangeOptions, withApprovalOptions } from "../change/change-options.ts";
+import { ChangeOutput } from "../change/change-output.ts";
+import { beginRun, type ChangeRun, showDifference } from "../change/run-change.ts";
+import { UsageError } from "../output/failure.ts";
+import { interruption } from "../output/interruption.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny approve change.json --connect client.json --dry-run
+  destiny approve change.json --connect client.json --key ada.key
+  destiny approve change.json --config replica-2        in a cluster that has no administrators yet
+
+The difference is computed from the running cluster, and the approval is added to the file.`;
+
+interface ApproveOptions extends ChangeOptions {
+  readonly config?: string;
+}
+
+/** `destiny approve`: adds an approval to a `change.json`. */
+export function approveCommand(): Command {
+  const command = new Command("approve")
+    .description("show what a change.json changes, and sign it")
+    .argument("<file>", "the change.json")
+    .option(
+      "--config <folder>",
+      "sign with the host key of this replica, if the cluster has no administrators",
+    );
+  return withApprovalOptions(command).addHelpText("after", EXAMPLES).action(approveFile);
+}
+
+async function approveFile(file: string, options: ApproveOptions): Promise<void> {
+  const proposal = readChangeFile(file);
+  const run = await begin(options);
+  const { survey, output } = run;
+  checkProposal(survey, proposal);
+  const seeds = options.dryRun ? [] : seedsOf(survey, options);
+  showDifference(run, proposal);
+  const approved = approve(proposal, survey.current, seeds);
+  output.line(describeApprovals(survey, approved));
+  if (options.dryRun) output.end("dry-run", survey.epochs.length - 1);
+  else saveProposal(run, approved, file);
+}
+
+/** A replica's machine has no `client.json`, and its folder says as much. */
+async function begin(options: ApproveOptions): Promise<ChangeRun> {
+  const { config } = options;
+  if (config === undefined) return beginRun(options);
+  const known = describeEpochs(readEpochs(config));
+  const survey = await surveyCluster(join(config, CLUSTER_FILES.client), interruption(), known);
+  return { survey, options, output: new ChangeOutput(options) };
+}
+
+function seedsOf(survey: Survey, { config, key }: ApproveOptions): Uint8Array[] {
+  const hasNone = survey.current.administrators === undefined;
+  if (config !== undefined && hasNone) return [hostSeedOf(config)];
+  const seeds = key === undefined ? seedsAtHand(survey) : readSeeds(survey, key);
+  if (seeds.length > 0) return seeds;
+  throw new UsageError(
+    hasNone
+      ? "this cluster has no administrators yet, so its hosts approve: give --config with a replica's folder"
+      : "only administrators approve changes of this cluster: name an administrator's key with --key",
+  );
+}

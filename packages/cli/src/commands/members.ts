@@ -1,0 +1,101 @@
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { present } from "@destiny/core/kernel/invariant";
+import { positionOf } from "@destiny/node/epochs/changes/draft";
+import { NEXT_FOLDER } from "@destiny/node/epochs/machine-keys";
+import { CARD_FILE, type MemberCard, readMemberCard } from "@destiny/node/epochs/member-card";
+import { isThere } from "@destiny/system/files/read-text";
+import { Command } from "commander";
+import { type ChangeOptions, memberNumber, withDraftOptions } from "../change/change-options.ts";
+import { movedAddresses, type NewAddress, parseAddress } from "../change/moved-addresses.ts";
+import { runChange } from "../change/run-change.ts";
+
+const MEMBER = ["<member>", "the replica's number", memberNumber] as const;
+const CARD = ["<file>", "the member.json that destiny keys wrote"] as const;
+
+const NEW_MACHINE = `  destiny keys --dir db7 --host db7.example.org --cluster client.json     on the new machine
+  destiny start --config db7                                              on the new machine`;
+
+/** `destiny replace`: another machine takes a member's number. */
+export function replaceCommand(): Command {
+  return drafting("replace", "put a new machine in the place of a member, also of one that is dead")
+    .argument(...MEMBER)
+    .argument(...CARD)
+    .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny replace 2 member.json --dir cluster`)
+    .action((member: number, file: string, options: ChangeOptions) => {
+      const card = readCard(file);
+      return runChange(options, () => ({ type: "replace", member, card }));
+    });
+}
+
+/** `destiny rotate`: a member gets new keys. */
+export function rotateCommand(): Command {
+  const examples = `
+Examples:
+  destiny keys --dir replica-2                                  on the member's machine, while it runs
+  destiny rotate 2 replica-2/next/member.json --dir cluster`;
+  return drafting("rotate", "give a member new keys")
+    .argument(...MEMBER)
+    .argument(...CARD)
+    .addHelpText("after", examples)
+    .action((member: number, file: string, options: ChangeOptions) => {
+      const card = readCard(file);
+      return runChange(options, () => ({ type: "rotate", member, card }));
+    });
+}
+
+/** `destiny add`: a new machine becomes a further member. */
+export function addCommand(): Command {
+  return drafting("add", "make a new machine a further member")
+    .argument(...CARD)
+    .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny add member.json --dir cluster`)
+    .action((file: string, options: ChangeOptions) => {
+      const card = readCard(file);
+      return runChange(options, () => ({ type: "add", card }));
+    });
+}
+
+/** `destiny remove`: a member leaves. */
+export function removeCommand(): Command {
+  return drafting("remove", "remove a member, which then deletes its keys and ends")
+    .argument(...MEMBER)
+    .option("--lower-f", "accept that fewer replicas may fail afterwards")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  destiny remove 4 --dir cluster --dry-run\n  destiny remove 4 --dir cluster --lower-f",
+    )
+    .action((member: number, options: ChangeOptions) =>
+      runChange(options, () => ({ type: "remove", member })),
+    );
+}
+
+/** `destiny move`: a member keeps its keys and data, and gets another address. */
+export function moveCommand(): Command {
+  const examples = `
+Examples:
+  destiny move 2 --address db9.example.org --dir cluster
+  destiny move 2 --address db9.example.org:7200 --without 2 --dir cluster     while replica 2 is down
+
+The port is the one for other replicas. The replica's other ports move by the same distance.`;
+  return drafting("move", "give a member another address")
+    .argument(...MEMBER)
+    .requiredOption("--address <host[:port]>", "where the others reach the member from now on", parseAddress)
+    .addHelpText("after", examples)
+    .action((member: number, options: ChangeOptions & { readonly address: NewAddress }) =>
+      runChange(options, ({ current }) => {
+        const old = present(current.replicas[positionOf(current, member)], "a member");
+        return { type: "move", member, addresses: movedAddresses(old, options.address) };
+      }),
+    );
+}
+
+function drafting(name: string, description: string): Command {
+  return withDraftOptions(new Command(name).description(description));
+}
+
+/** Reads a card, also where the folder of its machine is named. */
+function readCard(path: string): MemberCard {
+  if (!isThere(path) || !statSync(path).isDirectory()) return readMemberCard(path);
+  const next = join(path, NEXT_FOLDER, CARD_FILE);
+  return readMemberCard(isThere(next) ? next : join(path, CARD_FILE));
+}

@@ -1,0 +1,56 @@
+import type { ServiceId } from "@destiny/core/service/service";
+import { describeProgram } from "@destiny/node/cluster/describe-program";
+import type { Survey } from "@destiny/node/epochs/changes/survey";
+import { Command, Option } from "commander";
+import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
+import { runChange } from "../change/run-change.ts";
+import { UsageError } from "../output/failure.ts";
+import { whole } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny upgrade --dir cluster                          raises the feature level to the newest
+  destiny upgrade --dir cluster --service 2
+  destiny upgrade --dir cluster --program ledger.js      the newest version in this program
+
+Restart every replica with the new program or the new version of Destiny first, one at a time.`;
+
+interface UpgradeOptions extends ChangeOptions {
+  readonly service?: string;
+  readonly program?: string;
+  readonly features?: number;
+}
+
+/** `destiny upgrade`: brings a version of the service, or a feature level, into force. */
+export function upgradeCommand(): Command {
+  const command = new Command("upgrade")
+    .description("bring a new version of the service, or a higher feature level, into force")
+    .addOption(new Option("--service <version>", "the version of the service").conflicts("program"))
+    .option("--program <file>", "take the version from this program")
+    .option(
+      "--features <level>",
+      "the feature level (default: the newest, unless a version is named)",
+      whole(1, 65_535),
+    );
+  return withDraftOptions(command)
+    .addHelpText("after", EXAMPLES)
+    .action((options: UpgradeOptions) =>
+      runChange(options, async (survey) => ({
+        type: "upgrade",
+        service: await serviceOf(survey, options),
+        featureLevel: options.features,
+      })),
+    );
+}
+
+async function serviceOf(
+  { current, serviceName: name }: Survey,
+  { service: version, program }: UpgradeOptions,
+): Promise<ServiceId | undefined> {
+  if (program !== undefined) return describeProgram(program, current.founding);
+  if (version === undefined) return undefined;
+  if (name !== undefined) return { name, version };
+  throw new UsageError(
+    "the replicas do not report the name of their service: give --program FILE in place of --service",
+  );
+}
