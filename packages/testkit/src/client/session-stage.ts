@@ -29,7 +29,7 @@ const MILLI: Micros = 1000;
 /** A client's session with everything around it played by the test: links, time, replicas. */
 export class SessionStage {
   readonly cluster: ScriptedCluster;
-  readonly session: Session;
+  session: Session;
   readonly dialled: ReplicaId[] = [];
   readonly hungUp: ReplicaId[] = [];
   /** What was sent since {@link takeSent}. */
@@ -41,6 +41,7 @@ export class SessionStage {
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
   #jobs: ProofJob[] = [];
   #tickets = 0;
+  readonly #options: SessionOptions;
 
   constructor(n: number, options: StageOptions = {}, wallMillis: () => number = () => 1000) {
     this.cluster = new ScriptedCluster(n);
@@ -57,7 +58,8 @@ export class SessionStage {
       retryMicros: 1000 * MILLI,
       retryMaxMicros: 8000 * MILLI,
     };
-    this.session = new Session({ ...full, ...options }, signer, {
+    this.#options = { ...full, ...options };
+    this.session = new Session(this.#options, signer, {
       ...this.#port(),
       hangUp: options.hangsUp === true ? (replica) => void this.hungUp.push(replica) : undefined,
     });
@@ -68,6 +70,13 @@ export class SessionStage {
     this.session.start(this.now);
     for (let replica = 0; replica < this.cluster.n; replica += 1) this.up(replica, coordinator);
     this.takeSent();
+  }
+
+  /** Enters a later epoch, in which no link is up yet. */
+  follow(options: Partial<SessionOptions>): void {
+    this.dialled.length = 0;
+    this.session = this.session.follow({ ...this.#options, ...options });
+    this.session.start(this.now);
   }
 
   up(replica: ReplicaId, coordinator: ReplicaId): void {

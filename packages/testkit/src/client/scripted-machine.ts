@@ -1,0 +1,90 @@
+import type { ReplicaAddress } from "@destiny/client/cluster-description";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { Reply } from "@destiny/core/wire/reply";
+import type { Request } from "@destiny/core/wire/request";
+import { ClientPort } from "@destiny/node/clients/client-port";
+import { ClientServer } from "@destiny/node/clients/client-server";
+import type { ClientFault, ClientPortOptions } from "@destiny/node/clients/options";
+import { createReplicaCertificate } from "@destiny/node/identity/certificates";
+import { IDENTITY, PREAMBLE, REPORT } from "./scripted-epochs.ts";
+
+/** A machine's real port for clients, on loopback, with a script in place of the replica. */
+export class ScriptedMachine {
+  handovers: readonly Uint8Array[] = [];
+  readonly faults: ClientFault[] = [];
+  /** The requests and reads that the present server has been sent. */
+  requests: Request[] = [];
+  reads: ClientRead[] = [];
+  #listening!: {
+    readonly port: ClientPort;
+    readonly options: ClientPortOptions;
+    readonly fingerprint: string;
+  };
+  #server: ClientServer | undefined;
+
+  static async listen(overrides: Partial<ClientPortOptions> = {}): Promise<ScriptedMachine> {
+    const machine = new ScriptedMachine();
+    await machine.#listen(overrides);
+    return machine;
+  }
+
+  /** The machine's address, as the replica at a position. */
+  at(id: number): ReplicaAddress {
+    const { port, fingerprint } = this.#listening;
+    return { id, clientHost: "127.0.0.1", clientPort: port.port, fingerprint };
+  }
+
+  /** Serves the newest epoch as the replica at a position. Replica 0 coordinates all clients. */
+  async serve(
+    replica: number,
+    answer: (request: Request) => Reply | undefined = () => undefined,
+  ): Promise<void> {
+    await this.stop();
+    const { port, options } = this.#listening;
+    const onSubmit = (request: Request): void => {
+      this.requests.push(request);
+      const reply = answer(request);
+      if (reply !== undefined) this.#server?.send(request.client, reply);
+    };
+    this.#server = await ClientServer.open(
+      {
+        ...{ ...options, replica, cluster: PREAMBLE.cluster, onSubmit, onAssign: () => undefined },
+        ...{ coordinatorOf: () => 0, admits: () => true },
+        noticeFor: (client) => ({ client, latest: 0, assigns: false, crowded: false }),
+        reads: {
+          isSigned: async () => true,
+          open: (read) => void this.reads.push(read),
+          cancel: () => undefined,
+        },
+      },
+      port,
+    );
+  }
+
+  /** Closes the server, and leaves the port open. */
+  async stop(): Promise<void> {
+    await this.#server?.close();
+    this.requests = [];
+    this.reads = [];
+  }
+
+  async close(): Promise<void> {
+    await this.stop();
+    await this.#listening.port.close();
+  }
+
+  async #listen(overrides: Partial<ClientPortOptions>): Promise<void> {
+    const { fingerprint, ...pems } = await createReplicaCertificate({
+      replica: 0,
+      cluster: "scripted",
+      hosts: ["127.0.0.1"],
+    });
+    const options = {
+      ...{ ...pems, listen: { host: "127.0.0.1", port: 0 } },
+      epochs: { identity: IDENTITY, handovers: () => this.handovers, report: () => REPORT },
+      report: (fault: ClientFault) => void this.faults.push(fault),
+      ...overrides,
+    };
+    this.#listening = { port: await ClientPort.open(options), options, fingerprint };
+  }
+}
