@@ -1,36 +1,12 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { type Connection, connect, verifyProof } from "destiny";
-import { afterAll, expect, type TestContext, test } from "vitest";
+import { expect, test } from "vitest";
+import { LOAD_KEYS, samplesOf } from "./support/released-samples.ts";
 import { run } from "./support/shell.ts";
 
-// Clusters that released versions wrote are opened by this version. The archives are too large for the repository. The clusters
-// listen on the ports in their genesis files, from 21400 to 21811.
-
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
-const SAMPLES = process.env["DESTINY_RELEASED_DATA"] ?? join(ROOT, "../shared/released");
-const LOAD_KEYS = Array.from({ length: 2_000 }, (_, i) => `load-${i}`);
-
-const folder = mkdtempSync(join(tmpdir(), "destiny-released-"));
-mkdirSync(join(folder, "node_modules"));
-symlinkSync(join(ROOT, "packages/destiny"), join(folder, "node_modules/destiny"));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-/** The folder with the samples of a commit. Skips the test if their archive is absent. */
-async function samplesOf(commit: string, { skip }: TestContext): Promise<string> {
-  const archive = join(SAMPLES, commit, "data.tar.xz");
-  if (!existsSync(archive))
-    skip(`${archive} is absent: set DESTINY_RELEASED_DATA to the folder of the samples`);
-  const samples = join(folder, commit);
-  if (!existsSync(samples)) {
-    mkdirSync(samples);
-    await run(samples, "tar", "-xf", archive);
-  }
-  return samples;
-}
+// Clusters that released versions wrote are opened by this version.
 
 /** Starts all replicas of a sample, and stops them after `use`. No replica may end by itself. */
 async function withCluster(

@@ -1,0 +1,117 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { Program } from "./shell.ts";
+import { until } from "./until.ts";
+
+/** How long one step of an upgrade may take. */
+export const STEP_MILLIS = 120_000;
+/** Writes that each client must complete at every step. */
+const WRITES_PER_STEP = 20;
+
+/** The source of a program that can import the built modules of a checkout. */
+function programOf(checkout: string, body: string): string {
+  const packages = pathToFileURL(join(checkout, "packages")).href;
+  return `const load = (name, path) => import(\`${packages}/\${name}/dist/\${path}.js\`);\n${body}`;
+}
+
+/** Makes a cluster. The arguments are the protocol and the number of replicas. */
+export const INIT = `
+const { initCluster } = await load("node", "configuration/init-cluster");
+const [protocol, replicas] = process.argv.slice(2);
+await initCluster({ protocol, replicas: Number(replicas), directory: "cluster", parameters: { checkpointPeriod: 16 } }, () => {});`;
+
+/** Writes keys, reads each back, and prints it. Ends at the first failure. The second argument has options for `connect`. */
+const WRITER = `
+const { readFileSync } = await import("node:fs");
+const { connect } = await load("client", "client");
+const { parseClusterDescription } = await load("client", "cluster-description");
+const { KeyValueClient } = await load("client", "key-value-client");
+const cluster = parseClusterDescription(JSON.parse(readFileSync("cluster/client.json", "utf8")));
+const store = new KeyValueClient(await connect({ cluster, deadlineMillis: ${STEP_MILLIS}, ...JSON.parse(process.argv[3]) }));
+let next = 0;
+await Promise.all(Array.from({ length: 4 }, async () => {
+  for (;;) {
+    const key = process.argv[2] + "-" + next++;
+    await store.put(key, key);
+    const { value } = await store.get(key);
+    if (new TextDecoder().decode(value) !== key) throw new Error(key + " was acknowledged and is lost");
+    console.log("acknowledged " + key);
+  }
+}));`;
+
+/** Replicas and clients of several checkouts, in a temporary folder. All are ended with the test. */
+export class MixedCluster {
+  readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-upgrade-"));
+  readonly #replicas = new Map<number, Program>();
+  readonly #writers: Program[] = [];
+
+  /** Writes a program for a checkout into the folder. Returns the command that runs it. */
+  script(name: string, checkout: string, body: string): string[] {
+    writeFileSync(join(this.folder, `${name}.mjs`), programOf(checkout, body));
+    return [process.execPath, `${name}.mjs`];
+  }
+
+  startReplica(id: number, checkout: string): void {
+    const main = join(checkout, "packages/cli/dist/main.js");
+    const command = [process.execPath, main, "start", "--config", `cluster/replica-${id}`];
+    this.#replicas.set(id, new Program(this.folder, command));
+  }
+
+  async stopReplica(id: number): Promise<void> {
+    const replica = this.#replicas.get(id);
+    this.#replicas.delete(id);
+    if (replica !== undefined) await stop(replica);
+  }
+
+  startWriter(name: string, checkout: string, options: object = {}): void {
+    const command = [...this.script(name, checkout, WRITER), name, JSON.stringify(options)];
+    this.#writers.push(new Program(this.folder, command));
+  }
+
+  /** Waits for a condition. Fails at once, with its output, if a process has ended by itself. */
+  async waitUntil(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const ended = (): Program | undefined => [...this.#replicas.values(), ...this.#writers].find(hasEnded);
+    await until(what, () => ended() !== undefined || condition(), STEP_MILLIS);
+    const output = ended()?.output.slice(-3_000);
+    if (output !== undefined) throw new Error(`a process ended before ${what}:\n${output}`);
+  }
+
+  async expectService(when: string): Promise<void> {
+    const wanted = this.#writers.map((writer) => ({
+      writer,
+      count: keysOf(writer).length + WRITES_PER_STEP,
+    }));
+    await this.waitUntil(`all clients are served ${when}`, () =>
+      wanted.every(({ writer, count }) => keysOf(writer).length >= count),
+    );
+  }
+
+  /** Returns the keys whose writes were acknowledged. */
+  async stopWriters(): Promise<string[]> {
+    const writers = this.#writers.splice(0);
+    await Promise.all(writers.map(stop));
+    return writers.flatMap(keysOf);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#writers, ...this.#replicas.values()].map(stop));
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+function keysOf({ output }: Program): string[] {
+  return output.match(/(?<=^acknowledged )\S+(?=\n)/gm) ?? [];
+}
+
+function hasEnded({ child }: Program): boolean {
+  return child.exitCode !== null || child.signalCode !== null;
+}
+
+async function stop(program: Program): Promise<void> {
+  if (hasEnded(program)) return;
+  program.child.kill("SIGTERM");
+  await once(program.child, "exit");
+}

@@ -1,0 +1,27 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { onTestFinished, type TestContext } from "vitest";
+import { CURRENT } from "./released-builds.ts";
+import { run } from "./shell.ts";
+
+// Clusters that released versions wrote. The archives are too large for the repository. The clusters listen on the ports in their genesis
+// files, from 21400 to 21811.
+
+const SAMPLES = process.env["DESTINY_RELEASED_DATA"] ?? join(CURRENT, "../shared/released");
+
+/** The keys that a load has written into each sample of the key-value store. */
+export const LOAD_KEYS: readonly string[] = Array.from({ length: 2_000 }, (_, i) => `load-${i}`);
+
+/** A new folder with the samples of a commit, in which `destiny` can be imported, until the test ends. Skips the test if the archive is absent. */
+export async function samplesOf(commit: string, { skip }: TestContext): Promise<string> {
+  const archive = join(SAMPLES, commit, "data.tar.xz");
+  if (!existsSync(archive))
+    skip(`${archive} is absent: set DESTINY_RELEASED_DATA to the folder of the samples`);
+  const folder = mkdtempSync(join(tmpdir(), "destiny-released-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(join(CURRENT, "packages/destiny"), join(folder, "node_modules/destiny"));
+  await run(folder, "tar", "-xf", archive);
+  return folder;
+}
