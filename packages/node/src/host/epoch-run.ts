@@ -1,7 +1,7 @@
 import type { EpochNews } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import { hasFeature } from "@destiny/core/kernel/features";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
@@ -23,7 +23,7 @@ import {
 import { guestsOf, outsidersOf } from "../epochs/guests.ts";
 import type { KnownEpochs } from "../epochs/known-epochs.ts";
 import { standbyKeyOf } from "../epochs/machine-keys.ts";
-import { faultsOfGenesis, protocolOf } from "../genesis/check-genesis.ts";
+import { faultsOfGenesis, protocolOf, provesReplies } from "../genesis/check-genesis.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
@@ -202,6 +202,9 @@ export class EpochRun {
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
       ...{ observer: observerOf?.(configuration), convert: services.convert },
+      ...(hasGainedProofs(known.all) && {
+        needsPlainReplies: (client: Digest) => this.#clients?.hasOldLibrary(client) === true,
+      }),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
       ...withHistory(checked, configuration, { store, identity: known.identity }),
@@ -251,4 +254,10 @@ export class EpochRun {
       },
     });
   }
+}
+
+/** Whether the newest of these epochs has proven replies, while the first `client.json` of the cluster has no keys for them. */
+function hasGainedProofs(epochs: readonly Genesis[]): boolean {
+  const proves = epochs.map(provesReplies);
+  return proves[0] === false && proves.at(-1) === true;
 }

@@ -107,10 +107,20 @@ export function checkReachable(next: Genesis, reports: readonly (MachineReport |
       `no replica has version ${service.version} of the service "${service.name}": restart the replicas one at a time with a program that has it`,
     );
   }
+  if (service === undefined) checkOneService(answering);
   const { featureLevel } = parametersOf(next);
   if (answering.some(({ engine }) => engine.featureLevel >= featureLevel)) return;
   throw new ChangeError(
     `no replica has feature level ${featureLevel}: restart the replicas one at a time with this version of Destiny`,
+  );
+}
+
+/** Where a description names no service, a new machine cannot tell by itself that it was started with another program. */
+function checkOneService(reports: readonly MachineReport[]): void {
+  const names = new Set(reports.map(({ services }) => JSON.stringify(services[0]?.name ?? "without an id")));
+  if (names.size <= 1) return;
+  throw new ChangeError(
+    `the next members run different services (${[...names].join(", ")}): start each with the cluster's --program, or all without one`,
   );
 }
 
