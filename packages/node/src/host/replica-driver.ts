@@ -12,6 +12,7 @@ import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
+import { approvalChecks, changeOf } from "@destiny/core/wire/change";
 import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
 import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
@@ -181,7 +182,11 @@ export class ReplicaDriver<R extends Driven> {
 
   /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
   async submit(request: Request): Promise<boolean> {
-    await this.#options.verifier.clientsOnly([requestCheck(request)]);
+    const { verifier } = this.#options;
+    await verifier.clientsOnly([requestCheck(request)]);
+    // A coordinator does not verify its own batch again.
+    const change = request.valid === true ? changeOf(request) : null;
+    if (change !== null) await verifier.clientsOnly(approvalChecks(change));
     this.#step(() => this.replica.submit(request));
     return request.valid === true;
   }

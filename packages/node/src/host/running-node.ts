@@ -254,7 +254,7 @@ export class RunningNode implements RunningReplica {
     follower.start();
     const { member, self } = run.configuration;
     const client = `${self.client.host}:${this.ports.client}`;
-    this.#options.log("info", ROLE_EVENTS[run.role], { replica: member, epoch: this.#known.number, client });
+    this.#options.log("info", ROLE_EVENTS[run.role], { member, epoch: this.#known.number, client });
     await this.#onRun?.();
   }
 
