@@ -14,14 +14,18 @@ const EVENTS: Readonly<Record<ProcessEvent["state"], string>> = {
 interface ChartsProps {
   readonly report: LiveReport;
   readonly series: Series;
+  /** The member numbers by position, which choose the colours. */
+  readonly members: readonly number[];
 }
 
 /** Throughput and latency of the last minutes. */
-export function Charts({ report: { local, at }, series }: ChartsProps): JSX.Element {
+export function Charts({ report: { local, at }, series, members }: ChartsProps): JSX.Element {
   const { commands, p50, p99 } = series;
   const edges = stack(commands);
   // The highest edge is painted first, and the others over it.
-  const areas = edges.map((values, id) => ({ color: `--r${id % 8}`, area: true, values })).reverse();
+  const areas = edges
+    .map((values, id) => ({ color: `--r${(members[id] ?? id) % 8}`, area: true, values }))
+    .reverse();
   const span = spanOf([...commands, p50]);
   const marks = marksOf(local?.events ?? [], at);
   return (

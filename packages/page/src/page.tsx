@@ -1,5 +1,6 @@
 import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
 import { clusterView } from "@destiny/node/live/cluster-view";
+import { epochNumberOf, ownMemberOf } from "@destiny/node/live/epoch-of-status";
 import type { LiveReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -32,20 +33,20 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const { cluster, local, at, replicas } = report;
   const statuses = replicas.map(({ status }) => status);
   const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at });
-  const series = seriesOf(replicas, { at, n: cluster.n });
-  const where = local === null ? `as replica ${statuses[0]?.replica} sees them` : "on this machine";
+  const series = seriesOf(replicas, { at, n: view.replicas.length });
+  const where = local === null ? `as replica ${statuses.map(ownMemberOf)[0]} sees them` : "on this machine";
   const hasAccess = local === null || key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
   const service = useService(!cluster.keyValue);
   const runs = service === null ? "" : `${service.name}, version ${service.version}, on `;
   return (
     <>
-      <Header>{`${runs}${cluster.n} replicas ${where}, protocol ${cluster.protocol}`}</Header>
+      <Header>{`${runs}${view.replicas.length} replicas ${where}, protocol ${cluster.protocol}${epochOf(report)}`}</Header>
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
         <OwnService service={service} mayCall={hasAccess} follow={follow} />
-        <Charts report={report} series={series} />
+        <Charts report={report} series={series} members={view.replicas.map(({ member }) => member)} />
         <Replicas
           view={view}
           rates={series.commands.map((column) => column.at(-1) ?? null)}
@@ -65,6 +66,11 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
       )}
     </>
   );
+}
+
+function epochOf({ replicas }: LiveReport): string {
+  const epoch = Math.max(0, ...replicas.map(({ status }) => epochNumberOf(status)));
+  return epoch === 0 ? "" : `, epoch ${epoch}`;
 }
 
 interface OwnServiceProps {

@@ -58,7 +58,7 @@ export function Replicas({ view, rates, controls }: ReplicasProps): JSX.Element 
         <tbody>
           {view.replicas.map((replica) => (
             <Replica
-              key={replica.id}
+              key={replica.member}
               replica={replica}
               furthest={furthest}
               share={(rates[replica.id] ?? 0) / most}
@@ -82,7 +82,7 @@ interface ReplicaProps {
 }
 
 function Replica({ replica, furthest, rate, share, controls }: ReplicaProps): JSX.Element {
-  const { id, condition, state, executed, stable, orders } = replica;
+  const { member: id, condition, state, executed, stable, orders } = replica;
   // They are asked one after the other: those that work are not behind.
   const behind = condition === "working" ? 0 : furthest - (executed ?? furthest);
   return (
@@ -117,7 +117,7 @@ function Replica({ replica, furthest, rate, share, controls }: ReplicaProps): JS
   );
 }
 
-function Controls({ replica: { id, process } }: { readonly replica: ReplicaView }): JSX.Element {
+function Controls({ replica: { member: id, process } }: { readonly replica: ReplicaView }): JSX.Element {
   const { busy, failure, press } = useAction();
   const place = useRef<HTMLDivElement>(null);
   const isPressed = useRef(false);

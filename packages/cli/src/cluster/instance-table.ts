@@ -1,6 +1,7 @@
 import { configurationOf, firstViewOf } from "@destiny/core/kernel/configurations";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
+import { memberAt } from "@destiny/node/live/epoch-of-status";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatTable } from "../output/print.ts";
 
@@ -22,7 +23,7 @@ interface InstanceRow {
   readonly at: ReplicaId[];
 }
 
-/** What the replicas that answer say of each instance: one line where they agree on its view, else one for each opinion. */
+/** What the replicas of one epoch say of each instance: one line where they agree on its view, else one for each opinion. */
 export function instanceTable(reports: readonly StatusReport[]): string {
   const [first] = reports;
   if (first === undefined) return "";
@@ -75,20 +76,27 @@ function isOfNote(
 
 function lineOf(
   row: InstanceRow,
-  { n, instances }: StatusReport,
+  report: StatusReport,
   answering: ReadonlySet<ReplicaId>,
 ): (string | number)[] {
   const { instance, view, primary, decided, complainers, at } = row;
+  const { n, instances } = report;
+  const nameOf = (position: ReplicaId): number => memberAt(report, position);
+  const namesOf = (positions: Iterable<ReplicaId>): string =>
+    [...positions]
+      .map(nameOf)
+      .sort((a, b) => a - b)
+      .join(", ");
   const composed = instances.length > 1;
-  const name = composed ? (instance === n ? "O" : `D${instance}`) : "O";
+  const name = composed ? (instance === n ? "O" : `D${nameOf(instance)}`) : "O";
   return [
     name,
     viewText(view, n),
-    primary ?? "none",
-    stateOf(row, composed && instance !== n, answering),
+    primary === null ? "none" : nameOf(primary),
+    stateOf(row, composed && instance !== n, answering, nameOf),
     decided,
-    [...complainers].sort((a, b) => a - b).join(", ") || "-",
-    at.length === answering.size ? "all" : at.join(", "),
+    namesOf(complainers) || "-",
+    at.length === answering.size ? "all" : namesOf(at),
   ];
 }
 
@@ -107,9 +115,10 @@ function stateOf(
   { instance, primary, active, decided, probation }: InstanceRow,
   disseminates: boolean,
   answering: ReadonlySet<ReplicaId>,
+  nameOf: (position: ReplicaId) => number,
 ): string {
   if (!active) return "changing views";
-  if (disseminates && primary !== instance) return `replica ${instance} is away`;
-  if (primary !== null && !answering.has(primary)) return `replica ${primary} does not answer`;
+  if (disseminates && primary !== instance) return `replica ${nameOf(instance)} is away`;
+  if (primary !== null && !answering.has(primary)) return `replica ${nameOf(primary)} does not answer`;
   return decided < probation ? `on probation, ${probation - decided} slots left` : "serving";
 }

@@ -1,10 +1,17 @@
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { type ClusterView, clusterView } from "@destiny/node/live/cluster-view";
+import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 
 /** The judgement of a cluster from the statuses of its replicas; null stands for a replica that did not answer. */
 export function viewOf(genesis: Genesis, answers: readonly (StatusReport | null)[]): ClusterView {
   const statuses = answers.filter((status) => status !== null);
-  return clusterView({ cluster: faultsOfGenesis(genesis), statuses, processes: null, at: Date.now() });
+  const { n, f, quorum } = faultsOfGenesis(genesis);
+  return clusterView({
+    cluster: { n, f, quorum, epoch: epochReportOf(genesis) },
+    statuses,
+    processes: null,
+    at: Date.now(),
+  });
 }

@@ -1,10 +1,6 @@
-import { join, resolve } from "node:path";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { compactReplica } from "@destiny/node/host/compact-replica";
-import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
+import { replicasIn } from "../cluster/replica-folders.ts";
 import { UsageError } from "../output/failure.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
@@ -29,22 +25,15 @@ export function compactCommand(): Command {
 
 async function compact(folder: string, { json }: { readonly json?: true }): Promise<void> {
   const replicas: object[] = [];
-  for (const directory of replicaFolders(folder)) {
-    const configuration = loadReplicaConfiguration(directory);
+  const found = replicasIn(folder);
+  if (found.length === 0) throw new UsageError(`${folder} is not the folder of a replica or of a cluster`);
+  for (const configuration of found) {
     const { bytesBefore, bytesAfter } = await compactReplica(configuration);
-    replicas.push({ replica: configuration.id, bytesBefore, bytesAfter });
-    if (!json) printLine(`replica ${configuration.id}: ${inMb(bytesBefore)} before, ${inMb(bytesAfter)} now`);
+    replicas.push({ replica: configuration.member, bytesBefore, bytesAfter });
+    if (!json)
+      printLine(`replica ${configuration.member}: ${inMb(bytesBefore)} before, ${inMb(bytesAfter)} now`);
   }
   if (json) printJson({ replicas });
-}
-
-function replicaFolders(folder: string): readonly string[] {
-  const directory = resolve(folder);
-  if (isThere(join(directory, FILES.settings))) return [directory];
-  if (!isThere(join(directory, CLUSTER_FILES.genesis)))
-    throw new UsageError(`${folder} is not the folder of a replica or of a cluster`);
-  const cluster = new LocalCluster(directory);
-  return cluster.genesis.replicas.map(({ id }) => cluster.replicaDirectory(id));
 }
 
 function inMb(bytes: number): string {

@@ -28,9 +28,13 @@ export function inspectCommand(): Command {
 }
 
 async function inspect(folder: string, { json }: { readonly json?: true }): Promise<void> {
-  const found = await inspectStore(dataFolderOf(folder), (epoch) => slotsBefore(folder, epoch));
-  if (json) printJson(found);
-  else printLine(describe(found));
+  let before = 0;
+  const found = await inspectStore(dataFolderOf(folder), (epoch) => {
+    before = slotsBefore(folder, epoch);
+    return before;
+  });
+  if (json) printJson({ ...found, slotsBefore: before });
+  else printLine(describe(found, before));
   if (found.damage.length > 0) {
     throw new Failure(
       `${found.damage.length} damaged: move the data folder away and start the replica, which gets the state from its peers. ` +
@@ -65,7 +69,10 @@ function slotsBefore(folder: string, epoch: number): number {
   }
 }
 
-function describe({ cluster, replica, records, checkpoint, auditLog, ...store }: Inspection): string {
+function describe(
+  { cluster, replica, epoch, records, checkpoint, auditLog, ...store }: Inspection,
+  before: number,
+): string {
   const damage = [...store.damage, ...auditLog.damage];
   const runs = auditLog.runs.map(({ first, last }) => `${first} to ${last}`).join(", ");
   const rows = records.map(({ instance, kind, records: count, bytes, firstSeq, lastSeq }) => {
@@ -78,6 +85,11 @@ function describe({ cluster, replica, records, checkpoint, auditLog, ...store }:
         `${checkpoint.nodes} nodes of the state's tree, ${checkpoint.metaBytes} bytes of other state`;
   return [
     `replica ${replica} of cluster ${cluster}`,
+    ...(epoch + before === 0
+      ? []
+      : [
+          `epoch ${epoch}: records and checkpoint count from its beginning${before === 0 ? "" : `, which is after slot ${before}`}`,
+        ]),
     "",
     formatTable(["instance", "kind", "records", "bytes", "first seq", "last vote"], rows),
     "",

@@ -1,10 +1,6 @@
-import { join, resolve } from "node:path";
-import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { type RolledBack, rollBack } from "@destiny/node/host/roll-back";
-import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
+import { replicasIn } from "../cluster/replica-folders.ts";
 import { UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
@@ -32,23 +28,15 @@ type Outcome = RolledBack & { readonly replica: number };
 
 async function run(folder: string, { json }: { readonly json?: true }): Promise<void> {
   const replicas: Outcome[] = [];
-  for (const configuration of replicaFolders(folder).map((each) => loadReplicaConfiguration(each))) {
-    replicas.push({ replica: configuration.id, ...(await rollBack(configuration)) });
+  const found = replicasIn(folder);
+  if (found.length === 0)
+    throw new UsageError(`there is no replica in ${folder}: name the folder of a cluster or of a replica`);
+  for (const configuration of found) {
+    replicas.push({ replica: configuration.member, ...(await rollBack(configuration)) });
   }
   const mayDifferFrom = Math.min(...replicas.map(({ agreed }) => agreed)) + 1;
   if (json) printJson({ mayDifferFrom, replicas });
   else printLine(describe(replicas, mayDifferFrom));
-}
-
-function replicaFolders(folder: string): readonly string[] {
-  const directory = resolve(folder);
-  const isReplica = (each: string): boolean => isThere(join(each, FILES.settings));
-  if (isReplica(directory)) return [directory];
-  const genesis = join(directory, CLUSTER_FILES.genesis);
-  const named = isThere(genesis) ? readGenesis(genesis).replicas : [];
-  const found = named.map(({ id }) => join(directory, `replica-${id}`)).filter(isReplica);
-  if (found.length > 0) return found;
-  throw new UsageError(`there is no replica in ${folder}: name the folder of a cluster or of a replica`);
 }
 
 function describe(replicas: readonly Outcome[], mayDifferFrom: number): string {

@@ -1,16 +1,20 @@
 import { join } from "node:path";
 import { statusAddressOf } from "@destiny/node/cluster/fetch-status";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { divergences } from "@destiny/node/live/divergences";
+import { epochNumberOf, isGuest } from "@destiny/node/live/epoch-of-status";
 import { obstaclesOf } from "@destiny/node/live/obstacles";
+import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
+import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
-import { fetchStatuses } from "../cluster/statuses.ts";
+import { presentEpoch } from "../cluster/present-epoch.ts";
 import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -33,6 +37,8 @@ The first table has a line for each replica:
               admitted it: 0 is the one that the cluster started with
   crypto      "native", or "portable", which verifies signatures four times slower:
               run destiny build-native on that machine and restart the replica
+  engine      its version of Destiny / the highest feature level of that version
+  service     the versions of the service that its program has
 
 The second table has a line for each instance, or one for each opinion on it:
   instance    O orders; D0 disseminates the commands that replica 0 coordinates
@@ -40,6 +46,9 @@ The second table has a line for each instance, or one for each opinion on it:
               is reinstated; "probation": its slots are ordered only once they are
               disseminated
   decided     the slot up to which everything in it is decided
+
+Below them stand the epoch, a pending change with who is not ready and why, and the
+machines that join or leave.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
@@ -59,19 +68,24 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   if (!isThere(path)) {
     throw new UsageError(`there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)}`);
   }
-  const genesis = readGenesis(path);
-  const statuses = await fetchStatuses(genesis);
+  const found = await presentEpoch(dir, readGenesis(path));
+  const { genesis, statuses, change, guests } = found;
   const differences = divergences(statuses);
   const view = viewOf(genesis, statuses);
   const failures = failuresOf(view);
   const answering = statuses.filter((each) => each !== null).length;
   if (json) {
+    const epoch = epochReportOf(genesis);
     const replicas = statuses.map((report, replica) =>
-      report === null ? { replica, answers: false } : { answers: true, ...report },
+      report === null
+        ? { replica, member: epoch.members[replica], answers: false }
+        : { answers: true, ...report },
     );
-    printJson({ answering, divergences: differences, failures, replicas });
-  } else
-    printLine(`${tableOf(genesis, statuses)}${failures.length === 0 ? `\n\n${view.remarks[0]?.text}` : ""}`);
+    printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests });
+  } else {
+    const verdict = failures.length === 0 ? `\n${view.remarks[0]?.text}` : "";
+    printLine(`${tableOf(genesis, statuses)}\n\n${epochText(found)}${verdict}`);
+  }
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(
       'no replica has a status listener: give each one in replica.json ("listen": {"status": …}) and in genesis.json ("status")',
@@ -87,20 +101,23 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
 
 /** How each replica is, and under it how each instance is. */
 function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): string {
-  const rows = statuses.map((report, id) => {
-    if (report !== null) return rowOf(report);
-    const replica = genesis.replicas[id];
-    const why =
-      replica !== undefined && statusAddressOf(replica) === null ? "no listener" : absenceOf(id, statuses);
-    return [id, why, ...HEADINGS.slice(2).map(() => "-")];
+  const isPresent = (report: StatusReport): boolean =>
+    epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
+  const present = statuses.filter((report) => report !== null).filter(isPresent);
+  const members = genesis.replicas.toSorted((one, other) => memberOf(one) - memberOf(other));
+  const rows = members.map((replica) => {
+    const report = statuses[replica.id] ?? null;
+    if (report !== null) return [memberOf(replica), stateOf(report, isPresent(report)), ...cellsOf(report)];
+    const why = statusAddressOf(replica) === null ? "no listener" : absenceOf(replica.id, present);
+    return [memberOf(replica), why, ...HEADINGS.slice(2).map(() => "-")];
   });
-  const instances = instanceTable(statuses.filter((report) => report !== null));
+  const instances = instanceTable(present.filter(({ role }) => role !== "fetching"));
   return `${formatTable(HEADINGS, rows)}\n\n${instances}`.trimEnd();
 }
 
 /** A process that is frozen, or is inside a service function that does not return, keeps its links open for some seconds. */
-function absenceOf(id: number, statuses: readonly (StatusReport | null)[]): string {
-  return statuses.some((report) => report?.links.includes(id)) ? "not answering" : "down";
+function absenceOf(id: number, statuses: readonly StatusReport[]): string {
+  return statuses.some((report) => report.links.includes(id)) ? "not answering" : "down";
 }
 
 const HEADINGS = [
@@ -114,15 +131,19 @@ const HEADINGS = [
   "signer",
   "pid",
   "crypto",
+  "engine",
+  "service",
 ];
 
-function rowOf(report: StatusReport): (string | number)[] {
-  const { replica, executed, stable, checkpoint, lag, clients, pid } = report;
+function stateOf(report: StatusReport, isPresent: boolean): string {
+  if (isPresent) return obstaclesOf(report)[0]?.state ?? "serving";
+  return report.role === "leaving" ? "leaving" : `in epoch ${epochNumberOf(report)}`;
+}
+
+function cellsOf(report: StatusReport): (string | number)[] {
+  const { executed, stable, checkpoint, lag, clients, pid } = report;
   const digest = checkpoint.digest === null ? "-" : `${checkpoint.seq}:${checkpoint.digest.slice(0, 12)}`;
-  const state = obstaclesOf(report)[0]?.state ?? "serving";
   return [
-    replica,
-    state,
     executed,
     stable,
     digest,
@@ -131,6 +152,8 @@ function rowOf(report: StatusReport): (string | number)[] {
     signerOf(report),
     pid,
     cryptoOf(report),
+    engineText(report.engine),
+    servicesText(report.services),
   ];
 }
 

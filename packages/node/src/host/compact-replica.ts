@@ -10,7 +10,7 @@ import { pastOfSigner } from "./old-folder.ts";
 
 /** Compacts the store of a stopped replica. Its signer runs meanwhile, because after a crash it may hold the newest records. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
-  const { dataDirectory, signerDirectory, signerSocketPath, preamble, id } = configuration;
+  const { dataDirectory, signerDirectory, signerSocketPath, preamble, member } = configuration;
   let signer: SpawnedSigner | undefined;
   const keeper = async (): Promise<SpawnedSigner> => {
     if (pastOfSigner(configuration) !== "started") {
@@ -22,7 +22,7 @@ export async function compactReplica(configuration: ReplicaConfiguration): Promi
     return signer;
   };
   try {
-    const store = { dir: dataDirectory, cluster: preamble.cluster, replica: id, keptKinds: STATE_KINDS };
+    const store = { dir: dataDirectory, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS };
     return await compactStore({ ...store, keeper, stableSeqIn });
   } finally {
     await signer?.close();

@@ -12,7 +12,7 @@ import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
 import { pastOfSigner } from "./old-folder.ts";
 
-/** What a roll-back did to one replica. */
+/** What a roll-back did to one replica. Slots count from the genesis. */
 export interface RolledBack {
   /** Slot of the newest stable checkpoint that the replica knows; 0 stands for the initial state. */
   readonly agreed: SequenceNumber;
@@ -35,7 +35,7 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
     const store = await Store.open({
       dir: dataDirectory,
       cluster: preamble.cluster,
-      replica: configuration.id,
+      replica: configuration.member,
       historyBytesMax: limits.historyBytesMax,
       keptKinds: STATE_KINDS,
       // After a crash the signer's journal has the newest records of the store.
@@ -46,7 +46,7 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
       failed: () => undefined, // `whenDurable` rejects with the same failure.
     });
     try {
-      const rolledBack = await discardUnstable(store, directory);
+      const rolledBack = await discardUnstable(store, configuration);
       // The commands after the agreed state may now have other results.
       discardResults(dataDirectory);
       return rolledBack;
@@ -58,20 +58,29 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
   }
 }
 
-async function discardUnstable(store: Store, directory: string): Promise<RolledBack> {
+async function discardUnstable(
+  store: Store,
+  { directory, genesis }: ReplicaConfiguration,
+): Promise<RolledBack> {
+  if (store.epoch !== (genesis.epoch ?? 0)) {
+    throw new ConfigurationError(
+      `${directory} is in the middle of a change of epoch, and was not changed: start the replica, which completes the change`,
+    );
+  }
+  const before = genesis.start?.slot ?? 0;
   const agreed = stableSlotOf(store);
   const newest = store.loadCheckpoint();
   const saved = newest === undefined ? [] : [...newest.older, newest].map(({ seq }) => seq);
   const discarded = saved.filter((seq) => seq > agreed);
-  if (discarded.length > 0 && agreed > 0 && !saved.includes(agreed)) {
+  if (discarded.length > 0 && before + agreed > 0 && !saved.includes(agreed)) {
     throw new ConfigurationError(
-      `${directory} no longer has the agreed state of slot ${agreed}, and was not changed. If another replica has that state, ` +
+      `${directory} no longer has the agreed state of slot ${before + agreed}, and was not changed. If another replica has that state, ` +
         "move data/ of this replica away: the replica then fetches the state",
     );
   }
   store.discardCheckpointsAfter(agreed);
   await store.whenDurable(store.barrier());
-  return { agreed, discarded };
+  return { agreed: before + agreed, discarded: discarded.map((seq) => before + seq) };
 }
 
 function stableSlotOf(store: Store): SequenceNumber {

@@ -3,6 +3,7 @@ import type { ClientServerStatistics } from "../clients/options.ts";
 import { newTraffic } from "../clients/traffic.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf } from "../genesis/epoch.ts";
+import { epochReportOf, fromGenesis } from "../observability/epoch-facts.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { EpochRun } from "./epoch-run.ts";
 
@@ -19,8 +20,10 @@ export function statusOf(run: EpochRun, uptimeSeconds: number): NodeStatus {
   const { tier, bootEpoch } = disk.signer.description;
   return {
     ...{ replica: configuration.id, protocol: epoch.protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds },
-    core: coreStatusOf(run),
-    peers: mesh.statistics(),
+    member: configuration.member,
+    epoch: epochReportOf(epoch),
+    core: fromGenesis(coreStatusOf(run)),
+    peers: mesh.statistics().filter(({ peer }) => peer < n),
     clients: clients?.statistics() ?? NO_CLIENTS,
     store: disk.store.statistics(),
     held: driver.held,

@@ -17,6 +17,8 @@ type Trace = { -readonly [Key in keyof BatchTimes]: BatchTimes[Key] };
 
 export interface BatchTraceOptions {
   readonly self: ReplicaId;
+  /** The member numbers by position, by which the traces name coordinators. If absent, they equal the positions. */
+  readonly members?: readonly number[];
   /** Whether a batch is done when its results are proven, or already when it has executed. */
   readonly proven: boolean;
   /** Milliseconds since 1970. */
@@ -49,7 +51,7 @@ export class BatchTrace implements BatchObserver {
     const trace = this.#of(instance, slot);
     trace.seq = delivery.seq;
     trace.entry = delivery.entry;
-    trace.coordinator = delivery.coordinator;
+    trace.coordinator = this.#memberAt(delivery.coordinator);
     trace.executed = this.#now();
     for (const { operations } of requestsOf(delivery.value, digestOf)) trace.commands += operations.length;
     while (this.#counts.length <= delivery.coordinator) this.#counts.push(0);
@@ -93,15 +95,19 @@ export class BatchTrace implements BatchObserver {
     return taken;
   }
 
-  /** Returns and clears the number of commands executed since the last call, indexed by coordinator. */
+  /** Returns and clears the number of commands executed since the last call, indexed by the position of the coordinator. */
   takeCounts(): number[] {
     const taken = this.#counts;
     this.#counts = [];
     return taken;
   }
 
+  #memberAt(position: ReplicaId): number {
+    return this.#options.members?.[position] ?? position;
+  }
+
   #onDone({ coordinator, proposed }: Trace, at: number): void {
-    if (coordinator !== this.#options.self || proposed === null) return;
+    if (coordinator !== this.#memberAt(this.#options.self) || proposed === null) return;
     if (this.#latencies.length < LATENCIES_MAX) this.#latencies.push(at - proposed);
   }
 

@@ -186,3 +186,26 @@ test("replicas differ only if they have other digests after the same slot", () =
   expect(divergences(statuses)).toEqual(["replicas 0 and 2 differ after slot 64"]);
   expect(divergences([after(0, 64, "aa"), after(1, 128, "bb")])).toEqual([]);
 });
+
+test("in a later epoch replicas have their member numbers, and only members of that epoch are compared", () => {
+  const epoch = { number: 2, slotsBefore: 64, featureLevel: 3, service: null, members: [0, 7, 2] };
+  const inEpoch = (id: number, changes: Partial<StatusReport> = {}): StatusReport =>
+    status(id, { epoch, member: epoch.members[id] ?? 0, role: "member", ...changes });
+  expect(
+    view({ statuses: [inEpoch(0), inEpoch(2)], processes: [{ replica: 7, state: "killed", since: at }] })
+      .says,
+  ).toContain("Replica 7 was killed");
+  const checkpoint = { seq: 64, digest: "bb" };
+  const late = inEpoch(1, { epoch: { ...epoch, number: 1 }, checkpoint });
+  const leaver = inEpoch(0, { role: "leaving", member: 1, lag: null });
+  expect(view({ statuses: [leaver, inEpoch(0), late, inEpoch(2)] }).says).toBe(
+    "Commands go on. Replica 7 is in epoch 1.",
+  );
+  expect(divergences([inEpoch(0), late, inEpoch(1, { checkpoint })])).toEqual([
+    "replicas 0 and 7 differ after slot 64",
+  ]);
+  const change = { digest: "cc", ready: 2, required: 3, unready: "it lacks version 2" };
+  expect(view({ statuses: [inEpoch(0), inEpoch(1, { change }), inEpoch(2)] }).says).toContain(
+    "2 of 3 replicas are ready. Replica 7 is not ready: it lacks version 2.",
+  );
+});

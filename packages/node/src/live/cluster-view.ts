@@ -2,6 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { divergences } from "./divergences.ts";
+import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
 
@@ -12,7 +13,10 @@ export type Condition = "working" | "recovering" | "blocked" | "away";
 
 /** The state of one replica, derived from its process, its own status or its peers' statuses. */
 export interface ReplicaView {
+  /** The position in the epoch. */
   readonly id: ReplicaId;
+  /** The number by which operators know the replica. */
+  readonly member: number;
   readonly condition: Condition;
   /** The condition as text, such as "killed 4 s ago". */
   readonly state: string;
@@ -49,7 +53,8 @@ export interface ClusterView {
  * they run locally.
  */
 export interface Known {
-  readonly cluster: Pick<ClusterFacts, "n" | "f" | "quorum">;
+  /** Without `epoch`, the newest epoch among the statuses counts. */
+  readonly cluster: Pick<ClusterFacts, "n" | "f" | "quorum" | "epoch">;
   readonly statuses: readonly StatusReport[];
   readonly processes: readonly ProcessReport[] | null;
   /** Milliseconds since 1970. */
@@ -60,9 +65,23 @@ export interface Known {
  * Combines the replicas' reports about themselves and their peers into one assessment, which `/readyz`,
  * `destiny status` and the live page all use.
  */
-export function clusterView(known: Known): ClusterView {
-  const { statuses, cluster } = known;
-  const [furthest] = [...statuses].sort((a, b) => b.executed - a.executed);
+export function clusterView(all: Known): ClusterView {
+  // Positions mean something within one epoch only.
+  const members = all.statuses.filter((status) => !isGuest(status));
+  const [newest] = members
+    .filter((each) => epochNumberOf(each) > 0)
+    .sort((a, b) => epochNumberOf(b) - epochNumberOf(a));
+  const cluster = all.cluster.epoch === undefined ? (newest ?? all.cluster) : all.cluster;
+  const statuses = members.filter((status) => epochNumberOf(status) === epochNumberOf(cluster));
+  const known = {
+    ...all,
+    cluster,
+    statuses,
+    elsewhere: members.filter((status) => !statuses.includes(status)),
+  };
+  const [furthest] = statuses
+    .filter(({ role }) => role !== "fetching")
+    .sort((a, b) => b.executed - a.executed);
   const instances = furthest?.instances ?? [];
   const order = orderOf(statuses, cluster.n);
   const replicas = Array.from({ length: cluster.n }, (_, id) => replicaView(id, known, { instances, order }));
@@ -96,19 +115,22 @@ function orderOf(statuses: readonly StatusReport[], n: number): InstanceStatus |
 
 function replicaView(
   id: ReplicaId,
-  known: Known,
+  known: Known & { readonly elsewhere: readonly StatusReport[] },
   { instances, order }: Pick<ClusterView, "instances" | "order">,
 ): ReplicaView {
   const status = known.statuses.find(({ replica }) => replica === id) ?? null;
-  const process = known.processes?.find(({ replica }) => replica === id) ?? null;
+  const member = memberAt(known.cluster, id);
+  const process = known.processes?.find(({ replica }) => replica === member) ?? null;
   const said = known.statuses.flatMap(({ peers }) => peers.filter(({ replica }) => replica === id));
   const most = (values: readonly (number | null)[]): number | null =>
     values.reduce((a, b) => (a === null || (b !== null && b > a) ? b : a), null);
   const own = instances.length > 1 ? instances[id] : order;
   return {
     id,
+    member,
     ...(stateOfProcess(process, known.at) ??
       stateByItself(status) ??
+      stateByEpoch(known.elsewhere.find((each) => ownMemberOf(each) === member)) ??
       stateByDigest(id, known.statuses) ??
       stateByPeers(said, process !== null)),
     executed: status?.executed ?? most(said.map(({ executed }) => executed)),
@@ -136,6 +158,12 @@ function stateByItself(status: StatusReport | null): State | null {
   const [obstacle] = obstaclesOf(status);
   if (obstacle === undefined) return { condition: "working", state: "working" };
   return { condition: BLOCKING.has(obstacle.kind) ? "blocked" : "recovering", state: obstacle.state };
+}
+
+function stateByEpoch(status: StatusReport | undefined): State | null {
+  return status === undefined
+    ? null
+    : { condition: "recovering", state: `in epoch ${epochNumberOf(status)}` };
 }
 
 /** Obstacles that the replica cannot overcome by catching up. */
@@ -169,17 +197,18 @@ function stateByPeers(said: readonly StatusReport["peers"][number][], asked: boo
 type Sight = Omit<ClusterView, "remarks"> & Pick<Known, "cluster" | "statuses">;
 
 function remarksOn(sight: Sight): readonly Remark[] {
-  const { replicas, order, statuses } = sight;
+  const { replicas, statuses } = sight;
   const failures = [disagreementOf(statuses), missingQuorumOf(sight) ?? stallOf(statuses)];
   const bad = failures.flatMap((text): Remark[] => (text === null ? [] : [{ level: "bad", text }]));
   if (bad.length > 0) return bad;
   const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
     progressOf(sight),
-    ...hindered.map(({ id, state }) =>
-      notice(`Replica ${id} ${state.startsWith("hears") ? "" : "is "}${state}.`),
+    ...hindered.map(({ member, state }) =>
+      notice(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
-    ...suspicions(order),
+    ...pendingChange(statuses),
+    ...suspicions(sight),
     ...absentCoordinators(sight),
   ];
 }
@@ -195,10 +224,12 @@ function disagreementOf(statuses: readonly StatusReport[]): string | null {
   );
 }
 
-/** A replica does not vote while it is away, is cut off from the others, or awaits admission. */
+/** A replica does not vote while it is away, is cut off from the others, awaits admission, or lacks the state. */
 function missingQuorumOf({ replicas, cluster: { n, quorum } }: Sight): string | null {
   const present = replicas.filter(({ condition }) => condition !== "away");
-  const voting = present.filter(({ status }) => status === null || !has(status, "admission"));
+  const voting = present.filter(
+    ({ status }) => status === null || !(has(status, "admission") || status.role === "fetching"),
+  );
   const connected = voting.filter(({ status }) => status === null || !has(status, "no-quorum"));
   if (connected.length >= quorum) return null;
   if (voting.length >= quorum) {
@@ -216,7 +247,7 @@ function stallOf(statuses: readonly StatusReport[]): string | null {
   );
   if (stalled === undefined) return null;
   const time = duration(stalled.progress?.stalledSeconds ?? 0);
-  return `Commands wait at replica ${stalled.replica}, and nothing has executed for ${time}. Read the logs of the replicas.`;
+  return `Commands wait at replica ${ownMemberOf(stalled)}, and nothing has executed for ${time}. Read the logs of the replicas.`;
 }
 
 /** How commands go on in a cluster that has a quorum. */
@@ -225,7 +256,7 @@ function progressOf(sight: Sight): Remark {
   const { n, f, quorum } = cluster;
   const away = replicas.filter(({ condition }) => condition === "away");
   const voting = replicas.filter(({ condition }) => condition === "working").length;
-  const absent = away.map(({ id, state }) => `Replica ${id} ${verbBefore(state)}${state}.`);
+  const absent = away.map(({ member, state }) => `Replica ${member} ${verbBefore(state)}${state}.`);
   const interruption = interruptionOf(sight, away);
   if (interruption !== null) return notice([...absent, interruption].join(" "));
   if (away.length > 0) {
@@ -250,19 +281,35 @@ function interruptionOf({ replicas, order, instances }: Sight, away: readonly Re
     // Without an ordering instance, every round needs a contribution from each instance.
     const awaited = away.find(({ id }) => instances[id]?.primary === id);
     if (awaited === undefined) return null;
-    return `Commands wait until another replica has taken over the instance of replica ${awaited.id}.`;
+    return `Commands wait until another replica has taken over the instance of replica ${awaited.member}.`;
   }
   const { primary, active } = order;
   if (primary === null) return null;
-  if (replicas[primary]?.condition === "away") {
-    return `Replica ${primary} ordered: commands wait until another has taken over.`;
+  const { condition, member = primary } = replicas[primary] ?? {};
+  if (condition === "away") {
+    return `Replica ${member} ordered: commands wait until another has taken over.`;
   }
-  return active ? null : `Replica ${primary} is taking over the ordering: commands wait until it has.`;
+  return active ? null : `Replica ${member} is taking over the ordering: commands wait until it has.`;
 }
 
-function suspicions(order: InstanceStatus | null): Remark[] {
+function pendingChange(statuses: readonly StatusReport[]): Remark[] {
+  const change = statuses.find((status) => status.change?.required)?.change;
+  if (!change) return [];
+  const unready = statuses.flatMap((status) =>
+    status.change?.unready
+      ? notice(`Replica ${ownMemberOf(status)} is not ready: ${status.change.unready}.`)
+      : [],
+  );
+  return [
+    notice(`A change is pending: ${change.ready} of ${change.required} replicas are ready.`),
+    ...unready,
+  ];
+}
+
+function suspicions({ order, cluster }: Sight): Remark[] {
   if (order === null || order.primary === null || order.complainers.length === 0) return [];
-  const { complainers, primary } = order;
+  const complainers = order.complainers.map((id) => memberAt(cluster, id));
+  const primary = memberAt(cluster, order.primary);
   return [
     notice(
       `${namesOf(complainers)} ${complainers.length === 1 ? "suspects" : "suspect"} replica ${primary}, which orders.`,
@@ -279,7 +326,7 @@ function absentCoordinators({ replicas, instances }: Sight): Remark[] {
   const idle = replicas.filter(({ condition, coordinates }) => condition === "working" && !coordinates);
   if (idle.length === 0) return [];
   const [its, is] = idle.length === 1 ? ["its", "is"] : ["their", "are"];
-  const names = namesOf(idle.map(({ id }) => id));
+  const names = namesOf(idle.map(({ member }) => member));
   return [
     notice(`Others coordinate the clients of ${names.toLowerCase()} until ${its} instance ${is} reinstated.`),
   ];
@@ -290,7 +337,7 @@ function notice(text: string): Remark {
 }
 
 /** Such as "Replica 2", "Replicas 0 and 3", "Replicas 0, 3 and 4". */
-function namesOf(ids: readonly ReplicaId[]): string {
+function namesOf(ids: readonly number[]): string {
   const sorted = [...ids].sort((a, b) => a - b);
   const last = sorted.pop();
   return sorted.length === 0 ? `Replica ${last}` : `Replicas ${sorted.join(", ")} and ${last}`;

@@ -9,7 +9,7 @@ export interface BatchTimes {
   /** Its place in the global order: the slot, and the entry within it. */
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** The replica that proposed it. */
+  /** The member number of the replica that proposed it. */
   readonly coordinator: ReplicaId;
   readonly commands: number;
   readonly proposed: number | null;
@@ -26,7 +26,7 @@ export interface Sample {
   readonly second: number;
   /** Last slot of the global order that was executed. */
   readonly executed: SequenceNumber;
-  /** Commands executed in this second, by the replica that coordinated them. */
+  /** Commands executed in this second, by the position of the replica that coordinated them. */
   readonly commands: readonly number[];
   /** From a batch's proposal here to the proof of its results: median and 99th percentile in milliseconds; null without any. */
   readonly p50: number | null;
@@ -44,6 +44,7 @@ export interface ReplicaLive {
 
 /** The process of a replica that `destiny up` runs. */
 export interface ProcessReport {
+  /** The member number. */
   readonly replica: ReplicaId;
   readonly state: "starting" | "running" | "frozen" | "stopped" | "killed" | "ended";
   /** When the process entered this state, in milliseconds since 1970. */
@@ -71,8 +72,9 @@ export interface LocalReport {
   readonly traffic: TrafficReport;
 }
 
-/** The properties of a cluster that are constant while it runs. */
-export interface ClusterFacts extends Pick<StatusReport, "protocol" | "n" | "f" | "quorum" | "keyValue"> {}
+/** The properties of a cluster that are constant within an epoch. */
+export interface ClusterFacts
+  extends Pick<StatusReport, "protocol" | "n" | "f" | "quorum" | "keyValue" | "epoch"> {}
 
 /**
  * The response of `GET /live`. A gateway reports its own replica; `destiny up` reports all replicas that
@@ -97,6 +99,7 @@ export interface GatewayTimes {
 /** The response of `GET /batches/SEQ`: each replica's timings for one slot of the global order. */
 export interface SlotReport {
   readonly replicas: readonly {
+    /** The member number. */
     readonly replica: ReplicaId;
     readonly batches: readonly BatchTimes[];
     readonly commands: readonly GatewayTimes[];

@@ -99,10 +99,10 @@ export class LiveView {
     if (this.#report === null || at - this.#report.at >= REPORT_MILLIS) {
       const batches = this.#trace.latest(LISTED_BATCHES);
       const own = status();
-      const { protocol, n, f, quorum, keyValue } = own;
+      const { protocol, n, f, quorum, keyValue, epoch } = own;
       const report: LiveReport = {
         at,
-        cluster: { protocol, n, f, quorum, keyValue },
+        cluster: { protocol, n, f, quorum, keyValue, epoch },
         replicas: [{ status: own, samples: this.#samples, batches }],
         local: null,
       };

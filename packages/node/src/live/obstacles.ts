@@ -19,8 +19,16 @@ export interface Obstacle {
   readonly reason: string;
 }
 
+const FETCHING: Obstacle = {
+  kind: "transfer",
+  state: "fetching the state",
+  reason: "it fetches the state with which this epoch began",
+};
+
 /** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
 export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
+  // A machine that does not execute has no other figures to judge.
+  if (status.role === "fetching") return [transfer(status) ?? FETCHING];
   return [disagreement, noQuorum, transfer, admission, stall, lag].flatMap((check) => check(status) ?? []);
 }
 

@@ -4,10 +4,15 @@ import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
 import type { ClientServerStatistics } from "../clients/options.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store-types.ts";
+import type { EpochReport } from "./epoch-facts.ts";
 
 /** The status of a running replica, for operators, metrics and tests. */
 export interface NodeStatus {
+  /** The position in the epoch. */
   readonly replica: ReplicaId;
+  /** The number by which operators know the replica. */
+  readonly member: number;
+  readonly epoch: EpochReport;
   readonly protocol: string;
   readonly n: number;
   readonly f: number;
@@ -18,7 +23,9 @@ export interface NodeStatus {
   /** The boot epoch of the trusted subsystem (hybster.md 10.1). */
   readonly bootEpoch: number;
   readonly uptimeSeconds: number;
+  /** Its slots of the global order count from the genesis. */
   readonly core: ReplicaStatus;
+  /** The other members, without guests. */
   readonly peers: readonly PeerStatistics[];
   readonly clients: ClientServerStatistics;
   readonly store: StoreStatistics;

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
+import { fromGenesis } from "./epoch-facts.ts";
 import { openLog, partLog } from "./logger.ts";
 import { createMetrics } from "./metrics.ts";
 import type { NodeStatus } from "./node-status.ts";
@@ -13,6 +14,8 @@ function status(executed: number): NodeStatus & { ready: boolean } {
   const traffic = { framesIn: 5, framesOut: 6, bytesIn: 7, bytesOut: 8 };
   return {
     replica: 1,
+    member: 1,
+    epoch: { number: 0, slotsBefore: 0, featureLevel: 3, service: null, members: [0, 1, 2] },
     protocol: "destiny",
     n: 3,
     f: 1,
@@ -152,6 +155,31 @@ test("a log line is one JSON object with level, time, replica and part", async (
   expect(lines[1]).toMatchObject({ level: "error", err: { message: "boom" } });
 });
 
+test("in a later epoch metrics count slots from the genesis, name members by their numbers, and forget former peers", async () => {
+  const metrics = createMetrics({ processMetrics: false });
+  const first = status(70);
+  metrics.watch(() => first);
+  expect(await metrics.text()).toContain('destiny_mesh_linked{peer="2"} 1');
+  const core = fromGenesis({ ...first.core, epoch: { ...first.core.epoch, number: 4, slotsBefore: 1_000 } });
+  expect(core).toMatchObject({
+    stable: 1_064,
+    checkpoint: { seq: 1_064 },
+    transfer: { seq: 1_128 },
+    peers: [{ executed: 1_069 }],
+  });
+  metrics.watch(() => ({ ...first, core, epoch: { ...first.epoch, number: 4, members: [0, 1, 7] } }));
+  const text = await metrics.text();
+  const lines = [
+    "epoch 4",
+    "feature_level 3",
+    "change_pending 0",
+    "executed_slots 1070",
+    'mesh_linked{peer="7"} 1',
+  ];
+  for (const line of lines) expect(text).toContain(`destiny_${line}\n`);
+  expect(text).not.toContain('peer="2"');
+});
+
 test("a status report is plain JSON with digests in hex", () => {
   const at = { host: "127.0.0.1", port: 1 };
   const addresses = { mesh: at, client: at, http: null, status: null };
@@ -159,6 +187,13 @@ test("a status report is plain JSON with digests in hex", () => {
     ...{ cluster: "\u0000".repeat(32), addresses, keyValue: true },
     silentSeconds: (peer) => 10 * peer,
     checkpointPeriod: 64,
+    machine: {
+      role: "member",
+      engine: { version: "1.0.0", featureLevel: 3 },
+      services: [],
+      pending: null,
+      unready: null,
+    },
     progress: { stalledSeconds: 0, unconfirmedSeconds: 0, differingPeers: [] },
   });
   expect(JSON.parse(JSON.stringify(report))).toEqual(report);

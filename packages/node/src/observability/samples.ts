@@ -9,7 +9,7 @@ import type { NodeStatus } from "./node-status.ts";
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<
   NodeStatus,
-  "core" | "peers" | "store" | "clients" | "held" | "misbehaviour"
+  "epoch" | "core" | "peers" | "store" | "clients" | "held" | "misbehaviour"
 > & { readonly ready: boolean };
 
 /**
@@ -107,6 +107,13 @@ const STORE: readonly Reading<StoreStatistics>[] = [
 
 const HOST: readonly Reading<MetricsSource>[] = [
   ["held_effects", "Messages and other effects that wait for a write to become durable", ({ held }) => held],
+  ["epoch", "Number of the epoch that the replica is in", ({ epoch }) => epoch.number],
+  ["feature_level", "Feature level of that epoch", ({ epoch }) => epoch.featureLevel],
+  [
+    "change_pending",
+    "1 while a change of members, keys or versions waits for replicas to become ready",
+    ({ core }) => Number(core.epoch.pending !== null),
+  ],
   ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];
 
@@ -114,7 +121,7 @@ const REFUSED: readonly Reading<Refused>[] = [
   ["refused_input_total", "Input of peers and clients that was refused", ({ count }) => count],
 ];
 
-/** The count of refused input for one peer and reason. `peer` is `-` for unauthenticated input. */
+/** The count of refused input for one peer and reason. `peer` is a member number, `guest`, or `-` for unauthenticated input. */
 interface Refused {
   readonly peer: string;
   readonly reason: string;
@@ -165,19 +172,24 @@ export class Samples {
             ["instance", instance],
             ["protocol_instance", instance],
           ]),
-        states: ({ core }) => core.instances,
+        states: ({ core, epoch }) =>
+          core.instances.map((each) => ({
+            ...each,
+            primary: each.primary === null ? null : (epoch.members[each.primary] ?? null),
+          })),
       }),
       this.#taker({
         readings: PEER,
         labelNames: ["peer"],
         labels: ({ peer }) => ({ peer }),
-        states: ({ peers }) => peers,
+        states: ({ peers, epoch }) =>
+          peers.map((each) => ({ ...each, peer: epoch.members[each.peer] ?? each.peer })),
       }),
       this.#taker({
         readings: REFUSED,
         labelNames: ["peer", "reason"],
         labels: ({ peer, reason }) => ({ peer, reason }),
-        states: ({ misbehaviour }) => refusedOf(misbehaviour),
+        states: refusedOf,
       }),
     ];
   }
@@ -187,8 +199,10 @@ export class Samples {
   }
 
   #taker<T>({ readings, labelNames, labels, states }: Family<T>): (source: MetricsSource) => void {
-    const setters = readings.map((reading) => ({ read: reading[2], set: this.#setter(reading, labelNames) }));
+    const setters = readings.map((reading) => ({ read: reading[2], ...this.#setter(reading, labelNames) }));
     return (source) => {
+      // Peers and instances of an earlier epoch must not stay.
+      for (const { reset } of setters) reset();
       for (const state of states(source)) {
         const where = labels(state);
         for (const { read, set } of setters) set(where, read(state));
@@ -203,7 +217,7 @@ export class Samples {
   #setter(
     [suffix, help]: Reading<never>,
     labelNames: readonly string[],
-  ): (labels: Labels, value: number) => void {
+  ): { readonly set: (labels: Labels, value: number) => void; readonly reset: () => void } {
     const options = {
       name: `destiny_${suffix}`,
       help,
@@ -212,13 +226,10 @@ export class Samples {
     };
     if (!suffix.endsWith("_total")) {
       const gauge = new Gauge(options);
-      return (labels, value) => gauge.set(labels, value);
+      return { set: (labels, value) => gauge.set(labels, value), reset: () => gauge.reset() };
     }
     const counter = new Counter(options);
-    return (labels, value) => {
-      counter.remove(labels);
-      counter.inc(labels, value);
-    };
+    return { set: (labels, value) => counter.inc(labels, value), reset: () => counter.reset() };
   }
 }
 
@@ -226,9 +237,9 @@ function single<T>(readings: readonly Reading<T>[], read: (source: MetricsSource
   return { readings, labelNames: [], labels: () => ({}), states: (source) => [read(source)] };
 }
 
-function refusedOf(misbehaviour: ReadonlyMap<string, number>): Refused[] {
+function refusedOf({ misbehaviour, epoch }: MetricsSource): Refused[] {
   return [...misbehaviour].map(([name, count]) => {
     const [peer = "-", reason = ""] = name.split(" ");
-    return { peer, reason, count };
+    return { peer: peer === "-" ? peer : String(epoch.members[Number(peer)] ?? "guest"), reason, count };
   });
 }

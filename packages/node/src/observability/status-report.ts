@@ -1,3 +1,4 @@
+import type { MachineReport } from "@destiny/client/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
@@ -6,6 +7,7 @@ import { fromDigest } from "@destiny/core/wire/reader";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
+import type { EpochReport } from "./epoch-facts.ts";
 import type { NodeStatus } from "./node-status.ts";
 
 /** Where a running replica listens. */
@@ -40,9 +42,27 @@ export interface ProgressReport {
   readonly differingPeers: readonly ReplicaId[];
 }
 
-/** The response of `GET /status`: plain JSON, with digests in hex. */
-export interface StatusReport {
+/** The pending change, as one machine sees it. */
+export interface ChangeReport {
+  /** The digest that the administrators have approved. */
+  readonly digest: string;
+  /** How many members are ready, and how many must be; null at a machine that does not execute. */
+  readonly ready: number | null;
+  readonly required: number | null;
+  /** Why this machine is not ready; null if it is ready or not required. */
+  readonly unready: string | null;
+}
+
+/**
+ * The response of `GET /status`: plain JSON, with digests in hex. Replicas are named by their positions in the epoch, and slots of the
+ * global order count from the genesis. Versions without epochs lack `member`, `role`, `epoch`, `engine`, `services` and `change`.
+ */
+export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engine" | "services">> {
   readonly replica: ReplicaId;
+  /** The number by which operators know the replica. It equals `replica` until a member is removed. */
+  readonly member?: number;
+  readonly epoch?: EpochReport | undefined;
+  readonly change?: ChangeReport | null;
   readonly cluster: string;
   readonly protocol: string;
   readonly n: number;
@@ -53,7 +73,7 @@ export interface StatusReport {
   readonly trust: TrustTier;
   /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
-  /** How many signers were admitted again in this cluster, as far as this replica has executed. */
+  /** How many signers were admitted again in this epoch, as far as this replica has executed. */
   readonly configuration: number;
   /**
    * The first configuration that contains this replica's current signer; null while the signer awaits
@@ -109,25 +129,20 @@ export interface StatusSurroundings {
   readonly silentSeconds: (peer: ReplicaId) => number;
   readonly checkpointPeriod: number;
   readonly progress: ProgressReport;
+  readonly machine: Pick<MachineReport, "role" | "engine" | "services" | "pending" | "unready">;
 }
 
 /** Converts a replica's internal status to the public report. */
 export function statusReport(
   status: NodeStatus,
-  { cluster, addresses, keyValue, silentSeconds, ...more }: StatusSurroundings,
+  { cluster, addresses, keyValue, silentSeconds, machine, ...more }: StatusSurroundings,
 ): StatusReport {
   const { replica, protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds, core, peers, misbehaviour } =
     status;
   const { executed, commands, stable, checkpoint, lag, transfer, clients, queuedBytes, instances } = core;
   return {
-    replica,
-    cluster: hex(cluster),
-    protocol,
-    n,
-    f,
-    quorum,
-    trust: tier,
-    bootEpoch,
+    ...{ replica, ...epochFieldsOf(status, machine), cluster: hex(cluster) },
+    ...{ protocol, n, f, quorum, trust: tier, bootEpoch },
     configuration: core.configuration,
     admittedWith: core.admittedWith,
     keyValue,
@@ -160,6 +175,20 @@ export function statusReport(
     refused: Object.fromEntries(misbehaviour),
     ...more,
   };
+}
+
+function epochFieldsOf(
+  { member, epoch, core }: NodeStatus,
+  { role, engine, services, pending, unready }: StatusSurroundings["machine"],
+): Required<Pick<StatusReport, "member" | "role" | "epoch" | "engine" | "services" | "change">> {
+  const required = core.epoch.pending?.change.required.length ?? null;
+  const change = pending && {
+    digest: pending.digest,
+    ready: required && pending.ready.length,
+    required,
+    unready,
+  };
+  return { member, role, epoch, engine, services, change };
 }
 
 function hex(digest: Digest): string {

@@ -128,7 +128,7 @@ function backendOf(parts: GatewayParts, client: Client, relays: ClientRelays): G
     status,
     unreadiness: () => own.unreadiness(),
     live: () => live.report(status),
-    slot: (seq) => live.slot(replica.configuration.id, seq),
+    slot: (seq) => live.slot(replica.configuration.member, seq),
     metrics: () => own.metrics(),
   };
 }

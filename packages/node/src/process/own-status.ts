@@ -76,6 +76,7 @@ export class OwnStatus implements StatusBackend {
       silentSeconds: (peer) => live.silentSeconds(peer),
       checkpointPeriod: configuration.genesis.parameters.checkpointPeriod,
       progress: this.#progress.observe(status),
+      machine: replica.epochs.report(),
     });
   }
 

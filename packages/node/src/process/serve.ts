@@ -4,6 +4,7 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { ServiceVersions } from "../epochs/service-versions.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
+import { memberOf } from "../genesis/epoch.ts";
 import { startReplica } from "../host/start.ts";
 import { StopList } from "../host/stop-list.ts";
 import type { RunningReplica } from "../host/types.ts";
@@ -103,7 +104,11 @@ async function serveWith(
 }
 
 function traceOf({ id, genesis }: ReplicaConfiguration): BatchTrace {
-  return new BatchTrace({ self: id, proven: provesReplies(genesis) });
+  return new BatchTrace({
+    self: id,
+    members: genesis.replicas.map(memberOf),
+    proven: provesReplies(genesis),
+  });
 }
 
 function observerOf(trace: BatchTrace | undefined, executing: Executing): BatchObserver | undefined {

@@ -1,0 +1,138 @@
+import { join } from "node:path";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import type { MachineReport } from "@destiny/client/epoch-messages";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { readChange } from "@destiny/core/wire/change";
+import { DecodeError, Reader } from "@destiny/core/wire/reader";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { readHandovers } from "@destiny/node/epochs/chain-files";
+import { agreeing, askMachine, extendChain, type Machine } from "@destiny/node/epochs/changes/ask-machine";
+import { ChangeError } from "@destiny/node/epochs/changes/change-error";
+import { describeDifference } from "@destiny/node/epochs/changes/difference";
+import type { Obstacle } from "@destiny/node/epochs/changes/progress";
+import { proposalOf } from "@destiny/node/epochs/changes/proposal";
+import { askBoth, judge } from "@destiny/node/epochs/changes/watch";
+import { outsidersOf } from "@destiny/node/epochs/guests";
+import { machineFolders } from "@destiny/node/epochs/machine-folders";
+import { describeCluster } from "@destiny/node/genesis/describe-cluster";
+import { genesisAfter } from "@destiny/node/genesis/description";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
+import { epochNumberOf } from "@destiny/node/live/epoch-of-status";
+import type { StatusReport } from "@destiny/node/observability/status-report";
+import { isThere } from "@destiny/system/files/read-text";
+import { fetchStatuses } from "./statuses.ts";
+
+/** Asking for the handovers after this epoch gives a report alone. */
+const NO_HANDOVERS = 0xffff_ffff;
+
+/** The change that the members have accepted. */
+export interface PendingStatus {
+  /** What the change does, as `destiny approve` prints it. */
+  readonly difference: readonly string[];
+  readonly ready: number;
+  readonly required: number;
+  /** Who is not ready, and why. */
+  readonly obstacles: readonly Obstacle[];
+}
+
+/** A machine that answers and is no member of the present epoch. */
+export interface GuestStatus extends Pick<MachineReport, "role" | "fetched" | "engine" | "services"> {
+  readonly member: number;
+  readonly address: string;
+}
+
+/** A cluster in its newest epoch. */
+export interface PresentEpoch {
+  readonly genesis: Genesis;
+  /** By position; null where a member does not answer. */
+  readonly statuses: readonly (StatusReport | null)[];
+  readonly change: PendingStatus | null;
+  readonly guests: readonly GuestStatus[];
+}
+
+/** Follows the verified handovers from the genesis in a cluster's folder, and asks the machines of the newest epoch. */
+export async function presentEpoch(directory: string, first: Genesis): Promise<PresentEpoch> {
+  const chain = new EpochChain(describeCluster(first));
+  const own = machineFolders(directory).map((folder) => ({ handovers: readHandovers(folder) }));
+  const extend = async (
+    evidence: readonly { readonly handovers: readonly Uint8Array[] }[],
+  ): Promise<Genesis[]> => {
+    const answers = evidence.map((each) => ({ ...each, report: null, isOldEngine: false }));
+    return [first, ...(await extendChain(chain, answers)).map(genesisAfter)];
+  };
+  let epochs = await extend(own);
+  for (;;) {
+    const [genesis, number] = [present(epochs.at(-1), "a cluster has an epoch"), chain.epoch];
+    const statuses = await fetchStatuses(genesis);
+    const named = laterMachines(directory, genesis);
+    const answering = statuses.filter((status) => status !== null);
+    if (
+      named.length > 0 ||
+      answering.length === 0 ||
+      answering.some((each) => epochNumberOf(each) > number)
+    ) {
+      epochs = await extend(
+        await Promise.all([...genesis.replicas, ...named].map((each) => askMachine(each, number))),
+      );
+      if (chain.epoch > number) continue;
+    }
+    const leaving = guestsAmong(outsidersOf(genesis, epochs.at(-2)));
+    const pending = answering.some(({ change }) => change) ? await pendingOf(genesis) : null;
+    const guests = [...(await leaving), ...(pending?.joiners ?? [])];
+    return { genesis, statuses, change: pending?.change ?? null, guests };
+  }
+}
+
+/** The members that `client.json` names, if it is of a later epoch. They lead there when all known members are gone. */
+function laterMachines(directory: string, genesis: Genesis): readonly Machine[] {
+  const path = join(directory, CLUSTER_FILES.client);
+  const known = isThere(path) ? readClusterFile(path, "copy the cluster's client.json again") : null;
+  if (known === null || (known.epoch ?? 0) <= (genesis.epoch ?? 0)) return [];
+  return known.replicas.map(({ clientHost: host, clientPort: port, fingerprint }) => ({
+    client: { host, port },
+    certificate: { fingerprint },
+  }));
+}
+
+/** The pending change that most members report. Null if there is none, or it has gone meanwhile. */
+async function pendingOf(
+  genesis: Genesis,
+): Promise<{ readonly change: PendingStatus; readonly joiners: readonly GuestStatus[] } | null> {
+  const reports = (await askBoth(genesis, null, undefined)).present.filter((report) => report !== null);
+  const pending = agreeing(reports, 1, (report) => report.pending?.change)[0]?.pending;
+  if (!pending) return null;
+  try {
+    const approved = readChange(new Reader(Buffer.from(pending.change, "base64").subarray(1)));
+    const proposal = proposalOf(Buffer.from(clusterOf(genesis), "latin1").toString("hex"), approved);
+    const [round, joiners] = await Promise.all([
+      askBoth(genesis, proposal.next, undefined),
+      guestsAmong(outsidersOf(genesis, proposal.next ?? undefined)),
+    ]);
+    const judged = judge(genesis, { ...proposal, digest: pending.digest }, round);
+    if (typeof judged === "string" || judged.type !== "waiting") return null;
+    const { ready, required, obstacles } = judged;
+    return {
+      change: { difference: describeDifference(genesis, proposal), ready, required, obstacles },
+      joiners,
+    };
+  } catch (error) {
+    if (error instanceof ChangeError) return null;
+    if (!(error instanceof ConfigurationError || error instanceof DecodeError)) throw error;
+    const difference = [`a change that this version cannot read: ${error.message}`];
+    return { change: { difference, ready: 0, required: 0, obstacles: [] }, joiners: [] };
+  }
+}
+
+async function guestsAmong(machines: readonly GenesisReplica[]): Promise<readonly GuestStatus[]> {
+  const asked = machines.map(async (machine): Promise<GuestStatus[]> => {
+    const { report } = await askMachine(machine, NO_HANDOVERS);
+    if (report === null) return [];
+    const { role, fetched, engine, services } = report;
+    const address = `${machine.client.host}:${machine.client.port}`;
+    return [{ member: memberOf(machine), address, role, fetched, engine, services }];
+  });
+  return (await Promise.all(asked)).flat();
+}

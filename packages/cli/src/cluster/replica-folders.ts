@@ -1,0 +1,31 @@
+import { join, resolve } from "node:path";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import {
+  configurationIn,
+  FILES,
+  loadReplicaConfiguration,
+  type ReplicaConfiguration,
+} from "@destiny/node/configuration/replica-configuration";
+import { readSettings } from "@destiny/node/configuration/replica-settings";
+import { readEpochs } from "@destiny/node/epochs/chain-files";
+import { machineFolders } from "@destiny/node/epochs/machine-folders";
+import { removalOf } from "@destiny/node/epochs/removal";
+import { isThere } from "@destiny/system/files/read-text";
+
+/** The replica of a folder, or the members of the newest epoch whose folders lie in a cluster's folder, by number. Empty if there is none. */
+export function replicasIn(folder: string): readonly ReplicaConfiguration[] {
+  const directory = resolve(folder);
+  if (isThere(join(directory, FILES.settings))) return [loadReplicaConfiguration(directory)];
+  if (!isThere(join(directory, CLUSTER_FILES.genesis))) return [];
+  const found = machineFolders(directory).flatMap((each) => formerOrPresentMember(each) ?? []);
+  const [newest] = found.map(({ epochs }) => epochs).sort((one, other) => other.length - one.length);
+  const isMember = ({ self }: ReplicaConfiguration): boolean =>
+    newest?.at(-1)?.replicas.some(({ hostKey }) => hostKey === self.hostKey) === true;
+  return found.filter(isMember).sort((one, other) => one.member - other.member);
+}
+
+function formerOrPresentMember(folder: string): ReplicaConfiguration | null {
+  if (removalOf(folder) !== null) return null;
+  const isNewMachine = readSettings(join(folder, FILES.settings)).id === undefined;
+  return isNewMachine ? configurationIn(folder, readEpochs(folder)) : loadReplicaConfiguration(folder);
+}

@@ -1,0 +1,41 @@
+import type { ReplicaStatus } from "@destiny/core/replica/replica";
+import type { ServiceId } from "@destiny/core/service/service";
+import { memberOf } from "../genesis/epoch.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+
+/** The epoch that a replica is in. */
+export interface EpochReport {
+  readonly number: number;
+  /** The slots of all earlier epochs. */
+  readonly slotsBefore: number;
+  readonly featureLevel: number;
+  /** The version in force; null if the cluster names no service. */
+  readonly service: ServiceId | null;
+  /** The member numbers, by position. */
+  readonly members: readonly number[];
+}
+
+/** What operators are told of an epoch. */
+export function epochReportOf(genesis: Genesis): EpochReport {
+  return {
+    number: genesis.epoch ?? 0,
+    slotsBefore: genesis.start?.slot ?? 0,
+    featureLevel: parametersOf(genesis).featureLevel,
+    service: genesis.service ?? null,
+    members: genesis.replicas.map(memberOf),
+  };
+}
+
+/** The status with the slots of the global order counted from the genesis, as clients see them. Instances keep the slots of the epoch. */
+export function fromGenesis(core: ReplicaStatus): ReplicaStatus {
+  const { executed, stable, checkpoint, peers, transfer, epoch } = core;
+  const before = epoch.slotsBefore;
+  return {
+    ...core,
+    executed: before + executed,
+    stable: before + stable,
+    checkpoint: { ...checkpoint, seq: before + checkpoint.seq },
+    peers: peers.map((peer) => ({ ...peer, executed: before + peer.executed, stable: before + peer.stable })),
+    transfer: transfer && { ...transfer, seq: before + transfer.seq },
+  };
+}
