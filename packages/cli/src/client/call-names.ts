@@ -1,8 +1,7 @@
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
+import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
 import { urlOf } from "@destiny/node/cluster/fetch-status";
-import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
-import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { type ClientOptions, descriptionPath } from "../cluster/find-cluster.ts";
 import { printable } from "../output/user-text.ts";
 
@@ -23,7 +22,7 @@ export async function explainUnknownCall(name: string, options: ClientOptions): 
 
 /** The answer is not verified, so it serves only for advice. */
 async function askGateways(options: ClientOptions): Promise<ServiceFacts> {
-  const { replicas } = readGenesis(join(dirname(descriptionPath(options)), CLUSTER_FILES.genesis));
+  const { replicas } = new ClusterMachines(dirname(descriptionPath(options))).current();
   const done = new AbortController();
   const late = setTimeout(() => done.abort(), TIMEOUT_MILLIS);
   const ask = async (url: string): Promise<ServiceFacts> => {

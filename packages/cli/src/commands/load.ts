@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { divergences } from "@destiny/node/live/divergences";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
@@ -109,7 +109,7 @@ function list(bytes: readonly number[]): string {
 
 function genesisIn(dir: string | undefined): Genesis | null {
   const path = join(dir ?? "", CLUSTER_FILES.genesis);
-  return dir !== undefined && isThere(path) ? readGenesis(path) : null;
+  return dir !== undefined && isThere(path) ? new ClusterMachines(dir).current() : null;
 }
 
 /** The replicas that run on this machine, as their gateways say. */

@@ -13,6 +13,7 @@ import { hasAccessRules, readAccessFile } from "@destiny/node/configuration/acce
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
+import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { isThere } from "@destiny/system/files/read-text";
@@ -27,6 +28,7 @@ import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { admittedKey } from "../up/admitted-key.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
+import { followEpochs } from "../up/follow-epochs.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import {
@@ -173,7 +175,7 @@ function checkExisting(directory: string, options: UpOptions): void {
     const [wanted, fact] = [asked[index], has[index]];
     if (wanted === undefined || wanted === fact) continue;
     throw new UsageError(
-      `the cluster in ${directory} was made with ${name} ${fact}: leave ${name} out, or take a new --dir`,
+      `the cluster in ${directory} ${genesis.epoch === undefined ? "was made with" : "now has"} ${name} ${fact}: leave ${name} out, or take a new --dir`,
     );
   }
 }
@@ -187,11 +189,17 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
     acceptsChangedResults: options.acceptChangedResults,
     onSlow: progress.slow,
     onLost: (lost, exit) => {
-      switches.onLost(lost.id);
+      const position = cluster.positionOf(lost.directory);
+      if (position === undefined) {
+        return progress.line(
+          `destiny: a machine that is no member has ${describeExit(exit)}, its log is ${lost.logPath}`,
+        );
+      }
+      switches.onLost(position);
       progress.line(
         `destiny: REPLICA ${lost.id} IS DOWN (${describeExit(exit)}), its log is ${lost.logPath}`,
       );
-      progress.line(`destiny: ${describeRest(cluster, lost.id)}`);
+      progress.line(`destiny: ${describeRest(cluster, position)}`);
       if (cluster.processes.size > 0) return;
       const how = isKept(options) ? "their logs say why" : "with --keep their logs stay, and say why";
       over.abort(new Failure(`all replicas are down: ${how}`));
@@ -209,7 +217,7 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
     if (options.json) printJson({ ...describe(cluster), page: page.url });
     else printLine(tableOf(cluster, page.url));
     signal.removeEventListener("abort", stop);
-    await aborted(AbortSignal.any([signal, over.signal]));
+    await keepRunning({ cluster, page, progress }, AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
     progress.line("stopping");
     if (isKept(options)) await checkpointBeforeStop(cluster, (line) => progress.line(line));
@@ -219,6 +227,21 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
     progress.clear();
     await Promise.all([page?.close(), cluster.stop()]);
   }
+}
+
+/** Resolves when the signal aborts, and shows the members of each epoch that begins until then. */
+async function keepRunning(
+  { cluster, page, progress }: { cluster: LocalCluster; page: PageServer; progress: Progress },
+  signal: AbortSignal,
+): Promise<void> {
+  const say = (line: string): void => progress.line(line);
+  const onEpoch = (): void => {
+    page.onEpoch();
+    say(`\nepoch ${cluster.genesis.epoch}: ${membersOf(cluster)}`);
+  };
+  // A machine that is starting must not hold up the stop, which ends that start.
+  void followEpochs(cluster, { onEpoch, say }, signal);
+  await aborted(signal);
 }
 
 /** Throws the reason why the cluster executes no commands, if the replicas know one, and else the client's error. */
@@ -236,9 +259,16 @@ function describeRest(cluster: LocalCluster, lost: number): string {
 }
 
 function describe({ directory, genesis, processes, description }: LocalCluster): object {
-  const replicas = genesis.replicas.map(({ id, client, http }) => {
+  const replicas = genesis.replicas.map((replica) => {
+    const { id, client, http } = replica;
     const address = `${client.host}:${client.port}`;
-    return { id, client: address, http: http && urlOf(http), pid: processes.get(id)?.pid ?? null };
+    return {
+      id,
+      member: memberOf(replica),
+      client: address,
+      http: http && urlOf(http),
+      pid: processes.get(id)?.pid ?? null,
+    };
   });
   return { directory, protocol: genesis.protocol, f: description.faults.f, replicas };
 }
@@ -248,13 +278,20 @@ function whatRuns({ protocol, service = KEY_VALUE }: Genesis): string {
   return service.name === KEY_VALUE.name ? protocol : `${service.name} ${service.version} over ${protocol}`;
 }
 
-function tableOf({ directory, genesis, processes, description }: LocalCluster, page: string): string {
-  const rows = genesis.replicas.map(({ id, client, http }) => [
-    id,
-    `${client.host}:${client.port}`,
-    http === null ? "-" : urlOf(http),
-    processes.get(id)?.pid ?? 0,
+function membersOf({ directory, genesis, processes, description }: LocalCluster): string {
+  const rows = genesis.replicas.map((replica) => [
+    memberOf(replica),
+    `${replica.client.host}:${replica.client.port}`,
+    replica.http === null ? "-" : urlOf(replica.http),
+    processes.get(replica.id)?.pid ?? "-",
   ]);
+  const { n, f } = description.faults;
+  const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
+  return `${heading}\n\n${formatTable(["id", "clients", "HTTP", "pid"], rows)}`;
+}
+
+function tableOf(cluster: LocalCluster, page: string): string {
+  const { directory, genesis } = cluster;
   const [first, last] = [genesis.replicas[0]?.http, genesis.replicas.at(-1)?.http];
   const isKeyValue = (genesis.service ?? KEY_VALUE).name === KEY_VALUE.name;
   const hints = [
@@ -265,11 +302,8 @@ function tableOf({ directory, genesis, processes, description }: LocalCluster, p
     ...(isKeyValue ? [] : [`  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`]),
     `  destiny status --dir ${shellWord(directory)}`,
   ];
-  const { n, f } = description.faults;
   return [
-    `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`,
-    "",
-    formatTable(["id", "clients", "HTTP", "pid"], rows),
+    membersOf(cluster),
     "",
     "Try:",
     ...hints,

@@ -23,16 +23,20 @@ export interface OrderPosition {
 
 /** The page's own clients, one for each replica to coordinate. They verify every reply, and outlive any replica. */
 export class PageClients {
-  readonly #cluster: ClusterDescription;
+  #cluster: ClusterDescription;
+  /** The epoch whose proofs the shared verifier checks. */
+  readonly #firstEpoch: number | undefined;
   readonly #verifier: OpenProofVerifier;
   readonly #clients: Client[] = [];
   /** Those that have been replaced: what they have under way goes on. */
   readonly #replaced: Client[] = [];
   readonly #times: (GatewayTimes & OrderPosition)[] = [];
   #turn = 0;
+  #isClosed = false;
 
   private constructor(cluster: ClusterDescription, verifier: OpenProofVerifier) {
     this.#cluster = cluster;
+    this.#firstEpoch = cluster.epoch;
     this.#verifier = verifier;
   }
 
@@ -56,13 +60,21 @@ export class PageClients {
   async renew(replica: ReplicaId): Promise<void> {
     const seed = clientSeeds(randomUUID(), this.#cluster.replicas.length, this.#cluster.faults.n)[replica];
     if (seed === undefined) return;
-    const { proofs } = this.#verifier;
+    const proofs = this.#cluster.epoch === this.#firstEpoch ? this.#verifier.proofs : null;
     const options = { cluster: this.#cluster, seed, coordinator: "assigned" } as const;
     const client = await connect(proofs === null ? options : { ...options, proofs });
     const former = this.#clients[replica];
+    if (this.#isClosed) return client.close();
     this.#clients[replica] = client;
     if (former !== undefined) this.#replaced.push(former);
     if (this.#replaced.length > REPLACED_MAX) await this.#replaced.shift()?.close();
+  }
+
+  /** Gives the members of a later epoch their clients. The former clients follow by themselves, but not to new members. */
+  async follow(cluster: ClusterDescription): Promise<void> {
+    this.#cluster = cluster;
+    for (const { id } of cluster.replicas) await this.renew(id);
+    this.#replaced.push(...this.#clients.splice(cluster.replicas.length));
   }
 
   /** Sets a key by each client in its turn. Rejects as {@link Client.submit}. */
@@ -86,6 +98,7 @@ export class PageClients {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all([...this.#clients, ...this.#replaced].map((client) => client?.close()));
     await this.#verifier.close();
   }

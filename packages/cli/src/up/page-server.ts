@@ -36,7 +36,7 @@ const DONE: Answer = { status: 204, headers: {}, body: "" };
 export class PageServer {
   readonly #cluster: LocalCluster;
   readonly #switches: ReplicaSwitches;
-  readonly #gateways: Gateways;
+  #gateways: Gateways;
   readonly #key: string = randomBytes(SECRET_BYTES).toString("base64url");
   readonly #server: Server;
   readonly #traffic = new Traffic();
@@ -62,6 +62,13 @@ export class PageServer {
   /** What to open in a browser. The part after # stays there: it is the key to the switches. */
   get url(): string {
     return `http://127.0.0.1:${this.#port}/#key=${this.#key}`;
+  }
+
+  /** The cluster is in a later epoch. */
+  onEpoch(): void {
+    const { genesis, description } = this.#cluster;
+    this.#gateways = new Gateways(genesis);
+    void this.#clients?.then((clients) => clients.follow(description)).catch(() => undefined);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { ProcessEvent, ProcessReport } from "@destiny/node/live/live-report";
 
 /** What can be done to a replica from the live page. */
@@ -22,21 +23,25 @@ const POSSIBLE: Readonly<Record<Action, readonly State[]>> = {
 /** The processes of a cluster on this machine, to be stopped and started one by one while the others go on. */
 export class ReplicaSwitches {
   readonly #cluster: LocalCluster;
-  readonly #states: Map<ReplicaId, ProcessReport>;
-  readonly #events: ProcessEvent[] = [];
+  #genesis: Genesis;
+  #states: Map<ReplicaId, ProcessReport>;
+  #events: ProcessEvent[] = [];
 
   /** For a cluster of which all replicas run. */
   constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
+    this.#genesis = cluster.genesis;
     const running = cluster.genesis.replicas.map(({ id: replica }) => reportOf(replica, "running"));
     this.#states = new Map(running.map((report) => [report.replica, report]));
   }
 
   get reports(): readonly ProcessReport[] {
+    this.#follow();
     return [...this.#states.values()];
   }
 
   get events(): readonly ProcessEvent[] {
+    this.#follow();
     return this.#events;
   }
 
@@ -47,9 +52,11 @@ export class ReplicaSwitches {
 
   /** Does it, and resolves when it is done. False if the replica is in no state for that. */
   async act(replica: ReplicaId, action: Action): Promise<boolean> {
+    this.#follow();
     const state = this.#states.get(replica)?.state;
     if (state === undefined || !POSSIBLE[action].includes(state)) return false;
     const process = this.#cluster.processes.get(replica);
+    if (action !== "start" && process === undefined) return false;
     if (action === "start") await this.#start(replica);
     else if (action === "freeze") {
       this.#enter(replica, "frozen");
@@ -80,7 +87,23 @@ export class ReplicaSwitches {
     }
   }
 
+  /** In a later epoch, states and events move with their machines to the new positions. A new machine runs, as it has become ready. */
+  #follow(): void {
+    const [before, { genesis }] = [this.#genesis.replicas, this.#cluster];
+    if (genesis === this.#genesis) return;
+    this.#genesis = genesis;
+    const moved = <T extends ProcessReport>(report: T): T[] => {
+      const now = genesis.replicas.find(({ hostKey }) => hostKey === before[report.replica]?.hostKey);
+      return now === undefined ? [] : [{ ...report, replica: now.id }];
+    };
+    const kept = [...this.#states.values()].flatMap(moved);
+    const reports = [...genesis.replicas.map(({ id }) => reportOf(id, "running")), ...kept];
+    this.#states = new Map(reports.map((report) => [report.replica, report]));
+    this.#events = this.#events.flatMap(moved);
+  }
+
   #enter(replica: ReplicaId, state: State): void {
+    this.#follow();
     const report = reportOf(replica, state);
     this.#states.set(replica, report);
     if (state === "starting") return;

@@ -89,6 +89,11 @@ export class LocalCluster {
     return folder ?? join(this.directory, `replica-${replica?.member ?? id}`);
   }
 
+  /** Whether this object runs the machine of a folder. */
+  runs(folder: string): boolean {
+    return this.#running.has(folder);
+  }
+
   /** The position of the member that has this folder; undefined for a machine that joins or has left. */
   positionOf(folder: string): ReplicaId | undefined {
     return this.genesis.replicas.find((replica) => this.machines.folderOf(replica) === folder)?.id;

@@ -1,0 +1,68 @@
+import { join } from "node:path";
+import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { askMachine } from "@destiny/node/epochs/changes/ask-machine";
+import { updateClientFile } from "@destiny/node/epochs/changes/cluster-folder";
+import { surveyCluster } from "@destiny/node/epochs/changes/survey";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { pause } from "../output/interruption.ts";
+
+const PERIOD_MILLIS = 500;
+
+/** What {@link followEpochs} tells. */
+export interface EpochListener {
+  onEpoch(): void;
+  say(line: string): void;
+}
+
+/**
+ * Follows the changes that others make to a cluster that runs here, until the signal aborts: keeps `client.json` current, and starts
+ * the machines in the cluster's folder that a pending change names and that nobody else has started.
+ */
+export async function followEpochs(
+  cluster: LocalCluster,
+  listener: EpochListener,
+  signal: AbortSignal,
+): Promise<void> {
+  const clientFile = join(cluster.directory, CLUSTER_FILES.client);
+  const tried = new Set<string>();
+  let known: Genesis = cluster.genesis;
+  let saved = 0;
+  let lastTrouble = "";
+  do {
+    try {
+      const { genesis } = cluster;
+      const { epoch = 0 } = genesis;
+      if (genesis !== known) listener.onEpoch();
+      known = genesis;
+      if (epoch > saved) updateClientFile(clientFile, cluster.machines.epochs());
+      saved = epoch;
+      await startNamed(cluster, { clientFile, tried, say: listener.say }, signal);
+    } catch (error) {
+      const { message } = error as Error;
+      if (!signal.aborted && message !== lastTrouble) listener.say(`destiny: ${message}`);
+      lastTrouble = message;
+    }
+  } while (await pause(PERIOD_MILLIS, signal));
+}
+
+/** Each machine is tried once for each change, so that one that cannot start is not started over and over. */
+async function startNamed(
+  cluster: LocalCluster,
+  { clientFile, tried, say }: { clientFile: string; tried: Set<string>; say: EpochListener["say"] },
+  signal: AbortSignal,
+): Promise<void> {
+  const idle = cluster.machines.newcomers().filter(({ folder }) => !cluster.runs(folder));
+  if (idle.length === 0) return;
+  const { pending } = await surveyCluster(clientFile, signal).catch(() => ({ pending: null }));
+  for (const { folder, card } of idle) {
+    const named = pending?.next?.replicas.find(({ hostKey }) => hostKey === card.hostKey);
+    const attempt = `${pending?.epoch} ${pending?.serial} ${folder}`;
+    if (named === undefined || tried.has(attempt)) continue;
+    tried.add(attempt);
+    if ((await askMachine(card, 0, signal)).report !== null) continue;
+    say(`starting the new replica ${memberOf(named)} in ${folder}`);
+    await cluster.startMachine(folder, memberOf(named));
+  }
+}
