@@ -1,14 +1,11 @@
-import { readFileSync } from "node:fs";
-import { createServer, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
-import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import type { Server } from "node:http";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
 import { openLyingGateway } from "../support/lying-gateway.ts";
+import { serveSite } from "../support/site.ts";
 import { TestCluster } from "../support/test-cluster.ts";
 
-const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
 const servers: Server[] = [];
 let browser: Browser;
 
@@ -20,20 +17,11 @@ afterAll(async () => {
   for (const server of servers) server.close().closeAllConnections();
 });
 
-/** A web site of somebody who uses the cluster: a blank page, the module and the cluster's description. */
+/** A site for the cluster, which is closed after the last test. */
 async function openSite(cluster: TestCluster): Promise<string> {
-  const files: Record<string, readonly [type: string, body: string]> = {
-    "/": ["text/html", "<!doctype html><title>site</title>"],
-    "/destiny.js": ["text/javascript", readFileSync(MODULE, "utf8")],
-    "/client.json": ["application/json", JSON.stringify(clusterDescriptionToJson(cluster.local.description))],
-  };
-  const server = createServer(({ url = "" }, response) => {
-    const [type, body] = files[url] ?? ["text/plain", ""];
-    response.writeHead(files[url] === undefined ? 404 : 200, { "Content-Type": type }).end(body);
-  });
+  const { url, server } = await serveSite(cluster.local.description);
   servers.push(server);
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return url;
 }
 
 function gatewaysOf({ local }: TestCluster): string[] {

@@ -1,12 +1,22 @@
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
 import { TICKS_PER_MILLI } from "@destiny/client/timestamps";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeBroken, encodeHeartbeat, encodeRelayed } from "@destiny/core/wire/relayed";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
+import {
+  describeEpoch,
+  EpochKeys,
+  FIRST_KEYS,
+  IDENTITY,
+  REPORT,
+  scriptedHandover,
+} from "@destiny/testkit/client/scripted-epochs";
 import { afterEach, expect, test, vi } from "vitest";
 import { GatewayLinks } from "./gateway-links.ts";
 
@@ -28,11 +38,12 @@ function eventually(check: () => void): Promise<void> {
 /** A gateway that says what a test has it say. */
 async function openGateway() {
   const streams: ServerResponse[] = [];
-  const state = { frozen: false, posts: 0 };
+  const state = { frozen: false, posts: 0, epochs: "" };
   const server = createServer((request, response) => {
     state.posts += 1;
     if (state.frozen) return;
     request.resume().on("end", () => {
+      if (request.url === "/epochs?after=0") return response.end(state.epochs);
       if (request.url !== "/relay") return response.writeHead(204).end();
       streams.push(response.writeHead(200, { "Destiny-Relay": "a" }));
       return response.flushHeaders();
@@ -181,4 +192,27 @@ test("the events of each link go to the user that opened it", async () => {
     [1, 1],
     [0, 0],
   ]);
+});
+
+test("a page follows the epoch that a gateway names only by a handover that holds", async () => {
+  const gateway = await openGateway();
+  const epochs = new EpochFollower(describeEpoch(0, FIRST_KEYS));
+  const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
+  const link = new GatewayLinks([gateway.url], epochs).open(0, { client, hello: Uint8Array.of(1), events });
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
+  const keys = new EpochKeys("second");
+  const announce = (certifiers: EpochKeys): void => {
+    const handovers = [scriptedHandover({ next: describeEpoch(1, keys), slot: 5, certifiers })];
+    gateway.state.epochs = writeEpochPage(
+      { identity: IDENTITY, handovers: () => handovers, report: () => REPORT },
+      0,
+    );
+    gateway.streams[0]?.write(encodeHeartbeat(1));
+  };
+  announce(keys);
+  await eventually(() => expect(epochs.trouble).toContain("not certified"));
+  expect(epochs.epoch).toBe(0);
+  announce(FIRST_KEYS);
+  await eventually(() => expect(epochs.epoch).toBe(1));
+  link.close();
 });
