@@ -22,7 +22,7 @@ let cluster: TestCluster;
 let load: Load;
 
 afterEach(async ({ task }) => {
-  if (task.result?.state === "fail" || process.env["LOGS"]) console.error(logs());
+  if (task.result?.state === "fail") console.error(logs());
   await cluster.close();
 });
 

@@ -34,6 +34,8 @@ import type { Ending, HostOptions, Role, RunningReplica } from "./types.ts";
 
 /** A replica that learns of the end from a peer gets this long to reach the end itself, which saves it a state transfer. */
 const OWN_END_MILLIS = 400;
+/** For this long after the end of an epoch, an abandoned handshake is no fault: clients drop their connections when they learn of the end. */
+const QUIET_MILLIS = 5_000;
 
 const ROLE_EVENTS: Record<Role, string> = {
   member: "serving",
@@ -65,6 +67,7 @@ export class RunningNode implements RunningReplica {
   /** The steps that change the run, one after the other. Never rejects. */
   #steps: Promise<unknown> = Promise.resolve();
   #onRun: (() => Promise<void>) | undefined;
+  #quietUntil = 0;
   #isOver = false;
   #hasFailed = false;
   #fail: (error: Error) => void = () => {};
@@ -192,6 +195,7 @@ export class RunningNode implements RunningReplica {
     const slot = this.#known.all[ended + 1]?.start?.slot ?? 0;
     this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#known.number });
     this.#refusals = new Refusals(this.#options.log);
+    this.#quietUntil = performance.now() + QUIET_MILLIS;
     await this.#restart();
   }
 
@@ -264,7 +268,10 @@ export class RunningNode implements RunningReplica {
     if (this.#port?.key === key) return this.#port.open;
     await this.#port?.open.close();
     const open = await openClientPort(configuration, this.epochs, {
-      report: (peer, reason) => this.#refusals.report(peer, reason),
+      report: (peer, reason) => {
+        if (reason !== "client-handshake" || performance.now() > this.#quietUntil)
+          this.#refusals.report(peer, reason);
+      },
     });
     this.#port = { open, key };
     return open;

@@ -29,6 +29,7 @@ export class Dialer {
   #timer: NodeJS.Timeout | undefined;
   #deadline: Countdown | undefined;
   #securedMillis = Number.POSITIVE_INFINITY;
+  #wasAway = false;
   #stopped = false;
 
   constructor(options: DialerOptions) {
@@ -68,6 +69,9 @@ export class Dialer {
       secured: (socket) => {
         this.#deadline?.stop();
         this.#securedMillis = performance.now();
+        // A peer that comes back closes its first links again when it has fetched the state.
+        if (this.#wasAway) this.#backoff.reset();
+        this.#wasAway = false;
         onSecure(socket);
       },
       failed: (error, reached) =>
@@ -78,6 +82,7 @@ export class Dialer {
   #fail(error: Error, fault: MeshFault | undefined): void {
     this.#deadline?.stop();
     if (this.#stopped) return;
+    this.#wasAway ||= fault === undefined;
     this.#options.onFailure(error, fault);
     this.retry();
   }
