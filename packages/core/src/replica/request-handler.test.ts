@@ -3,9 +3,11 @@ import { expect, test } from "vitest";
 import type { Digest } from "../kernel/ids.ts";
 import { defaultParameters } from "../parameters.ts";
 import { Forward } from "../wire/forward.ts";
+import { readyFields, readyOf } from "../wire/ready.ts";
 import { RefusalCode, type Reply } from "../wire/reply.ts";
 import { Request } from "../wire/request.ts";
 import { ClientTable } from "./client-table.ts";
+import type { EpochState } from "./epochs/epoch-state.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { Executor } from "./executor.ts";
 import { RequestHandler } from "./request-handler.ts";
@@ -34,6 +36,7 @@ class Stage {
   sole: number | null;
   away: number[] = [];
   admitted = true;
+  awaitsReady = true;
 
   constructor(sole: number | null = 0) {
     this.sole = sole;
@@ -69,6 +72,10 @@ class Stage {
         isTooFarAhead: () => false,
         anyone: true,
       } as unknown as Executor,
+      epoch: {
+        isReady: (each: Request) => readyOf(each) !== null,
+        awaits: () => this.awaitsReady,
+      } as unknown as EpochState,
       proofs: { proof: () => null } as unknown as ExecutionProofs,
       reply: (reply) => void this.replies.push(reply),
     });
@@ -219,4 +226,14 @@ test("a transferred table settles what executed elsewhere", () => {
   stage.handler.onInstalled();
   expect(stage.served).toEqual([{ client: alice, timestamp: 6 }]);
   expect(stage.handler.forward(alice)).toBe(false);
+});
+
+test("a Ready that is no longer awaited does not keep out its host's next request with that timestamp", () => {
+  const stage = new Stage(SELF);
+  const fields = readyFields(alice, { epoch: 1, serial: 0, change: alice });
+  stage.handler.onReady(Request.create(fields, digestOf, () => new Uint8Array(64)));
+  stage.awaitsReady = false;
+  expect(stage.batch()).toEqual([]);
+  stage.handler.onReading(request(alice, fields.timestamp));
+  expect(stage.batch()).toEqual([fields.timestamp]);
 });

@@ -140,6 +140,11 @@ export class RequestHandler {
 
   /** Queues a request under a host key, or waits for its coordinator. Returns whether the request was added to the queue. */
   #holdOfHost(request: Request): boolean {
+    const { client, timestamp } = request;
+    // Readings, readmissions and `Ready` count their timestamps separately. A `Ready` that is no longer awaited is never executed.
+    const isInTheWay = (held: Request): boolean =>
+      held.timestamp === timestamp && this.#isReady(held) && !this.#isNew(held);
+    if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);
     const ours = this.#mayPropose(request);
     const outcome = this.#queue.add(request, ours);
     if (outcome !== "busy" && !ours)

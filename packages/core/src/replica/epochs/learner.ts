@@ -168,6 +168,8 @@ export class Learner implements Driven {
     this.#root = root;
     if (root === null || (saved.seq === 0 && root.digest !== this.#options.firstState)) return;
     this.#held = saved.seq;
+    // A joining machine deletes this tree when it has fetched the next one, and no member needs the tree from it.
+    if (this.#options.role === "joining") return;
     this.#snapshots.onSaved(saved.seq, new TreeSnapshot(root, this.#nodes));
   }
 
