@@ -12,16 +12,21 @@ import { LyingEventSource } from "./lying-event-source.ts";
 
 /** The part of a run that a plan with applications adds: clocks, readers and their sources, and the checks at the end. */
 export class Applications {
-  readonly #harness: Harness;
+  /** Gives the harness of the newest epoch. */
+  readonly #newest: () => Harness;
   readonly #oracles: ApplicationOracles;
   readonly #tally: Tally;
   readonly #readers: EventReader[] = [];
   readonly #liars = new Map<ReplicaId, LyingEventSource>();
 
-  constructor(harness: Harness, oracles: ApplicationOracles, tally: Tally) {
-    this.#harness = harness;
+  constructor(newest: () => Harness, oracles: ApplicationOracles, tally: Tally) {
+    this.#newest = newest;
     this.#oracles = oracles;
     this.#tally = tally;
+  }
+
+  get #harness(): Harness {
+    return this.#newest();
   }
 
   start(): void {
@@ -31,7 +36,12 @@ export class Applications {
       if (decision.kind === "lying-events")
         this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
     }
-    const common = { harness, tally, liars: [...this.#liars.keys()], ask: this.#ask.bind(this) };
+    const common = {
+      harness: this.#newest,
+      tally,
+      liars: [...this.#liars.keys()],
+      ask: this.#ask.bind(this),
+    };
     for (const decision of harness.plan.decisions)
       if (decision.kind === "reader") this.#readers.push(new EventReader({ ...common, decision }));
   }

@@ -24,7 +24,8 @@ const STAYS = 0.5;
 const STRAYS = 0.4;
 
 export interface EventReaderOptions {
-  readonly harness: Harness;
+  /** Gives the harness of the newest epoch. */
+  readonly harness: () => Harness;
   readonly decision: ReaderDecision;
   /** Hands a request to a replica, which may lie. */
   readonly ask: (replica: ReplicaId, read: ClientRead) => void;
@@ -54,8 +55,8 @@ export class EventReader {
     this.filter = { key: encodeUtf8(key), isPrefix };
     this.#random = new Random(seed);
     this.#key = digestOf(encodeUtf8(`reader ${seed}`));
-    this.#replica = this.#random.below(options.harness.faults.n);
-    options.harness.world.engine.after(at, () => this.#poll());
+    this.#replica = this.#random.below(options.harness().faults.n);
+    options.harness().world.engine.after(at, () => this.#poll());
   }
 
   /** The number of the last event that the accepted pages cover. */
@@ -69,7 +70,8 @@ export class EventReader {
 
   #poll(): void {
     if (this.#isStopped) return;
-    const { harness, ask, liars } = this.#options;
+    const { ask, liars } = this.#options;
+    const harness = this.#options.harness();
     const { engine } = harness.world;
     const turn = this.#turn;
     const end = (read: CertifiedRead | number | null): void => {
@@ -81,7 +83,7 @@ export class EventReader {
     };
     engine.after(PATIENCE, () => end(null));
     const strays = liars.length > 0 && this.#random.chance(STRAYS);
-    ask(strays ? oneOf(liars, this.#random) : this.#replica, {
+    ask(strays ? oneOf(liars, this.#random) : this.#replica % harness.faults.n, {
       client: this.#key,
       topic: ReadTopic.Events,
       request: encodeEventRequest({ filter: this.filter, after: this.position }),
@@ -96,7 +98,7 @@ export class EventReader {
     const claim = { type: "read", subject, answer: digestOf(read.answer) } as const;
     const holds =
       unlessMalformed(() => isQuestionFor({ filter: this.filter, after }, read.question)) === true &&
-      harness.world.trust.holds({ type: "certificate", claim, aggregate: read.certificate });
+      harness().world.trust.holds({ type: "certificate", claim, aggregate: read.certificate });
     if (!holds) {
       tally.add("rejected pages");
       return false;

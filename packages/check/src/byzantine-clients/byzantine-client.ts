@@ -6,7 +6,7 @@ import {
 } from "@destiny/core/wire/client-protocol";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
-import { assignStatement, requestStatement } from "@destiny/core/wire/statement";
+import { assignStatement, lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { Party, World } from "@destiny/simulator/cluster/world";
@@ -38,14 +38,14 @@ export class ByzantineClient implements Party {
 
   /** A request in the name of `client`, signed with its own key whoever that is. */
   request(timestamp: number, operations: readonly Uint8Array[], client: Digest = this.key): Request {
-    const { preamble } = this.#world.trust;
+    const preamble = lastingOf(this.#world.trust.preamble);
     return Request.create({ client, timestamp, operations }, digestOf, (digest) =>
       this.#sign(requestStatement(preamble, digest)),
     );
   }
 
   reassignment(coordinator: ReplicaId, nonce: number, client: Digest = this.key): AssignRequest {
-    const signature = this.#sign(assignStatement(this.#world.trust.preamble, coordinator, nonce));
+    const signature = this.#sign(assignStatement(lastingOf(this.#world.trust.preamble), coordinator, nonce));
     return new AssignRequest({ client, coordinator, nonce, signature });
   }
 

@@ -20,6 +20,8 @@ export function simpler(decision: Decision): readonly Decision[] {
       return shorter(decision.downMicros).map((downMicros) => ({ ...decision, downMicros }));
     case "subsystem-lost":
       return simplerLoss(decision);
+    case "change":
+      return simplerChange(decision);
     case "reader":
       return decision.at === 0 ? [] : [{ ...decision, at: 0 }];
     case "byzantine":
@@ -46,6 +48,14 @@ function simplerCrash(decision: Decision & { kind: "crash" }): readonly Decision
   if (decision.boundary !== null) ways.push({ ...decision, boundary: null });
   if (decision.kept > 0) ways.push({ ...decision, kept: 0 });
   return [...ways, ...shorter(decision.downMicros).map((downMicros) => ({ ...decision, downMicros }))];
+}
+
+function simplerChange(decision: Decision & { kind: "change" }): readonly Decision[] {
+  const ways: Decision[] = [];
+  if (decision.prelude !== null) ways.push({ ...decision, prelude: null });
+  if (decision.traitor !== null) ways.push({ ...decision, traitor: null });
+  if (decision.isLoaded) ways.push({ ...decision, isLoaded: false });
+  return ways;
 }
 
 function simplerLoss(decision: Decision & { kind: "subsystem-lost" }): readonly Decision[] {

@@ -1,5 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { Decision, ReplicaPair } from "../plan/decisions.ts";
+import { movedDecision } from "../plan/move.ts";
 import type { Plan } from "../plan/plan.ts";
 
 /** Fewer replicas are no cluster. */
@@ -20,42 +20,6 @@ export function smallerClusters(plan: Plan): readonly Plan[] {
     const home = (replica: ReplicaId): ReplicaId => move(replica) ?? gone % (n - 1);
     const moved = decisions.flatMap((decision) => movedDecision(decision, move, home));
     return { ...plan, n: n - 1, homes: homes.map(home), decisions: moved };
-  });
-}
-
-type Move = (replica: ReplicaId) => ReplicaId | null;
-
-function movedDecision(decision: Decision, move: Move, home: (id: ReplicaId) => ReplicaId): Decision[] {
-  switch (decision.kind) {
-    case "rogue":
-      return [{ ...decision, home: home(decision.home) }];
-    case "partition": {
-      const blocked = movedLinks(decision.blocked, move);
-      return blocked.length === 0 ? [] : [{ ...decision, blocked }];
-    }
-    case "thin-link": {
-      const links = movedLinks(decision.links, move);
-      return links.length === 0 ? [] : [{ ...decision, links }];
-    }
-    case "slow-link":
-      return movedLinks([decision.link], move).map((link) => ({ ...decision, link }));
-    default:
-      return "replica" in decision ? movedFault(decision, move) : [decision];
-  }
-}
-
-function movedFault<Kind extends Decision & { readonly replica: ReplicaId }>(
-  decision: Kind,
-  move: Move,
-): Kind[] {
-  const replica = move(decision.replica);
-  return replica === null ? [] : [{ ...decision, replica }];
-}
-
-function movedLinks(links: readonly ReplicaPair[], move: Move): ReplicaPair[] {
-  return links.flatMap(([from, to]): ReplicaPair[] => {
-    const [source, target] = [move(from), move(to)];
-    return source === null || target === null ? [] : [[source, target]];
   });
 }
 

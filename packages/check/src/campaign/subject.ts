@@ -3,9 +3,11 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
+import { runWithChanges } from "../epochs/run-with-changes.ts";
 import { majorities } from "../oracles/arithmetic.ts";
 import { drawPlan } from "../plan/draw.ts";
 import { withApplications } from "../plan/draw-applications.ts";
+import { withChanges } from "../plan/draw-changes.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
 
@@ -19,6 +21,8 @@ export interface Subject {
   readonly replies?: ReplyStyle | undefined;
   /** Whether plans also have clocks, readers of events, transactions and leases; they have none if absent. */
   readonly applications?: boolean | undefined;
+  /** Whether plans also change members, keys and versions; they do not if absent. */
+  readonly changes?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
@@ -35,16 +39,18 @@ export interface NamedSubject {
   readonly slow: number;
   readonly replies?: ReplyStyle | undefined;
   readonly applications?: boolean | undefined;
+  readonly changes?: boolean | undefined;
 }
 
 /** What a name stands for: the protocol as it is, with everything that may go wrong. */
-export function subjectOf({ protocol, n, slow, replies, applications }: NamedSubject): Subject {
+export function subjectOf({ protocol, n, slow, replies, applications, changes }: NamedSubject): Subject {
   return {
     protocol: present(findProtocol(protocol), "a protocol of this name"),
     n,
     slow,
     replies,
     applications,
+    changes,
   };
 }
 
@@ -70,8 +76,10 @@ export function planOf(subject: Subject, seed: number): Plan {
     clientBehaviours,
     permanent,
   });
-  if (subject.applications === true) return withApplications(plan, majorities(kind, n, slow).faulty);
-  return replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
+  const maxFaulty = majorities(kind, n, slow).faulty;
+  const styled = replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
+  const whole = subject.applications === true ? withApplications(plan, maxFaulty) : styled;
+  return subject.changes === true ? withChanges(whole, maxFaulty) : whole;
 }
 
 export function playSeed(subject: Subject, seed: number): SeedResult {
@@ -87,5 +95,5 @@ export function playSeed(subject: Subject, seed: number): SeedResult {
 
 /** Plays a plan, drawn or shrunk. */
 export function playPlan({ protocol }: Subject, plan: Plan): RunResult {
-  return run({ plan, protocol });
+  return (plan.changes === true ? runWithChanges : run)({ plan, protocol });
 }

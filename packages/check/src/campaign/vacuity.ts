@@ -44,6 +44,24 @@ export function missingInApplications({ counts, faults }: Tally): readonly strin
   ];
 }
 
+/** The same for plans with changes. */
+const CHANGE_COUNTS = [
+  "handovers",
+  "skipped requests",
+  "learners that joined",
+  "learners that were members",
+  "leavers",
+  "sleepers",
+  "sleeping clients",
+  "refused proposals",
+  "refused handovers",
+];
+
+/** What runs with changes ought to have seen and have not. */
+export function missingInChanges({ counts }: Tally): readonly string[] {
+  return CHANGE_COUNTS.filter((name) => (counts[name] ?? 0) === 0);
+}
+
 /** What a campaign ought to have seen and has not. */
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
@@ -54,6 +72,7 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   return [
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
-    ...(tally.get("runs with applications") > 0 ? missingInApplications(tally) : []),
+    ...(tally.get("runs with applications") === seeds ? missingInApplications(tally) : []),
+    ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : []),
   ];
 }

@@ -2,7 +2,7 @@ import { encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import type { Message } from "@destiny/core/wire/messages";
-import type { Fate, Parcel } from "@destiny/simulator/network/network";
+import type { Fate, Meddler, Parcel } from "@destiny/simulator/network/network";
 import type { Harness } from "../harness/harness.ts";
 import type {
   ChanceDecision,
@@ -35,9 +35,16 @@ export function applyNetworkFaults(
   tally: Tally,
 ): void {
   if (decisions.length === 0) return;
-  const { engine, network } = harness.world;
+  const { network, guestNetwork } = harness.world;
+  network.meddle(meddlerOf(harness, decisions, tally));
+  const ofGuests = decisions.filter(({ kind }) => kind !== "replay");
+  guestNetwork.meddle(meddlerOf(harness, ofGuests, tally));
+}
+
+function meddlerOf(harness: Harness, decisions: readonly NetworkDecision[], tally: Tally): Meddler {
+  const { engine } = harness.world;
   const active = decisions.map((decision) => ({ decision, effect: effectOf(harness, decision, tally) }));
-  network.meddle((parcel) => {
+  return (parcel) => {
     const { now } = engine;
     let draft: Draft | null = null;
     for (const { decision, effect } of active) {
@@ -47,7 +54,7 @@ export function applyNetworkFaults(
       if (draft.lost) return LOST;
     }
     return draft === null ? null : fateOf(draft);
-  });
+  };
 }
 
 const LOST: Fate = { delays: [], overtakes: false };

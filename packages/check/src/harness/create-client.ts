@@ -1,10 +1,7 @@
-import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import type { Replica } from "@destiny/core/replica/replica";
-import type { World } from "@destiny/simulator/cluster/world";
 import { evictsClients, type Plan } from "../plan/plan.ts";
-import { SessionClient } from "./session-client.ts";
+import { type ClientCluster, SessionClient } from "./session-client.ts";
 
 const HOUR_MILLIS = 3_600_000;
 /** What clients' clocks show when a run with evictions begins: mostly the same time, and some are an hour behind or ahead. */
@@ -16,38 +13,26 @@ const QUEUE_MAX = 1_000;
 /** Keeps the clients' random streams apart from the plan's. */
 const FIRST_STREAM = 1_000;
 
-/** The parts of the harness that a client needs. */
-interface Cluster {
-  readonly plan: Plan;
-  readonly world: World;
-  readonly faults: FaultModel;
-  readonly faulty: ReadonlySet<ReplicaId>;
-  replica(self: ReplicaId): Replica;
-}
-
 interface ClientPlace {
   /** Index among the plan's clients. */
   readonly number: number;
   readonly key: Digest;
   readonly coordinator: ReplicaId;
-  readonly plainReplies: boolean;
 }
 
 /** Makes one of the plan's clients. Its pipeline, its clock and whether faulty replicas lie to it follow from the seed. */
 export function createClient(
-  cluster: Cluster,
-  { number, key, coordinator, plainReplies }: ClientPlace,
+  cluster: ClientCluster & { readonly plan: Plan },
+  { number, key, coordinator }: ClientPlace,
 ): SessionClient {
-  const { plan, world, faults, faulty } = cluster;
+  const { plan, world } = cluster;
   const random = new Random(plan.seed).fork(FIRST_STREAM + number);
   const clockStart = CLOCK_STARTS[random.below(CLOCK_STARTS.length)] ?? 0;
   const isLiedTo = random.chance(0.3);
   return new SessionClient({
-    world,
+    cluster,
     key,
     session: {
-      faults,
-      plainReplies,
       firstReplica: coordinator,
       leavesSlow: random.chance(0.5),
       pipeline: random.chance(0.5) ? 1 : PIPELINE,
@@ -58,9 +43,9 @@ export function createClient(
     // A stopped clock gives the timestamps 1, 2, 3, which forgers can guess.
     clock: () => (evictsClients(plan) ? clockStart + world.engine.now / 1_000 : 0),
     linkMicros: plan.latency.max,
-    greeting(self) {
-      const replica = cluster.replica(self);
-      const latest = isLiedTo && faulty.has(self) ? COUNTER_MAX : replica.latestOf(key);
+    greeting(epoch, self) {
+      const replica = epoch.replica(self);
+      const latest = isLiedTo && epoch.faulty.has(self) ? COUNTER_MAX : replica.latestOf(key);
       const notice = { client: key, latest, assigns: replica.assigns, crowded: false };
       return { notice, coordinator: replica.coordinatorOf(key) };
     },

@@ -11,7 +11,7 @@ import {
 } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { defaultParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
+import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
@@ -30,7 +30,7 @@ import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import { clientOf } from "@destiny/simulator/clients/client";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
 import type { HostTap, ReplicaHost } from "@destiny/simulator/cluster/replica-host";
-import { World } from "@destiny/simulator/cluster/world";
+import { World, type WorldOptions } from "@destiny/simulator/cluster/world";
 import { uniformLatency } from "@destiny/simulator/network/latency";
 import { ByzantineClient } from "../byzantine-clients/byzantine-client.ts";
 import { type Majorities, majorities } from "../oracles/arithmetic.ts";
@@ -45,6 +45,8 @@ import { type WatchedReplica, watchedReplica } from "./watched-replica.ts";
 import { WatchedStore } from "./watched-store.ts";
 
 const PAGES = 4;
+/** Keeps the keys of each epoch's new clients apart. */
+const CLIENTS_PER_EPOCH = 10_000;
 
 /** Changes what a replica's effects do, one after the other. Null leaves the effect as it is. */
 export type Interference = (host: ReplicaHost, effect: Effect) => readonly Effect[] | null;
@@ -53,9 +55,13 @@ export interface HarnessOptions {
   readonly plan: Plan;
   readonly protocol: Protocol;
   readonly faulty: ReadonlySet<ReplicaId>;
+  /** What an epoch's world shares with the other epochs. */
+  readonly shared?: Pick<WorldOptions, "timeline" | "trust" | "disks" | "seed">;
+  /** The clients of an earlier epoch. The plan's clients are made if absent. */
+  readonly clients?: readonly SessionClient[] | undefined;
 }
 
-/** A simulated cluster of real replicas, seen from outside and open to interference. */
+/** One epoch of a simulated cluster of real replicas, seen from outside and open to interference. */
 export class Harness {
   readonly plan: Plan;
   readonly faulty: ReadonlySet<ReplicaId>;
@@ -82,19 +88,19 @@ export class Harness {
   readonly byzantineClients: ByzantineClient[] = [];
   /** Whether each client has a coordinator of its own, and only that one's batches count. */
   partitioned = false;
-  readonly #protocol: Protocol;
-  #nextClient = 0;
+  readonly protocol: Protocol;
+  #nextClient: number;
   readonly #markers = new Markers();
   readonly #replicas = new Map<ReplicaId, Replica>();
   readonly #services = new Map<ReplicaId, KeyValue>();
   /** Replicas that threw, and are stopped for good. */
   readonly #halted = new Set<ReplicaId>();
-  #told: Required<Observer> = tellAll([]);
+  protected told: Required<Observer> = tellAll([]);
 
-  constructor({ plan, protocol, faulty }: HarnessOptions) {
+  constructor({ plan, protocol, faulty, shared, clients }: HarnessOptions) {
     this.plan = plan;
     this.faulty = faulty;
-    this.#protocol = protocol;
+    this.protocol = protocol;
     const { n, seed, latency, delays } = plan;
     this.parameters = defaultParameters(n, plan.parameters);
     const { slowReplicas } = this.parameters;
@@ -107,15 +113,17 @@ export class Harness {
       latency: (random) => uniformLatency(latency.min, latency.max, random),
       delays,
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
-      create: (...given) => this.#create(...given),
+      create: (...given) => this.create(...given),
       tap: this.#tap(),
+      ...shared,
     });
+    this.#nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
     for (const { disk } of this.world.hosts) disk.historySlotsMax = plan.historySlots;
-    this.clients = this.#createClients();
+    this.clients = clients ?? this.#createClients();
   }
 
   get ordering(): OrderingProtocol {
-    return this.#protocol.ordering;
+    return this.protocol.ordering;
   }
 
   /** What replicas send to each other, by its kind. */
@@ -125,9 +133,9 @@ export class Harness {
 
   /** Tells these observers of everything from now on. To be called once, before {@link start}. */
   watch(observers: readonly Observer[]): void {
-    this.#told = tellAll(observers);
-    this.world.network.watch((parcel) => this.#told.sent(parcel));
-    this.world.trust.watch((signed) => this.#told.signed(signed));
+    this.told = tellAll(observers);
+    this.world.network.watch((parcel) => this.told.sent(parcel));
+    this.world.trust.watch((signed) => this.told.signed(signed));
   }
 
   start(): void {
@@ -139,9 +147,14 @@ export class Harness {
   restart(self: ReplicaId): void {
     const host = this.world.host(self);
     if (host.alive || this.#halted.has(self)) return;
-    this.#told.started(self);
+    this.told.started(self);
     host.start();
     for (const client of this.clients) client.onReplicaChanged(self);
+  }
+
+  /** Whether a `Replica` runs at this position, and so serves clients. */
+  serves(self: ReplicaId): boolean {
+    return this.world.host(self).alive;
   }
 
   /** Whether it was running. */
@@ -149,20 +162,20 @@ export class Harness {
     const host = this.world.host(self);
     if (!host.alive) return false;
     host.crash(kept);
-    this.#told.crashed(self);
+    this.told.crashed(self);
     for (const client of this.clients) client.onReplicaChanged(self);
     return true;
   }
 
   pause(self: ReplicaId): void {
     this.world.host(self).pause();
-    this.#told.paused(self);
+    this.told.paused(self);
   }
 
   /** Its machine goes on, if it was paused. */
   resume(self: ReplicaId): void {
     this.world.host(self).resume();
-    this.#told.resumed(self);
+    this.told.resumed(self);
   }
 
   /** A replica that is down loses its trusted subsystem: it has a new one, and the former is returned. */
@@ -175,7 +188,7 @@ export class Harness {
   /** A replica that is down loses its disk, and had lost its trusted subsystem. */
   wipe(self: ReplicaId): void {
     this.world.host(self).disk.wipe();
-    this.#told.wiped(self);
+    this.told.wiped(self);
   }
 
   /** How many trusted subsystems a replica has lost. */
@@ -220,6 +233,7 @@ export class Harness {
 
   /** Gives a client's certified read to a replica. A replica that is down never replies. */
   read(self: ReplicaId, read: ClientRead): void {
+    if (!this.serves(self)) return;
     this.world
       .host(self)
       .act((driven) => (driven as WatchedReplica).own(() => this.replica(self).reads.open(read)));
@@ -263,20 +277,25 @@ export class Harness {
     return digests;
   }
 
-  #create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {
-    const ordering = watchedOrdering(this.#protocol.ordering, this.#markers, this.#told, (orderer) => {
+  /** The options that a replica of a changing cluster has in addition. */
+  protected epochOptions(_self: ReplicaId, _service: KeyValue): Partial<ReplicaOptions> {
+    return {};
+  }
+
+  protected create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {
+    const ordering = watchedOrdering(this.protocol.ordering, this.#markers, this.told, (orderer) => {
       this.partitioned = orderer.routing.partitioned;
     });
     const service = new WatchedStore({ pageCount: PAGES });
-    const replica = new Replica({ ...this.#common(self, outbox, identities), service, ordering });
+    const replica = new Replica({ ...this.#common(self, outbox, identities, service), ordering });
     this.#services.set(self, service);
     this.#replicas.set(self, replica);
     const inner = this.#tellingRestore(self, replica);
     return watchedReplica(inner, {
-      stepping: (cause) => this.#told.stepping(self, cause),
+      stepping: (cause) => this.told.stepping(self, cause),
       stepped: () => {
-        for (const command of service.noted.splice(0)) this.#told.ranLeaseCommand(self, command);
-        this.#told.stepped(self);
+        for (const command of service.noted.splice(0)) this.told.ranLeaseCommand(self, command);
+        this.told.stepped(self);
       },
       threw: (error) => this.#onThrow(self, error),
     });
@@ -287,8 +306,8 @@ export class Harness {
     const { engine } = this.world;
     const create: CreateDriven = (_self, outbox, identities) => {
       const service = new KeyValue({ pageCount: PAGES });
-      const { ordering } = this.#protocol;
-      const inner = new Replica({ ...this.#common(self, outbox, identities), service, ordering });
+      const { ordering } = this.protocol;
+      const inner = new Replica({ ...this.#common(self, outbox, identities, service), ordering });
       const nothing = (): void => {};
       const threw = (): void => engine.after(0, () => (twin.alive ? twin.crash() : undefined));
       return watchedReplica(inner, { stepping: nothing, stepped: nothing, threw });
@@ -301,25 +320,27 @@ export class Harness {
     self: ReplicaId,
     outbox: Outbox,
     identities: Identities | undefined,
-  ): Omit<ReplicaOptions, "service" | "ordering"> {
+    service: KeyValue,
+  ): Omit<ReplicaOptions, "ordering"> {
     const { faults, parameters } = this;
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
-    const { replies } = this.#protocol;
+    const { replies } = this.protocol;
     const known = this.#readmits ? { identities } : {};
     const time = { hostKeys: this.clockKeys, clock: () => this.#readClock(self) };
-    return { self, faults, parameters, clientPolicy, outbox, hash: digestOf, replies, ...known, ...time };
+    const common = { self, faults, parameters, clientPolicy, outbox, service, hash: digestOf, replies };
+    return { ...common, ...known, ...time, ...this.epochOptions(self, service) };
   }
 
   #readClock(self: ReplicaId): number {
     const millis = this.lyingClocks.get(self)?.() ?? this.world.clockOf(self);
-    this.#told.readClock(self, millis);
+    this.told.readClock(self, millis);
     return millis;
   }
 
   #tellingRestore(self: ReplicaId, replica: Replica): Driven {
     const restore = replica.restore.bind(replica);
     replica.restore = (checkpoint) => {
-      this.#told.resumedFrom(self, checkpoint.seq);
+      this.told.resumedFrom(self, checkpoint.seq);
       restore(checkpoint);
     };
     return replica;
@@ -339,13 +360,13 @@ export class Harness {
     return {
       perform: (host, effect) => {
         if (this.#markers.isMarker(effect)) return [effect];
-        this.#told.asked(host.self, effect);
+        this.told.asked(host.self, effect);
         return this.interfered(host, effect);
       },
       leave: (host, effect) => {
         if (this.#markers.redeem(effect)) return;
-        this.#told.left(host.self, effect);
-        if (effect.type === "reply") this.#told.replied(host.self, effect.reply);
+        this.told.left(host.self, effect);
+        if (effect.type === "reply") this.told.replied(host.self, effect.reply);
         for (const depart of this.departures) depart(host, effect);
       },
       unsaid: (effect) => void this.#markers.redeem(effect),
@@ -353,9 +374,8 @@ export class Harness {
   }
 
   #createClients(): readonly SessionClient[] {
-    const plainReplies = repliesOf(this.#protocol, this.parameters) === "plain";
     return this.plan.homes.map((coordinator, number) =>
-      createClient(this, { number, key: this.#nextKey(coordinator), coordinator, plainReplies }),
+      createClient(this, { number, key: this.#nextKey(coordinator), coordinator }),
     );
   }
 

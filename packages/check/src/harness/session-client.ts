@@ -3,8 +3,12 @@ import { Session } from "@destiny/client/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session-port";
 import { Submission } from "@destiny/client/submission";
 import { Timestamps } from "@destiny/client/timestamps";
+import type { Protocol } from "@destiny/core/catalogue";
+import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { type Parameters, repliesOf } from "@destiny/core/parameters";
+import type { Replica } from "@destiny/core/replica/replica";
 import type { Notice } from "@destiny/core/wire/client-link";
 import {
   decodeClientMessage,
@@ -15,7 +19,7 @@ import { fromDigest } from "@destiny/core/wire/reader";
 import { encodeOutcome, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
-import type { Party, World } from "@destiny/simulator/cluster/world";
+import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 
 /** Refusals before which a server sends a notice. */
@@ -37,37 +41,77 @@ export interface ClientCall {
   failure: string | null;
 }
 
-export interface SessionClientOptions {
+/** The parts of an epoch's harness that a client needs. */
+export interface ClientCluster {
   readonly world: World;
+  readonly protocol: Protocol;
+  readonly parameters: Parameters;
+  readonly faults: FaultModel;
+  readonly faulty: ReadonlySet<ReplicaId>;
+  serves(self: ReplicaId): boolean;
+  replica(self: ReplicaId): Replica;
+}
+
+export interface SessionClientOptions {
+  /** The first epoch. */
+  readonly cluster: ClientCluster;
   readonly key: Digest;
-  readonly session: SessionOptions;
+  readonly session: Omit<SessionOptions, "epoch" | "faults" | "plainReplies">;
   /** The client's wall clock, in milliseconds. */
   readonly clock: () => number;
   /** How long it takes to open a link, or to notice that it broke. */
   readonly linkMicros: Micros;
   /** What a running replica's server tells this client when a link opens. */
-  readonly greeting: (replica: ReplicaId) => { readonly notice: Notice; readonly coordinator: ReplicaId };
+  readonly greeting: (
+    cluster: ClientCluster,
+    replica: ReplicaId,
+  ) => { readonly notice: Notice; readonly coordinator: ReplicaId };
 }
 
 /** Runs the client library's {@link Session} in virtual time. A link is up while its replica runs; the network may lose any message. */
-export class SessionClient implements Party {
+export class SessionClient {
   readonly key: Digest;
   readonly calls: ClientCall[] = [];
   readonly #options: SessionClientOptions;
-  readonly #address: Address;
-  readonly #session: Session;
+  /** By number: the epochs that exist, and this client's address in each. */
+  readonly #epochs: { readonly cluster: ClientCluster; readonly address: Address }[] = [];
+  #epoch = 0;
+  #session: Session;
   readonly #unsettled = new Set<Submission>();
   readonly #links = new Map<ReplicaId, "dialling" | "up" | "down">();
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: SessionClientOptions) {
-    const { world, key, session, clock } = options;
+    const { cluster, key, clock } = options;
+    const { world } = cluster;
     this.#options = options;
     this.key = key;
-    this.#address = world.join(this);
+    this.join(cluster);
     const pair = { publicKey: fromDigest(key), sign: world.trust.clientSigner(key) };
     const signer = new RequestSigner(world.trust.preamble, pair, new Timestamps(clock));
-    this.#session = new Session(session, signer, this.#port());
+    this.#session = new Session(this.#sessionOptions(), signer, this.#port());
+  }
+
+  /** The newest epoch that the client knows of. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /** Takes an address in the world of the next epoch. The client uses it when it follows. */
+  join(cluster: ClientCluster): void {
+    const epoch = this.#epochs.length;
+    const onReply = (from: ReplicaId, reply: Reply): void => {
+      if (epoch === this.#epoch) this.#onReply(from, reply);
+    };
+    this.#epochs.push({ cluster, address: cluster.world.join({ key: this.key, onReply }) });
+  }
+
+  /** Closes all links, and goes on in a later epoch whose handovers the caller has verified. */
+  follow(epoch: number): void {
+    this.#epoch = epoch;
+    this.#links.clear();
+    this.#session = this.#session.follow(this.#sessionOptions());
+    this.start();
   }
 
   /** Calls that have neither an answer nor an error. */
@@ -91,33 +135,54 @@ export class SessionClient implements Party {
 
   /** The replica has crashed or started: the link to it follows, if the session has dialled it. */
   onReplicaChanged(replica: ReplicaId): void {
-    const { world, linkMicros } = this.#options;
-    if (this.#links.has(replica)) world.engine.after(linkMicros, () => this.#updateLink(replica));
+    const { engine } = this.#cluster.world;
+    if (this.#links.has(replica)) engine.after(this.#options.linkMicros, () => this.#updateLink(replica));
   }
 
-  onReply(from: ReplicaId, sent: Reply): void {
+  get #place(): { readonly cluster: ClientCluster; readonly address: Address } {
+    return present(this.#epochs[this.#epoch], "an epoch that the client has joined");
+  }
+
+  get #cluster(): ClientCluster {
+    return this.#place.cluster;
+  }
+
+  #sessionOptions(): SessionOptions {
+    const { session } = this.#options;
+    const { faults, protocol, parameters } = this.#cluster;
+    const plainReplies = repliesOf(protocol, parameters) === "plain";
+    return {
+      ...session,
+      epoch: this.#epoch,
+      faults,
+      plainReplies,
+      firstReplica: session.firstReplica % faults.n,
+    };
+  }
+
+  #onReply(from: ReplicaId, sent: Reply): void {
     const reply = overTheWire(sent);
     if (reply === null || this.#links.get(from) !== "up") return;
-    const { world, greeting } = this.#options;
-    if (reply.type === "refusal" && PASSED.includes(reply.code) && world.host(from).alive)
-      this.#step((now) => this.#session.notice(from, greeting(from).notice, now));
+    const cluster = this.#cluster;
+    if (reply.type === "refusal" && PASSED.includes(reply.code) && cluster.serves(from))
+      this.#step((now) => this.#session.notice(from, this.#options.greeting(cluster, from).notice, now));
     this.#step((now) => this.#session.receive(from, reply, now));
   }
 
   #updateLink(replica: ReplicaId): void {
-    const { world, greeting } = this.#options;
-    const state = world.host(replica).alive ? "up" : "down";
+    if (!this.#links.has(replica)) return;
+    const state = this.#cluster.serves(replica) ? "up" : "down";
     if (this.#links.get(replica) === state) return;
     this.#links.set(replica, state);
     if (state === "down") return this.#step((now) => this.#session.linkDown(replica, now));
-    const { notice, coordinator } = greeting(replica);
+    const { notice, coordinator } = this.#options.greeting(this.#cluster, replica);
     this.#step((now) => this.#session.notice(replica, notice, now));
     this.#step((now) => this.#session.linkUp(replica, coordinator, now));
   }
 
   /** Gives the session one event, and records what the session has signed. */
   #step(event: (now: Micros) => void): void {
-    event(this.#options.world.engine.now);
+    event(this.#cluster.world.engine.now);
     for (const { ticket, timestamp } of this.#unsettled) {
       const { timestamps } = this.#callOf(ticket);
       if (timestamp > (timestamps.at(-1) ?? 0)) timestamps.push(timestamp);
@@ -125,7 +190,7 @@ export class SessionClient implements Party {
   }
 
   #port(): SessionPort {
-    const { engine, network } = this.#options.world;
+    const { engine } = this.#cluster.world;
     return {
       dial: (replica) => {
         this.#links.set(replica, "dialling");
@@ -133,20 +198,28 @@ export class SessionClient implements Party {
       },
       send: (to, bytes) => {
         const content = decodeClientMessage(bytes, digestOf);
-        network.send({ from: this.#address, to, instance: CLIENT_INSTANCE, content });
+        this.#cluster.world.network.send({
+          from: this.#place.address,
+          to,
+          instance: CLIENT_INSTANCE,
+          content,
+        });
       },
-      verify: (job) => engine.after(0, () => this.#verify(job)),
+      verify: (job) => {
+        const [cluster, session] = [this.#cluster, this.#session];
+        engine.after(0, () => this.#verify(job, cluster, session));
+      },
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
       wake: (at) => this.#wake(at),
       report: () => {},
     };
   }
 
-  #verify(job: ProofJob): void {
+  #verify(job: ProofJob, { world }: ClientCluster, session: Session): void {
     const { seq, entry, aggregate } = job.reply;
     const claim = { type: "execution", seq, entry, root: job.root } as const;
-    const holds = this.#options.world.trust.holds({ type: "certificate", claim, aggregate });
-    this.#step((now) => this.#session.verified(job, holds ? aggregate : null, now));
+    const holds = world.trust.holds({ type: "certificate", claim, aggregate });
+    this.#step((now) => session.verified(job, holds ? aggregate : null, now));
   }
 
   #settle(ticket: number, settlement: Settlement): void {
@@ -155,13 +228,13 @@ export class SessionClient implements Party {
     const call = this.#callOf(ticket);
     if (settlement.ok) {
       const { timestamp, outcomes } = settlement.reply;
-      call.answer = { at: this.#options.world.engine.now, timestamp, results: outcomes.map(encodeOutcome) };
+      call.answer = { at: this.#cluster.world.engine.now, timestamp, results: outcomes.map(encodeOutcome) };
     } else call.failure = String(settlement.error);
   }
 
   #wake(at: Micros): void {
     if (this.#wakeAt <= at) return;
-    const { engine } = this.#options.world;
+    const { engine } = this.#cluster.world;
     this.#wakeAt = at;
     engine.after(Math.max(0, Math.ceil(at - engine.now)), () => {
       if (this.#wakeAt !== at) return;

@@ -8,7 +8,7 @@ import type { Harness } from "./harness.ts";
  * NewView of its configuration, or a later one, and that is durable (hybster.md 10.1). It may be on its way to another view.
  */
 function isMember(harness: Harness, self: ReplicaId): boolean {
-  if (!harness.world.host(self).alive) return false;
+  if (!harness.serves(self)) return false;
   const { admittedWith, instances } = harness.status(self);
   if (admittedWith === null) return false;
   const bases = basesOf(harness, self);

@@ -42,6 +42,7 @@ export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watc
     restore: (checkpoint) => void caught(() => inner.restore(checkpoint)),
     recover: (record) => void caught(() => inner.recover(record)),
     start: () => event({ type: "start" }, () => inner.start()),
+    sayReady: (request) => event(OWN, () => inner.sayReady?.(request)),
     announce: () => event(OWN, () => inner.announce()),
   };
 }

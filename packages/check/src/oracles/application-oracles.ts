@@ -18,7 +18,7 @@ export interface ApplicationOracles {
 }
 
 export function setUpApplicationOracles(
-  { faulty, world, clients }: Harness,
+  { faulty, world, clients }: Pick<Harness, "faulty" | "world" | "clients">,
   model: SequentialModel,
 ): ApplicationOracles {
   const bounds = new TimeBounds({

@@ -28,7 +28,7 @@ export function checkClients(harness: Harness, model: SequentialModel): void {
   for (const [number, { key, calls }] of harness.clients.entries()) {
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
-      const mayFail = evictsClients(harness.plan);
+      const mayFail = evictsClients(harness.plan) || harness.plan.keptBytesMax !== undefined;
       demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.

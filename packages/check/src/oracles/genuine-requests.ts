@@ -14,6 +14,8 @@ export interface GenuineRequestsOptions {
   readonly isSigned: (message: Request | AssignRequest) => boolean;
   /** By replica: hosts ask in their own names to be admitted again, and sign readings of their clocks. */
   readonly hostKeys: readonly Digest[];
+  /** The same oracle of the previous epoch, whose requests stay valid. */
+  readonly previous?: GenuineRequests | undefined;
 }
 
 /** What clients have really signed and sent: what replicas execute must be among it (S6). */
@@ -44,13 +46,16 @@ export class GenuineRequests implements Observer {
     if (claim.type === "request") this.#byHosts.add(`${replica} ${claim.digest}`);
   }
 
-  has({ digest, client }: Request): boolean {
-    const host = this.#options.hostKeys.indexOf(client);
-    return this.#requests.has(digest) || this.#byHosts.has(`${host} ${digest}`);
+  has(request: Request): boolean {
+    const { digest, client } = request;
+    const { hostKeys, previous } = this.#options;
+    if (this.#requests.has(digest) || this.#byHosts.has(`${hostKeys.indexOf(client)} ${digest}`)) return true;
+    return previous?.has(request) === true;
   }
 
   hasReassignment(reassignment: Reassignment): boolean {
-    return this.#reassignments.has(nameOf(reassignment));
+    const { previous } = this.#options;
+    return this.#reassignments.has(nameOf(reassignment)) || previous?.hasReassignment(reassignment) === true;
   }
 }
 

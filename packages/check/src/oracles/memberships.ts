@@ -29,6 +29,8 @@ export interface MembershipsOptions {
   readonly hostKeys: readonly Digest[];
   /** Boot epoch of the newest subsystem that the replica has really had. */
   readonly newest: (replica: ReplicaId) => number;
+  /** By replica: the boot epoch that the description of a later epoch of the cluster names. */
+  readonly first?: readonly number[] | undefined;
 }
 
 /** Which trusted subsystem speaks for a replica in which views, by what the one log says, restated from hybster.md 10.1. */
@@ -41,8 +43,9 @@ export class Memberships {
 
   constructor(options: MembershipsOptions) {
     this.#options = options;
-    const first = { epoch: FIRST_EPOCH, configuration: 0, seq: null };
-    this.#identities = Array.from({ length: options.n }, () => [first]);
+    this.#identities = Array.from({ length: options.n }, (_, replica) => [
+      { epoch: options.first?.[replica] ?? FIRST_EPOCH, configuration: 0, seq: null },
+    ]);
   }
 
   /** A cluster in which nobody is ever admitted again. */
@@ -53,6 +56,11 @@ export class Memberships {
   /** Calls after each admission. */
   onChange(call: () => void): void {
     this.#changed.push(call);
+  }
+
+  /** The boot epoch of the replica's last admitted subsystem. */
+  bootEpochOf(replica: ReplicaId): number {
+    return this.#identities[replica]?.at(-1)?.epoch ?? FIRST_EPOCH;
   }
 
   /** Whose host key it is; null if it is none. */

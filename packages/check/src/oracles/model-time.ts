@@ -43,7 +43,7 @@ export class ModelTime {
   now = 0;
   round = 1;
   readonly #store: ModelStore;
-  readonly #options: ModelTimeOptions;
+  #options: ModelTimeOptions;
   readonly #readings = new Map<ReplicaId, number>();
   /** The timestamp of each host's last reading. */
   readonly #timestamps = new Map<Digest, number>();
@@ -60,6 +60,19 @@ export class ModelTime {
   /** Whether no request and no scheduled command waits. */
   get isIdle(): boolean {
     return this.#waiting.length === 0 && this.#store.scheduled === 0;
+  }
+
+  /** Requests that wait for the time. */
+  get waiting(): number {
+    return this.#waiting.length;
+  }
+
+  /** Begins an epoch. If any reading has executed, the readings and their timestamps are forgotten, and a round begins. */
+  enterEpoch(options: ModelTimeOptions): void {
+    this.#options = options;
+    this.#isRoundNew = false;
+    if (this.#timestamps.size > 0) this.#beginRound();
+    this.#timestamps.clear();
   }
 
   /** The timestamp of a client's newest deferred request; 0 if it has none. */

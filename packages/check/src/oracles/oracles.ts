@@ -3,7 +3,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
-import { assignStatement, requestStatement } from "@destiny/core/wire/statement";
+import { assignStatement, lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Harness } from "../harness/harness.ts";
 import type { Observer } from "../harness/observer.ts";
@@ -20,6 +20,7 @@ import { GenuineRequests } from "./genuine-requests.ts";
 import { GlobalLog, type LogEntry } from "./global-log.ts";
 import { Memberships } from "./memberships.ts";
 import { Memory } from "./memory.ts";
+import type { ModelEpoch } from "./model-epoch.ts";
 import { NewViews } from "./new-views.ts";
 import { SequentialModel } from "./sequential-model.ts";
 import { SignedProofs } from "./signed-proofs.ts";
@@ -35,20 +36,30 @@ export interface Oracles {
   readonly views: Views;
   readonly amplification: Amplification;
   readonly members: Memberships;
-  /** Null unless the plan has applications. */
+  readonly genuine: GenuineRequests;
+  /** Null unless the plan has applications and no changes. */
   readonly applications: ApplicationOracles | null;
 }
 
-export function setUpOracles(harness: Harness): Oracles {
+/** The place of a harness in a cluster that changes. */
+export interface EpochContext {
+  readonly epoch: ModelEpoch;
+  /** By replica: the boot epoch that the epoch's description names. */
+  readonly bootEpochs: readonly number[];
+  readonly previous: Oracles | undefined;
+}
+
+export function setUpOracles(harness: Harness, context?: EpochContext): Oracles {
   const { faulty, faults, parameters, ordering, world } = harness;
   const { n } = faults;
   const liars = faults.kind === "hybrid" ? withoutRotten(harness) : faulty;
   const { quorum, fast, vouched, stable } = harness.majorities;
   const partitioned = (): boolean => harness.partitioned;
-  const genuine = genuineOf(harness);
-  const members = membershipsOf(harness);
-  const model = modelOf(harness, genuine, members);
-  const applications = harness.plan.applications === true ? setUpApplicationOracles(harness, model) : null;
+  const genuine = genuineOf(harness, context?.previous?.genuine);
+  const members = membershipsOf(harness, context?.bootEpochs);
+  const model = modelOf(harness, genuine, members, context);
+  const hasApplications = harness.plan.applications === true && context === undefined;
+  const applications = hasApplications ? setUpApplicationOracles(harness, model) : null;
   const votes = new VoteLedger(n, quorum, members, faults.kind === "hybrid");
   const certified = { n, faulty, votes, quorum, vouched, stable };
   const collected = new CollectedProofs({ ...certified, fast });
@@ -84,10 +95,15 @@ export function setUpOracles(harness: Harness): Oracles {
     amplification,
     new Memory({ n, faulty, parameters, ordering, holdings: (replica) => harness.holdings(replica) }),
   ];
-  return { log, model, votes, views, amplification, members, applications, observers };
+  return { log, model, votes, views, amplification, members, genuine, applications, observers };
 }
 
-function modelOf(harness: Harness, genuine: GenuineRequests, members: Memberships): SequentialModel {
+function modelOf(
+  harness: Harness,
+  genuine: GenuineRequests,
+  members: Memberships,
+  context: EpochContext | undefined,
+): SequentialModel {
   const { faults, faulty, parameters, majorities } = harness;
   return new SequentialModel({
     n: faults.n,
@@ -97,6 +113,8 @@ function modelOf(harness: Harness, genuine: GenuineRequests, members: Membership
     isRequested: (reassignment) => genuine.hasReassignment(reassignment),
     clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
     members,
+    epoch: context?.epoch,
+    previous: context?.previous?.model,
     time: { hostKeys: harness.clockKeys, readingsNeeded: majorities.faulty + 1 },
   });
 }
@@ -122,8 +140,9 @@ function expectedOrder(
   });
 }
 
-function genuineOf(harness: Harness): GenuineRequests {
+function genuineOf(harness: Harness, previous: GenuineRequests | undefined): GenuineRequests {
   return new GenuineRequests({
+    previous,
     n: harness.faults.n,
     clientAt: (address) => harness.clientAt(address),
     isSigned: (message) => isSigned(harness, message),
@@ -131,9 +150,9 @@ function genuineOf(harness: Harness): GenuineRequests {
   });
 }
 
-function membershipsOf(harness: Harness): Memberships {
+function membershipsOf(harness: Harness, first: readonly number[] | undefined): Memberships {
   const { hostKeys, faults } = harness;
-  return new Memberships({ n: faults.n, hostKeys, newest: (replica) => 1 + harness.lost(replica) });
+  return new Memberships({ n: faults.n, hostKeys, first, newest: (replica) => 1 + harness.lost(replica) });
 }
 
 /**
@@ -147,9 +166,10 @@ function withoutRotten({ faulty, plan }: Harness): ReadonlySet<ReplicaId> {
 
 function isSigned({ world }: Harness, message: Request | AssignRequest): boolean {
   const { trust } = world;
+  const preamble = lastingOf(trust.preamble);
   const statement =
     message instanceof Request
-      ? requestStatement(trust.preamble, message.digest)
-      : assignStatement(trust.preamble, message.coordinator, message.nonce);
+      ? requestStatement(preamble, message.digest)
+      : assignStatement(preamble, message.coordinator, message.nonce);
   return Buffer.compare(trust.clientSigner(message.client)(statement), message.signature) === 0;
 }

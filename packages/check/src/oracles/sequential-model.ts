@@ -7,6 +7,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Observer } from "../harness/observer.ts";
 import type { LogEntry } from "./global-log.ts";
 import type { AdmissionRequest, Memberships } from "./memberships.ts";
+import type { ModelEpoch } from "./model-epoch.ts";
 import { MALFORMED, ModelStore } from "./model-store.ts";
 import { type ModelRun, ModelTime, type ModelTimeOptions } from "./model-time.ts";
 import { u48, viewOf } from "./read-bytes.ts";
@@ -14,13 +15,14 @@ import { demand } from "./violation.ts";
 
 /** First byte of the operation that asks for an admission. */
 const ADMIT = 2;
-const ADMITTED = Uint8Array.of(0);
+const ACCEPTED = Uint8Array.of(0);
 /** Where clients are evicted, no higher timestamp executes. The real limit is higher only after timestamps that no plan has. */
 const TIMESTAMP_MAX = 2 ** 48 - 1 - 2 ** 44 + 2 ** 20;
 
 interface ModelClient {
   last: number;
-  coordinator: ReplicaId;
+  /** Null until the client is assigned. */
+  coordinator: ReplicaId | null;
   nonce: number;
 }
 
@@ -49,6 +51,10 @@ export interface SequentialModelOptions {
   readonly clientsMax?: number | undefined;
   /** No request is a reading of a clock if absent. */
   readonly time?: ModelTimeOptions;
+  /** Absent in a cluster that accepts no changes. */
+  readonly epoch?: ModelEpoch | undefined;
+  /** The model of the previous epoch, whose state this model takes over. */
+  readonly previous?: SequentialModel | undefined;
 }
 
 /**
@@ -56,18 +62,26 @@ export interface SequentialModelOptions {
  * its client did not sign; S11: replies of correct replicas are its answers.
  */
 export class SequentialModel implements Observer {
-  readonly store: ModelStore = new ModelStore();
+  readonly store: ModelStore;
   readonly time: ModelTime;
   readonly #options: SequentialModelOptions;
-  readonly #clients = new Map<Digest, ModelClient>();
-  readonly #answers = new Map<string, ModelAnswer>();
+  readonly #clients: Map<Digest, ModelClient> = new Map();
+  readonly #answers: Map<string, ModelAnswer> = new Map();
   /** The highest timestamp or nonce of any evicted client. */
   #floor = 0;
   #evictions = 0;
 
   constructor(options: SequentialModelOptions) {
+    const { previous, time = { hostKeys: [], readingsNeeded: 1 } } = options;
     this.#options = options;
-    this.time = new ModelTime(this.store, options.time ?? { hostKeys: [], readingsNeeded: 1 });
+    this.store = previous?.store ?? new ModelStore();
+    this.time = previous?.time ?? new ModelTime(this.store, time);
+    if (previous === undefined) return;
+    this.#clients = previous.#clients;
+    this.#answers = previous.#answers;
+    this.#floor = previous.#floor;
+    this.#evictions = previous.#evictions;
+    this.time.enterEpoch(time);
   }
 
   get executed(): number {
@@ -83,12 +97,22 @@ export class SequentialModel implements Observer {
   }
 
   grow(entry: LogEntry): void {
+    const { epoch } = this.#options;
+    if (epoch?.hasEnded === true)
+      return void epoch.skip(entry.type === "assign" ? [] : requestsOf(entry.value, digestOf));
     if (entry.type === "assign") this.#assign(entry);
-    else {
-      for (const request of requestsOf(entry.value, digestOf)) this.#request(entry, request);
-      for (const run of this.time.endEntry()) this.#end(entry, run);
-    }
+    else this.#batch({ ...entry, seq: entry.seq + (epoch?.slotsBefore ?? 0) });
     this.#evict();
+  }
+
+  #batch(batch: LogEntry & { type: "batch" }): void {
+    const { epoch } = this.#options;
+    const requests = requestsOf(batch.value, digestOf);
+    for (const [index, request] of requests.entries()) {
+      this.#request(batch, request);
+      if (epoch?.hasEnded === true) return epoch.cut(requests.slice(index + 1));
+    }
+    for (const run of this.time.endEntry()) this.#end(batch, run);
   }
 
   replied(replica: ReplicaId, reply: Reply): void {
@@ -96,7 +120,8 @@ export class SequentialModel implements Observer {
     const { client, timestamp, seq, entry, results } = reply;
     const answer = this.answer(client, timestamp);
     const who = (): string => `replica ${replica}'s reply to request ${timestamp} of a client`;
-    demand(answer !== undefined, "S11 reply", () => `${who()}: that request has not executed`);
+    const oracle = this.#options.epoch?.hasEnded === true ? "E1 one end" : "S11 reply";
+    demand(answer !== undefined, oracle, () => `${who()}: that request has not executed`);
     demand(
       answer.seq === seq && answer.entry === entry,
       "S11 reply",
@@ -149,18 +174,28 @@ export class SequentialModel implements Observer {
       this.#demandGenuine(batch, request);
       return this.time.read(request);
     }
+    const { members, partitioned, epoch } = this.#options;
+    if (epoch?.takeReady(request, batch.seq) === true) return;
     const client = this.#client(request.client);
     const last = Math.max(client.last, this.time.lastDeferred(request.client));
     if (request.timestamp <= last || !this.#isInRange(request.timestamp)) return;
-    const { members, partitioned } = this.#options;
     const host = members?.hostOf(request.client) ?? null;
     const admission = host === null ? null : readAdmission(request);
     // Any coordinator may propose an admission.
-    if (admission === null && partitioned() && client.coordinator !== batch.coordinator) return;
+    if (admission === null && partitioned() && this.#coordinatorOf(request.client) !== batch.coordinator)
+      return;
     this.#demandGenuine(batch, request);
+    if (epoch?.takeChange(request) === true)
+      return this.#end(batch, { request, results: [ACCEPTED], places: [] });
     if (host === null || admission === null) return this.#end(batch, this.time.run(request));
-    const result = members?.execute(host, admission, batch.seq) === true ? ADMITTED : MALFORMED;
-    this.#end(batch, { request, results: [result], places: [] });
+    this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
+  }
+
+  #admit(host: ReplicaId, admission: AdmissionRequest, { client }: Request, seq: number): Uint8Array {
+    const { members, epoch } = this.#options;
+    if (members?.execute(host, admission, seq) !== true) return MALFORMED;
+    epoch?.onReadmitted(client);
+    return ACCEPTED;
   }
 
   #demandGenuine({ seq, entry }: LogEntry & { type: "batch" }, request: Request): void {
@@ -182,11 +217,14 @@ export class SequentialModel implements Observer {
   }
 
   #client(key: Digest): ModelClient {
-    const found = this.#clients.get(key);
-    if (found !== undefined) return found;
-    // Bytes 29 and 30 of the key choose the default coordinator.
-    const defaultCoordinator = (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % this.#options.n;
-    return { last: 0, coordinator: defaultCoordinator, nonce: 0 };
+    return this.#clients.get(key) ?? { last: 0, coordinator: null, nonce: 0 };
+  }
+
+  /** An assignment to a position that no longer exists counts as none. Bytes 29 and 30 of the key choose the default coordinator. */
+  #coordinatorOf(key: Digest): ReplicaId {
+    const { n } = this.#options;
+    const assigned = this.#client(key).coordinator ?? n;
+    return assigned < n ? assigned : (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % n;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 
-/** Names of what must always hold, as in reliability.md: S for safety, L for liveness, W for what is sent. */
+/** Names of what must always hold, as in reliability.md: S for safety, E for epochs, L for liveness, W for what is sent. */
 export type OracleName =
   | "S1 agreement"
   | "S2 one certified value"
@@ -20,12 +20,17 @@ export type OracleName =
   | "S16 schedule"
   | "S17 event stream"
   | "S18 transactions"
+  | "E1 one end"
+  | "E2 authorised change"
+  | "E3 votes in their epoch"
+  | "E4 real handovers"
   | "L1 liveness"
   | "L2 convergence"
   | "L8 amplification"
   | "L10 re-admission"
   | "L11 schedule"
   | "L12 readers"
+  | "L13 change"
   | "W1 wire"
   | "no crash";
 

@@ -1,4 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { EpochDecision, SabotageDecision } from "./epoch-decisions.ts";
 import type { StoreOperation } from "./store-operations.ts";
 
 export interface Span {
@@ -17,6 +18,7 @@ export type Decision =
   | ReaderDecision
   | ByzantineClientDecision
   | LossDecision
+  | EpochDecision
   | FaultyDecision;
 
 export type KeyedOperation =
@@ -188,6 +190,7 @@ export type FaultyDecision =
       readonly seed: number;
     })
   | LyingClockDecision
+  | SabotageDecision
   /** The replica lies to readers of events. */
   | { readonly kind: "lying-events"; readonly replica: ReplicaId; readonly seed: number }
   | {
@@ -207,6 +210,7 @@ const FAULTY: readonly Decision["kind"][] = [
   "byzantine",
   "lying-clock",
   "lying-events",
+  "sabotage",
 ];
 
 /** What makes replicas faulty in a run of these decisions. */

@@ -1,5 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { ClockDecision, Decision, KeyedOperation, NetworkDecision } from "./decisions.ts";
+import { describeEpochDecision, type EpochDecision, type SabotageDecision } from "./epoch-decisions.ts";
 import { describeStoreOperation, type StoreOperation } from "./store-operations.ts";
 
 const WHAT = {
@@ -54,6 +55,8 @@ export function describeDecision(decision: Decision): string {
 function describeOther(
   decision:
     | NetworkDecision
+    | EpochDecision
+    | SabotageDecision
     | Extract<Decision, { kind: "clock" | "lying-clock" | "lying-events" | "reader" }>,
 ): string {
   switch (decision.kind) {
@@ -65,6 +68,14 @@ function describeOther(
       return `replica ${decision.replica} lies to readers of events (faulty)`;
     case "reader":
       return `${at(decision.at)} a client reads the events of the ${decision.isPrefix ? "prefix" : "key"} "${decision.key}"`;
+    case "change":
+    case "sleep":
+    case "client-sleep":
+      return `${at(decision.at)} ${describeEpochDecision(decision)}`;
+    case "step-crash":
+    case "forged-handovers":
+    case "sabotage":
+      return describeEpochDecision(decision);
     default:
       return describeNetwork(decision);
   }

@@ -31,6 +31,10 @@ export interface Plan {
   readonly decisions: readonly Decision[];
   /** Whether replicas have clocks, and the oracles for the agreed time, events and transactions watch. */
   readonly applications?: true;
+  /** Whether the cluster accepts changes, and the oracles for epochs watch. Decisions then name machines, not positions. */
+  readonly changes?: true;
+  /** A low limit on the replies that replicas keep. */
+  readonly keptBytesMax?: number;
 }
 
 /** What a seed is to be a plan for. */

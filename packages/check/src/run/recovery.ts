@@ -20,6 +20,7 @@ const REST_MICROS: Micros = 3_000_000;
 export function heal(harness: Harness): void {
   const { world, faulty } = harness;
   world.network.meddle(null);
+  world.guestNetwork.meddle(null);
   for (const { self, disk } of world.hosts) {
     if (faulty.has(self)) continue;
     disk.resume();
@@ -34,12 +35,8 @@ export function heal(harness: Harness): void {
  * told so.
  */
 export function recover(harness: Harness, onRest: () => void, applications: Applications | null): void {
-  const { plan, parameters, faults, world } = harness;
-  const { faulty } = harness.majorities;
-  const { retryMicros, latency } = plan;
-  const latencyMax =
-    latency.max + plan.delays.diskMicros + plan.delays.certifyMicros + plan.delays.combineMicros;
-  const bound = livenessBound({ parameters, n: faults.n, faulty, retryMicros, latencyMax });
+  const { world } = harness;
+  const bound = boundOf(harness);
   demandAnswers(harness, bound, "L1 liveness");
   for (const attacker of harness.byzantineClients) attacker.stop();
   if (!waitFor(harness, bound, () => strangers(harness).length === 0)) {
@@ -47,7 +44,8 @@ export function recover(harness: Harness, onRest: () => void, applications: Appl
     throw new Violation("L10 re-admission", `${out} will never vote again: ${describe(harness)}`);
   }
   const stopped = needReadmitted(harness);
-  if (stopped !== null) demandAnswers(harness, bound, "L10 re-admission");
+  if (stopped !== null)
+    demandAnswers(harness, bound, isLaterEpoch(harness) ? "L13 change" : "L10 re-admission");
   for (const self of stopped ?? []) harness.restart(self);
   applications?.recover((isDone) => waitFor(harness, bound, isDone));
   if (
@@ -60,6 +58,17 @@ export function recover(harness: Harness, onRest: () => void, applications: Appl
   world.run(REST_MICROS);
 }
 
+/** How long after the trouble every command must be answered. */
+export function boundOf({ plan, parameters, faults, majorities: { faulty } }: Harness): Micros {
+  const { retryMicros, latency, delays } = plan;
+  const latencyMax = latency.max + delays.diskMicros + delays.certifyMicros + delays.combineMicros;
+  return livenessBound({ parameters, n: faults.n, faulty, retryMicros, latencyMax });
+}
+
+function isLaterEpoch({ world }: Harness): boolean {
+  return world.trust.preamble.configuration > 0;
+}
+
 function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): void {
   const open = (): number => harness.clients.reduce((sum, { outstanding }) => sum + outstanding, 0);
   if (waitFor(harness, bound, () => open() === 0)) return;
@@ -67,7 +76,8 @@ function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): voi
   throw new Violation(oracle, `${open()} requests not answered within ${seconds} s: ${describe(harness)}`);
 }
 
-function waitFor({ world }: Harness, bound: Micros, isDone: () => boolean): boolean {
+/** Runs the world until the condition holds. Returns false if that takes longer than `bound`. */
+export function waitFor({ world }: Harness, bound: Micros, isDone: () => boolean): boolean {
   const end = world.engine.now + bound;
   while (!isDone()) {
     if (world.engine.now >= end) return false;
@@ -107,13 +117,14 @@ function describe(harness: Harness): string {
 
 /**
  * Makes those that were admitted again needed: as many others are stopped as may still be faulty, so that all who are left make up
- * a quorum only together, and every client asks for something. Null if nobody was admitted again; else who was stopped.
+ * a quorum only together, and every client asks for something. The same is done after a change of epoch.
+ * Returns who was stopped; null in the first epoch if nobody was admitted again.
  */
 function needReadmitted(harness: Harness): readonly ReplicaId[] | null {
   const { faults, faulty, clients, majorities } = harness;
   const { n } = faults;
   const correct = Array.from({ length: n }, (_, self) => self).filter((self) => !faulty.has(self));
-  if (correct.every((self) => harness.lost(self) === 0)) return null;
+  if (!isLaterEpoch(harness) && correct.every((self) => harness.lost(self) === 0)) return null;
   const count = majorities.faulty - faulty.size;
   const stopped = correct.filter((self) => harness.lost(self) === 0).slice(0, count);
   for (const self of stopped) harness.crash(self);

@@ -50,6 +50,10 @@ const NETWORK: readonly Decision["kind"][] = [
   "partition",
 ];
 
+export function isOfNetwork(decision: Decision): decision is NetworkDecision {
+  return NETWORK.includes(decision.kind);
+}
+
 export interface RunOptions {
   readonly plan: Plan;
   readonly protocol: Protocol;
@@ -62,7 +66,7 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
   const tally = new Tally();
   const harness = new Harness({ plan, protocol, faulty: faultyIn(plan.decisions) });
   const oracles = setUpOracles(harness);
-  const applications = oracles.applications && new Applications(harness, oracles.applications, tally);
+  const applications = oracles.applications && new Applications(() => harness, oracles.applications, tally);
   const counting: Observer = {
     sent: () => tally.add("messages"),
     transferred: () => tally.add("state transfers"),
@@ -79,7 +83,8 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
     checkClients(harness, oracles.model);
     applications?.check();
   });
-  count(harness, oracles, tally);
+  countEpoch(harness, oracles, tally);
+  countRun(harness, oracles, tally);
   applications?.count();
   if (sighting !== null) tally.add("broken subsystems seen");
   return { finding, sighting, tally, traceHash: harness.world.trace.hash };
@@ -87,20 +92,18 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
 
 function applyFaults(harness: Harness, tally: Tally): void {
   const { decisions } = harness.plan;
-  const network = decisions.filter((decision): decision is NetworkDecision =>
-    NETWORK.includes(decision.kind),
-  );
   applyByzantine(harness, decisions, tally);
   applyClockFaults(harness, decisions, tally);
   applyProcessFaults(harness, decisions, tally);
   applyMemoryFaults(harness, decisions, tally);
   applySubsystemLosses(harness, decisions, tally);
   applyByzantineClients(harness, decisions, tally);
-  applyNetworkFaults(harness, network, tally);
+  applyNetworkFaults(harness, decisions.filter(isOfNetwork), tally);
   applyWorkload(harness, decisions);
 }
 
-function findingOf(harness: Harness, play: () => void): Pick<RunResult, "finding" | "sighting"> {
+/** Plays a run, and catches what an oracle throws. */
+export function findingOf(harness: Harness, play: () => void): Pick<RunResult, "finding" | "sighting"> {
   const { engine } = harness.world;
   try {
     play();
@@ -121,14 +124,19 @@ function isForeseen({ plan, faults }: Harness, { untrusted }: Violation): boolea
   return untrusted !== null && faults.kind === "hybrid" && untrustedIn(plan.decisions).has(untrusted);
 }
 
-function count({ world, clients }: Harness, { model, votes, views, members }: Oracles, tally: Tally): void {
-  tally.add("events", world.engine.happened);
-  tally.add("executed requests", model.executed);
+/** Adds what happened within one epoch. */
+export function countEpoch({ world }: Harness, { votes, views, members }: Oracles, tally: Tally): void {
   tally.add("certified slots", votes.certifiedSlots);
   tally.add("view changes", views.changes);
-  if (!views.led) tally.add("runs without primaries");
   tally.add("re-admissions", members.configuration);
   tally.add("misbehaviour reports", world.reports.length);
+}
+
+/** Adds the totals of a run, given its last epoch. */
+export function countRun({ world, clients }: Harness, { model, views }: Oracles, tally: Tally): void {
+  tally.add("events", world.engine.happened);
+  tally.add("executed requests", model.executed);
+  if (!views.led) tally.add("runs without primaries");
   tally.add("evicted clients", model.evictions);
   for (const { calls } of clients) {
     tally.add("answered requests", calls.filter(({ answer }) => answer !== null).length);
@@ -139,7 +147,7 @@ function count({ world, clients }: Harness, { model, votes, views, members }: Or
  * Sends what replicas send each other as bytes, so that every receiver has a message of its own: what one of them has noted in
  * it no other knows. W1: whatever a correct replica sends has bytes, and they say what it meant.
  */
-function sendBytes({ world, faults, faulty }: Harness): void {
+export function sendBytes({ world, faults, faulty }: Harness): void {
   const { n } = faults;
   world.network.transcribe((parcel) => {
     if (parcel.from >= n || parcel.to >= n) return parcel;

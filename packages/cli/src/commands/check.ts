@@ -16,6 +16,7 @@ Examples:
   destiny check --seeds 1..500
   destiny check --protocol destiny --replicas 4 --replay 17
   destiny check --protocol dqpbft --applications
+  destiny check --changes --seeds 1..300
   destiny check --protocol single-sbft --replicas 6 --slow 1
 
 Each seed is one simulation: a cluster, clients, and faults of every kind drawn from the seed, up to f replicas Byzantine,
@@ -31,6 +32,7 @@ interface CheckOptions {
   readonly slow: number;
   readonly replies?: NamedSubject["replies"];
   readonly applications?: true;
+  readonly changes?: true;
   readonly seeds: Seeds;
   readonly jobs: number;
   readonly replay?: number;
@@ -52,6 +54,9 @@ export function checkCommand(): Command {
       ).conflicts("replies"),
     )
     .addOption(
+      new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
+    )
+    .addOption(
       new Option("--seeds <range>", "which simulations, A..B")
         .argParser(range)
         .default(range("1..100"), "1..100"),
@@ -66,10 +71,10 @@ export function checkCommand(): Command {
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const { protocol, replicas, slow, replies, applications, replay: seed, json } = options;
+  const { protocol, replicas, slow, replies, applications, changes, replay: seed, json } = options;
   // Says what is wrong with a choice that no cluster can be made of.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = { protocol, n: replicas, slow, replies, applications };
+  const subject = { protocol, n: replicas, slow, replies, applications, changes };
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);

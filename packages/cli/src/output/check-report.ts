@@ -13,7 +13,7 @@ export interface CheckReport {
 
 /** The report as plain data. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies, applications } = subject;
+  const { protocol, n, slow, replies, applications, changes } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -23,6 +23,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     slow,
     replies,
     applications,
+    changes,
     seeds,
     seconds,
     counts,
@@ -57,9 +58,10 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
 }
 
 /** What to type to see one seed again. */
-function replayCommand({ protocol, n, slow, replies, applications }: NamedSubject, seed: number): string {
+function replayCommand(subject: NamedSubject, seed: number): string {
+  const { protocol, n, slow, replies, applications, changes } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  const added = applications === true ? " --applications" : "";
+  const added = `${applications === true ? " --applications" : ""}${changes === true ? " --changes" : ""}`;
   return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style}${added} --replay ${seed}`;
 }

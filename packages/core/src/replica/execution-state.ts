@@ -27,6 +27,8 @@ export interface ExecutionStateOptions
   readonly identities?: Identities | undefined;
   /** The host key of each replica, under which the replica signs readings of its clock. Without them there is no agreed time. */
   readonly hostKeys?: readonly Digest[] | undefined;
+  /** Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at every replica. */
+  readonly keptBytesMax?: number | undefined;
   /** Takes the effects of an executed admission. */
   readonly push: (effect: Effect) => void;
 }
@@ -50,7 +52,7 @@ export interface ExecutionState extends StateParts {
 /** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
-  const clients = new ClientTable(faults.n, parameters.pipeline);
+  const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax);
   const members = new Membership({ self, hash, identities, push });
   const epoch = new EpochState({ ...options, members });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];

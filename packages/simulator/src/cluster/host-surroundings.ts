@@ -5,6 +5,7 @@ import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Trace } from "../engine/trace.ts";
 import type { Instant, Machine } from "../machine/machine.ts";
@@ -20,10 +21,14 @@ export interface HostSurroundings {
   readonly n: number;
   readonly engine: Engine;
   readonly network: Network;
+  /** Carries what guests and members send each other. Guests have the ids from n on, which clients have in {@link network}. */
+  readonly guestNetwork: Network;
   readonly trace: Trace;
   readonly trust: ClusterTrust;
   /** Its trusted subsystem, if it has one already; a new one of the genesis if absent. */
   readonly subsystem?: ThreshSign;
+  /** Its disk, if it has one already. */
+  readonly disk?: SimulatedDisk | undefined;
   readonly sizes: Sizes;
   readonly machine: Machine;
   /** How long its disk takes. */

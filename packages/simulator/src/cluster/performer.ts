@@ -96,13 +96,15 @@ export class Performer {
   }
 
   #send(to: ReplicaId, instance: InstanceId, message: Message): void {
-    const { network, sizes, self } = this.#options;
+    const { sizes, self, n } = this.#options;
     invariant(to !== self, "messages go to other replicas");
+    const network = self < n && to < n ? this.#options.network : this.#options.guestNetwork;
     network.send({ from: self, to, instance, content: message }, sizes.message(message), this.#at);
   }
 
   #broadcast(instance: InstanceId, message: Message): void {
-    const { network, sizes, self } = this.#options;
+    const { sizes, self, n } = this.#options;
+    const network = self < n ? this.#options.network : this.#options.guestNetwork;
     const bytes = sizes.message(message);
     network.broadcast(self, { instance, content: message, bytes }, this.#at);
   }

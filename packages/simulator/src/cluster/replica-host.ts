@@ -64,11 +64,9 @@ export class ReplicaHost {
     this.#options = options;
     this.#early = !options.durable && options.tap === undefined;
     this.#subsystem = options.subsystem ?? trust.createSubsystem(self);
-    this.disk = new SimulatedDisk(engine, {
-      delay: diskMicros,
-      shared: options.sharedDisk,
-      durable: () => this.#performer.open(),
-    });
+    this.disk =
+      options.disk ??
+      new SimulatedDisk(engine, { delay: diskMicros, shared: options.sharedDisk, durable() {} });
     this.#timers = new Timers(engine, (name) => this.#onExpiry(name), isBackground);
     this.#errands = new Errands(engine, {
       ready: (shipment, from) => this.#receive(shipment, from),
@@ -76,12 +74,12 @@ export class ReplicaHost {
       due: (effect) => this.#performer.ask(effect),
     });
     this.#performer = new Performer({
-      disk: this.disk,
       timers: this.#timers,
       leaving: (effect) => this.#isLeaving(effect),
       certify: ({ claim }) => trust.certify(self, this.#subsystem, claim),
       errands: this.#errands,
       ...options,
+      disk: this.disk,
     });
   }
 
@@ -100,6 +98,11 @@ export class ReplicaHost {
     return former;
   }
 
+  /** The host's machine brings the trusted subsystem that it had in an earlier epoch. */
+  bring(subsystem: ThreshSign): void {
+    this.#subsystem = subsystem;
+  }
+
   get alive(): boolean {
     return this.#driven !== null;
   }
@@ -114,6 +117,7 @@ export class ReplicaHost {
     invariant(this.#driven === null, "a replica that does not run yet");
     const effects: Effect[] = [];
     this.#effects = effects;
+    this.disk.attach(() => this.#performer.open());
     const outbox: Outbox = { push: (effect) => void effects.push(effect), nodes: this.disk.nodes };
     const identities = this.#options.trust.identities?.(this.self, this.#subsystem);
     const driven = this.#options.create(this.self, outbox, identities);
@@ -165,9 +169,15 @@ export class ReplicaHost {
   /** Something arrives. Nobody is there to take it if the replica is down. */
   onShipment(shipment: Shipment, from: Address): void {
     if (this.#driven === null) return;
-    const { instance, content, bytes, print } = shipment;
-    const { trace, engine, machine, n } = this.#options;
-    if (from >= n) return this.#onClientMessage(content as ClientMessage, bytes);
+    if (from < this.#options.n) this.onPeer(shipment, from);
+    else this.#onClientMessage(shipment.content as ClientMessage, shipment.bytes);
+  }
+
+  /** A message of a member or a guest arrives. */
+  onPeer(shipment: Shipment, from: ReplicaId): void {
+    if (this.#driven === null) return;
+    const { instance, content, print } = shipment;
+    const { trace, engine, machine } = this.#options;
     const { now } = engine;
     if (print !== null) trace.mix(now, this.self * 0x1_0000 + from, print);
     else {

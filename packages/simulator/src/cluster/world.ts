@@ -5,6 +5,7 @@ import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Random } from "@destiny/core/kernel/random";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { SimulatedDisk } from "../disk/disk.ts";
 import { Engine } from "../engine/engine.ts";
 import { Trace } from "../engine/trace.ts";
 import { type Delays, FixedDelays } from "../machine/fixed-delays.ts";
@@ -14,7 +15,7 @@ import { Ballots, voteThresholds } from "../network/ballots.ts";
 import { type Address, constantLatency, type LatencyModel } from "../network/latency.ts";
 import type { Links } from "../network/links.ts";
 import { Network } from "../network/network.ts";
-import { type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
+import { type Deliver, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
 import { type ClusterTrust, Trust } from "../trust/trust.ts";
 import type { CreateDriven } from "./host-surroundings.ts";
 import { CLIENT_INSTANCE, type HostTap, ReplicaHost } from "./replica-host.ts";
@@ -51,6 +52,10 @@ export interface WorldOptions {
   readonly aggregated?: boolean;
   /** Whether replicas run in time slices (`time-slices.ts`): over {@link links}, on machines that share nothing. Such a world never comes to rest. */
   readonly sliced?: boolean;
+  /** The engine and the trace that the worlds of a cluster's epochs share. The world has its own if absent. */
+  readonly timeline?: Pick<World, "engine" | "trace">;
+  /** By replica: the disks of machines that outlive this world. */
+  readonly disks?: readonly SimulatedDisk[];
 }
 
 /** What may differ from one host to another. */
@@ -59,6 +64,7 @@ export interface HostTraits {
   readonly tap?: HostTap;
   /** That it has already; a new one of the genesis if absent. */
   readonly subsystem?: ThreshSign;
+  readonly disk?: SimulatedDisk | undefined;
 }
 
 /** What a replica refused, and whose it was. */
@@ -81,10 +87,12 @@ const FIRST_MILLIS = 1_893_456_000_000;
 
 /** Machines on a network in virtual time. Everything that happens follows from the options, the seed and what is asked. */
 export class World {
-  readonly engine: Engine = new Engine();
-  readonly trace: Trace = new Trace();
+  readonly engine: Engine;
+  readonly trace: Trace;
   readonly random: Random;
   readonly network: Network;
+  /** Carries what guests and members send each other. */
+  readonly guestNetwork: Network;
   readonly trust: ClusterTrust;
   readonly hosts: readonly ReplicaHost[];
   readonly reports: Report[] = [];
@@ -92,6 +100,7 @@ export class World {
   readonly #n: number;
   readonly #sharedDisk: Server | undefined;
   readonly #sizes: Sizes;
+  readonly #guests = new Map<ReplicaId, ReplicaHost>();
   readonly #parties: Party[] = [];
   readonly #addresses = new Map<Digest, Address>();
   readonly #clockOffsets = new Map<ReplicaId, number>();
@@ -99,6 +108,8 @@ export class World {
   constructor(options: WorldOptions) {
     const { faults, seed, instances } = options;
     this.#options = options;
+    this.engine = options.timeline?.engine ?? new Engine();
+    this.trace = options.timeline?.trace ?? new Trace();
     this.#n = faults.n;
     this.#sharedDisk = options.oneDisk === true ? new Server() : undefined;
     this.random = new Random(seed);
@@ -116,10 +127,15 @@ export class World {
       ...(options.aggregated === true && { ballots: new Ballots(faults.n, voteThresholds(faults)) }),
       deliver: (shipment, from, to) => this.#deliver(shipment, from, to),
     });
-    this.hosts = Array.from({ length: faults.n }, (_, self) => this.#createHost(self, options));
+    const deliver: Deliver = (shipment, from, to) => this.host(to).onPeer(shipment, from);
+    this.guestNetwork = new Network({ engine: this.engine, latency, n: faults.n, deliver });
+    this.guestNetwork.drop(({ to }) => to >= faults.n && !this.#guests.has(to));
+    this.hosts = Array.from({ length: faults.n }, (_, self) =>
+      this.#createHost(self, { ...options, disk: options.disks?.[self] }),
+    );
   }
 
-  #createHost(self: ReplicaId, { create, tap, subsystem }: HostTraits): ReplicaHost {
+  #createHost(self: ReplicaId, { create, tap, subsystem, disk }: HostTraits): ReplicaHost {
     const options = this.#options;
     const { trace, trust, network } = this;
     const delays = { ...DELAYS, ...options.delays };
@@ -130,6 +146,8 @@ export class World {
       trace,
       trust,
       network,
+      guestNetwork: this.guestNetwork,
+      disk,
       create,
       n: this.#n,
       sizes: this.#sizes,
@@ -149,12 +167,18 @@ export class World {
    * Another machine that speaks in a replica's name, with a trusted subsystem that this replica had before: what a Byzantine host
    * may go on with. The network brings it nothing: whoever made it hands over what it is to get.
    */
-  twin(replica: ReplicaId, traits: Required<HostTraits>): ReplicaHost {
+  twin(replica: ReplicaId, traits: HostTraits): ReplicaHost {
     return this.#createHost(replica, traits);
   }
 
+  /** Adds a machine that is no member, under an id from n on. The guest runs what the world's options create for that id. */
+  addGuest(id: ReplicaId, disk: SimulatedDisk): void {
+    this.#guests.set(id, this.#createHost(id, { ...this.#options, disk }));
+  }
+
+  /** The host of a member or a guest. */
   host(replica: ReplicaId): ReplicaHost {
-    return present(this.hosts[replica], "a replica of this cluster");
+    return present(this.hosts[replica] ?? this.#guests.get(replica), "a replica of this cluster");
   }
 
   /** What a right clock shows now, in milliseconds since 1970. */

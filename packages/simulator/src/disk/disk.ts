@@ -18,6 +18,7 @@ type Slots = Map<SequenceNumber, Map<number, LogRecord>>;
 
 /** Everything durable on a disk at one time. */
 export interface DiskImage {
+  readonly epoch: number;
   readonly records: ReadonlyMap<InstanceId, Slots>;
   readonly watermarks: ReadonlyMap<InstanceId, SequenceNumber>;
   readonly checkpoints: readonly RestoredCheckpoint[];
@@ -49,6 +50,8 @@ export interface DiskOptions {
 export class SimulatedDisk {
   readonly #engine: Engine;
   readonly #options: DiskOptions;
+  #onDurable: () => void;
+  #epoch = 0;
   #pending: Write[] = [];
   /** Writes asked for so far, those that crashes lost included; and how many of them are settled. */
   #position = 0;
@@ -70,6 +73,26 @@ export class SimulatedDisk {
   constructor(engine: Engine, options: DiskOptions) {
     this.#engine = engine;
     this.#options = options;
+    this.#onDurable = options.durable;
+  }
+
+  /** Calls this listener instead of the previous one whenever more is durable. A machine's disk serves one host after the other. */
+  attach(onDurable: () => void): void {
+    this.#onDurable = onDurable;
+  }
+
+  /** The epoch to which the log and the checkpoints belong. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /** Deletes the log, and relabels the newest checkpoint as slot 0 of a later epoch. No replica may be running on the disk. */
+  beginEpoch(epoch: number): void {
+    this.#epoch = epoch;
+    this.#records.clear();
+    this.#watermarks.clear();
+    this.#checkpoints = this.#checkpoints.slice(-1).map(({ pages }) => ({ seq: 0, pages }));
+    this.#nodes.beginEpoch();
   }
 
   /** The position of everything written so far. */
@@ -123,6 +146,7 @@ export class SimulatedDisk {
   /** Loses everything. */
   wipe(): void {
     this.crash();
+    this.#epoch = 0;
     this.#records.clear();
     this.#watermarks.clear();
     this.#checkpoints = [];
@@ -132,6 +156,7 @@ export class SimulatedDisk {
   /** A copy of all that is durable. */
   image(): DiskImage {
     return copyOf({
+      epoch: this.#epoch,
       records: this.#records,
       watermarks: this.#watermarks,
       checkpoints: this.#checkpoints,
@@ -143,6 +168,7 @@ export class SimulatedDisk {
   putBack(image: DiskImage): void {
     this.crash();
     const { records, watermarks, checkpoints, nodes } = copyOf(image);
+    this.#epoch = image.epoch;
     this.#records = new Map(records);
     this.#watermarks = new Map(watermarks);
     this.#checkpoints = checkpoints;
@@ -248,7 +274,7 @@ export class SimulatedDisk {
       this.#durablePosition += 1;
     }
     this.#due = 0;
-    this.#options.durable();
+    this.#onDurable();
   }
 
   #apply(write: Write): void {
@@ -294,10 +320,16 @@ export class SimulatedDisk {
   }
 }
 
-function copyOf({ records, watermarks, checkpoints, nodes }: DiskImage): DiskImage {
+function copyOf({ epoch, records, watermarks, checkpoints, nodes }: DiskImage): DiskImage {
   const copied = [...records].map(([instance, slots]): [InstanceId, Slots] => [
     instance,
     new Map([...slots].map(([seq, kinds]) => [seq, new Map(kinds)])),
   ]);
-  return { records: new Map(copied), watermarks: new Map(watermarks), checkpoints, nodes: nodes.copy() };
+  return {
+    epoch,
+    records: new Map(copied),
+    watermarks: new Map(watermarks),
+    checkpoints,
+    nodes: nodes.copy(),
+  };
 }

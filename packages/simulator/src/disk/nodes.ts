@@ -54,6 +54,12 @@ export class SimulatedNodes implements NodeStore {
     this.#tables = [...tables, { seq, end: nodes.end }];
   }
 
+  /** Keeps only the nodes of the newest checkpoint, which becomes slot 0. */
+  beginEpoch(): void {
+    for (const id of this.#garbage.take([])) this.#nodes.delete(id);
+    this.#tables = this.#tables.slice(-1).map(({ end }) => ({ seq: 0, end }));
+  }
+
   /** Loses what is not durable. */
   crash(): void {
     for (const ids of [...this.#waiting, this.#fresh]) for (const id of ids) this.#nodes.delete(id);

@@ -2,7 +2,7 @@ import type { JobResult, Share } from "@destiny/core/effects/effects";
 import { type Configuration, configurationOf } from "@destiny/core/kernel/configurations";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
-import { invariant, present } from "@destiny/core/kernel/invariant";
+import { invariant } from "@destiny/core/kernel/invariant";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { AdmissionCheck, Check, ClientCheck, IdentityCheck, ShareCheck } from "@destiny/core/wire/check";
 import { type Claim, isTrusted, schemeOf, statementOf, viewNamedBy } from "@destiny/core/wire/claim";
@@ -17,16 +17,19 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { requestOfClaim } from "@destiny/crypto/trusted/request";
 import { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import { ModelKeys } from "./model-keys.ts";
+import { type EpochKeys, FIRST_BOOT, type MemberKeys, Signers } from "./signers.ts";
 
-/** That of every replica at first. Later ones count up: here nobody has to be surprised by them. */
-const FIRST_EPOCH = 1;
 const NOTHING: Uint8Array = new Uint8Array(0);
+/** A subsystem outlives the epoch in which it was made. */
+const BOOT_EPOCHS = new WeakMap<ThreshSign, number>();
 
 export interface TrustOptions {
   readonly faults: FaultModel;
   /** Instances that the trusted subsystems certify for. */
   readonly instances: number;
   readonly seed: number;
+  /** Absent in a cluster whose members never change. */
+  readonly epoch?: EpochKeys;
 }
 
 /** Something that a replica signed, by its subsystem or its own key. */
@@ -38,12 +41,12 @@ export interface Signed {
   readonly result: JobResult & { readonly type: "certified" };
 }
 
-/** All the keys of one simulated cluster: its certificate schemes, trusted subsystems and clients, by model cryptography. */
+/** All the keys of one epoch of a simulated cluster: its certificate schemes, trusted subsystems and clients, by model cryptography. */
 export class Trust {
   readonly preamble: Preamble;
   readonly #options: TrustOptions;
   /** By configuration. */
-  readonly #tau: ModelScheme[];
+  readonly #tau: ModelScheme[] = [];
   readonly #pi: ModelScheme;
   readonly #sigma: ModelScheme;
   readonly #keys: ModelKeys;
@@ -51,23 +54,24 @@ export class Trust {
   readonly #authentic = new WeakMap<Message, InstanceId>();
 
   readonly #watchers: ((signed: Signed) => void)[] = [];
-  /** Epoch of the newest subsystem of each replica. */
-  readonly #epochs: number[];
-  readonly #epochOf = new WeakMap<ThreshSign, number>();
+  readonly #signers: Signers;
   /** The newest that any replica knows. */
   #roster: Roster = GENESIS_ROSTER;
   readonly #estranged = new Set<ReplicaId>();
 
   constructor(options: TrustOptions) {
-    const { faults, seed } = options;
-    const { n, quorum, oneCorrect, fastQuorum } = faults;
+    const { faults, seed, epoch } = options;
+    const { n, oneCorrect, fastQuorum } = faults;
     this.#options = options;
-    this.preamble = { cluster: digestOf(new TextEncoder().encode(`cluster ${seed}`)), configuration: 0 };
-    this.#tau = [new ModelScheme({ kind: "threshold", n, threshold: quorum, seed: `tau ${seed}` })];
-    this.#pi = new ModelScheme({ kind: "threshold", n, threshold: oneCorrect, seed: `pi ${seed}` });
-    this.#sigma = new ModelScheme({ kind: "threshold", n, threshold: fastQuorum, seed: `sigma ${seed}` });
+    const cluster = digestOf(new TextEncoder().encode(`cluster ${seed}`));
+    this.preamble = { cluster, configuration: epoch?.number ?? 0 };
+    const signers = new Signers(n, epoch);
+    this.#signers = signers;
+    const scheme = (name: string, threshold: number): ModelScheme =>
+      new ModelScheme({ kind: "threshold", n, threshold, ...signers.group(`${name} ${seed}`) });
+    this.#pi = scheme("pi", oneCorrect);
+    this.#sigma = scheme("sigma", fastQuorum);
     this.#keys = new ModelKeys(`keys ${seed}`);
-    this.#epochs = new Array<number>(n).fill(FIRST_EPOCH);
   }
 
   /** Is told of everything that replicas sign, before they know of it themselves. */
@@ -77,23 +81,21 @@ export class Trust {
 
   /** A trusted subsystem of the genesis: its counters at 0. */
   createSubsystem(replica: ReplicaId): ThreshSign {
-    return this.#create(replica, FIRST_EPOCH);
+    return this.#create(replica, this.#signers.first(replica));
   }
 
   /** One that takes the place of another, whose memory is lost: its identity is new, and nobody has admitted it. */
   renewSubsystem(replica: ReplicaId): ThreshSign {
-    const epoch = (this.#epochs[replica] ?? FIRST_EPOCH) + 1;
-    this.#epochs[replica] = epoch;
-    return this.#create(replica, epoch);
+    return this.#create(replica, this.#signers.renew(replica));
   }
 
   /** Who the replicas are, for one of them whose subsystem this is. */
   identities(replica: ReplicaId, subsystem: ThreshSign): Identities {
     const genesis = Array.from({ length: this.#options.faults.n }, (_, id) => ({
-      hostKey: this.#hostKey(id),
-      ...this.#selfDescription(id, FIRST_EPOCH),
+      hostKey: this.hostKey(this.#signers.name(id)),
+      ...this.#selfDescription(id, this.#signers.first(id)),
     }));
-    return { genesis, own: this.#selfDescription(replica, this.#epochOf.get(subsystem) ?? FIRST_EPOCH) };
+    return { genesis, own: this.#selfDescription(replica, bootEpochOf(subsystem)) };
   }
 
   /** What this replica says of key tables is not believed from now on: it remembers wrongly. */
@@ -127,13 +129,18 @@ export class Trust {
       },
       identity: { sign: this.#keys.signer(this.#identity(replica, bootEpoch)) },
     });
-    this.#epochOf.set(subsystem, bootEpoch);
+    BOOT_EPOCHS.set(subsystem, bootEpoch);
     return subsystem;
   }
 
   /** The public key of a client by its number. */
   clientKey(client: number): Digest {
     return this.#keys.publicKey(this.#options.faults.n + client);
+  }
+
+  /** The host key of the member with this name, which need not belong to this epoch. */
+  hostKey(name: MemberKeys["name"]): Digest {
+    return this.#keys.publicKey(`host ${name}`);
   }
 
   /** Signs statements in a client's name. */
@@ -144,7 +151,7 @@ export class Trust {
   /** A replica's share over a claim: from its trusted subsystem where the claim asks for that. */
   certify(replica: ReplicaId, subsystem: ThreshSign, claim: Claim): JobResult {
     const result = this.#sign(replica, subsystem, claim);
-    const bootEpoch = this.#epochOf.get(subsystem) ?? FIRST_EPOCH;
+    const bootEpoch = bootEpochOf(subsystem);
     if (result.type === "certified")
       for (const watcher of this.#watchers) watcher({ replica, bootEpoch, claim, result });
     return result;
@@ -152,7 +159,9 @@ export class Trust {
 
   #sign(replica: ReplicaId, subsystem: ThreshSign, claim: Claim): JobResult {
     if (claim.type === "request") {
-      const certificate = this.#keys.signer(this.#hostKey(replica))(this.#statement(claim));
+      const certificate = this.#keys.signer(this.hostKey(this.#signers.name(replica)))(
+        this.#statement(claim),
+      );
       return { type: "certified", share: NOTHING, certificate };
     }
     if (!isTrusted(claim)) {
@@ -201,12 +210,13 @@ export class Trust {
   /** A claim that names a view is certified by the identity of its configuration; any other by whichever the replica has had. */
   #epochsFor({ signer, claim }: IdentityCheck): readonly number[] {
     const view = viewNamedBy(claim);
+    const first = this.#signers.first(signer);
     if (view === null) {
       const admitted = this.#roster.of(signer)?.identities ?? [];
-      return [FIRST_EPOCH, ...admitted.map(({ bootEpoch }) => bootEpoch)];
+      return [first, ...admitted.map(({ bootEpoch }) => bootEpoch)];
     }
     const identity = this.#roster.identity(signer, configurationOf(view, this.#options.faults.n));
-    return identity === undefined ? [] : [identity?.bootEpoch ?? FIRST_EPOCH];
+    return identity === undefined ? [] : [identity?.bootEpoch ?? first];
   }
 
   #isBy(bootEpoch: number, { signer: replica, claim, certificate }: IdentityCheck): boolean {
@@ -217,7 +227,7 @@ export class Trust {
   /** What a subsystem says of itself, and its model of proofs: nobody else's keys are these. */
   #isAttested({ replica, subsystem }: AdmissionCheck): boolean {
     const { bootEpoch } = subsystem;
-    if (bootEpoch > (this.#epochs[replica] ?? 0)) return false;
+    if (replica >= this.#options.faults.n || bootEpoch > this.#signers.newest(replica)) return false;
     const own = this.#selfDescription(replica, bootEpoch);
     const fields = ["identityKey", "shareKey", "shareProof", "attestation"] as const;
     return fields.every((field) => Buffer.compare(own[field], subsystem[field]) === 0);
@@ -225,7 +235,7 @@ export class Trust {
 
   #selfDescription(replica: ReplicaId, bootEpoch: number): SubsystemIdentity {
     const key = this.#identity(replica, bootEpoch);
-    const shareKey = fromDigest(this.#keys.publicKey(`share ${replica} ${bootEpoch}`));
+    const shareKey = fromDigest(this.#keys.publicKey(`share ${this.#signers.name(replica)} ${bootEpoch}`));
     const attestation = this.#keys.signer(key)(shareKey);
     return { bootEpoch, tier: 0, identityKey: fromDigest(key), shareKey, shareProof: NOTHING, attestation };
   }
@@ -239,16 +249,14 @@ export class Trust {
   }
 
   #identity(replica: ReplicaId, bootEpoch: number): Digest {
-    return this.#keys.publicKey(bootEpoch === FIRST_EPOCH ? replica : `replica ${replica} ${bootEpoch}`);
-  }
-
-  #hostKey(replica: ReplicaId): Digest {
-    return this.#keys.publicKey(`host ${replica}`);
+    const name = this.#signers.name(replica);
+    return this.#keys.publicKey(bootEpoch === FIRST_BOOT ? name : `replica ${name} ${bootEpoch}`);
   }
 
   #shareSecret(replica: ReplicaId, bootEpoch: number): string {
-    if (bootEpoch === FIRST_EPOCH) return present(this.#tau[0], "the genesis").secret(replica);
-    return digestOf(new TextEncoder().encode(`share ${replica} ${bootEpoch} ${this.#options.seed}`));
+    const { seed } = this.#options;
+    if (bootEpoch === FIRST_BOOT) return this.#signers.secret(`tau ${seed}`, replica);
+    return digestOf(new TextEncoder().encode(`share ${this.#signers.name(replica)} ${bootEpoch} ${seed}`));
   }
 
   #scheme(claim: Claim): ModelScheme {
@@ -264,10 +272,13 @@ export class Trust {
     const { faults, seed } = this.#options;
     const { n, quorum: threshold } = faults;
     const secrets = Array.from({ length: n }, (_, replica) => {
-      const { bootEpoch = FIRST_EPOCH } = this.#roster.identity(replica, configuration) ?? {};
+      const { bootEpoch = this.#signers.first(replica) } =
+        this.#roster.identity(replica, configuration) ?? {};
       return this.#shareSecret(replica, bootEpoch);
     });
-    const name = `tau ${seed} ${configuration}`;
+    const { seed: name } = this.#signers.group(
+      configuration === 0 ? `tau ${seed}` : `tau ${seed} ${configuration}`,
+    );
     const scheme = new ModelScheme({ kind: "threshold", n, threshold, seed: name, secrets });
     this.#tau[configuration] = scheme;
     return scheme;
@@ -276,6 +287,11 @@ export class Trust {
   #statement(claim: Claim): Uint8Array {
     return statementOf(claim, this.preamble, digestOf);
   }
+}
+
+/** The boot epoch of a subsystem that a {@link Trust} has made. */
+export function bootEpochOf(subsystem: ThreshSign): number {
+  return BOOT_EPOCHS.get(subsystem) ?? FIRST_BOOT;
 }
 
 /** What a simulated cluster needs of its keys: {@link Trust}, or something cheaper where nobody attacks. */

@@ -60,7 +60,7 @@ async function search(
   for (let first = from; first <= last; ) {
     const { seed, noticed } = await runSeeds(editsOf(bug), bug, { first, last }, options.played);
     if (noticed === null) break;
-    const key = `${bug.protocol} ${bug.replicas} ${bug.applications} ${seed}`;
+    const key = `${bug.protocol} ${bug.replicas} ${bug.applications} ${bug.changes} ${seed}`;
     const byAnyOracle = { ...bug, oracle: undefined };
     const healthy = await shared(healthySeeds, key, () =>
       runSeeds([], byAnyOracle, { first: seed, last: seed }),

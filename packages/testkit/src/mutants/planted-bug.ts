@@ -23,6 +23,8 @@ export interface PlantedBug extends Edit {
   readonly replicas: number;
   /** Whether the random simulation has applications, as with `destiny check --applications`. */
   readonly applications?: boolean;
+  /** Whether the random simulation has changes, as with `destiny check --changes`. */
+  readonly changes?: boolean;
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**

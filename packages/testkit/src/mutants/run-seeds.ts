@@ -17,16 +17,17 @@ const PLAYER = [
  */
 export function runSeeds(
   edits: readonly Edit[],
-  bug: Pick<PlantedBug, "protocol" | "replicas" | "applications" | "oracle">,
+  bug: Pick<PlantedBug, "protocol" | "replicas" | "applications" | "changes" | "oracle">,
   seeds: { readonly first: number; readonly last: number },
   tell: (played: PlayedSeed) => void = () => undefined,
 ): Promise<PlayedSeed> {
-  const { protocol, replicas, applications = false, oracle = "" } = bug;
+  const { protocol, replicas, applications = false, changes = false, oracle = "" } = bug;
   return withPatch(edits, async (env) => {
     const args = [
       ...PLAYER,
       protocol,
       `${applications}`,
+      `${changes}`,
       oracle,
       `${replicas}`,
       `${seeds.first}`,

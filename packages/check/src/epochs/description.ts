@@ -1,0 +1,37 @@
+import type { Change } from "@destiny/core/wire/change";
+import type { MemberKeys } from "@destiny/simulator/trust/signers";
+
+export interface Member extends MemberKeys {
+  /** The number of the machine that has these keys. */
+  readonly machine: number;
+}
+
+/** The description of a simulated epoch. */
+export interface Description {
+  /** By position. */
+  readonly members: readonly Member[];
+  /** The names of the administrators' keys. A released cluster has the names of its members here. */
+  readonly administrators: readonly MemberKeys["name"][];
+  readonly threshold: number;
+  /** What becomes of the service's data at the end of the previous epoch. */
+  readonly conversion: "none" | "succeeds" | "fails";
+}
+
+export function encodeDescription(description: Description): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(description));
+}
+
+const DECODED = new WeakMap<Change, Description>();
+
+/** The description of a change that is no cancellation. */
+export function descriptionOf(change: Change): Description {
+  const known =
+    DECODED.get(change) ?? (JSON.parse(new TextDecoder().decode(change.description)) as Description);
+  DECODED.set(change, known);
+  return known;
+}
+
+/** The entry of a machine in the description of a change; undefined if the change does not name the machine. */
+export function memberIn(change: Change, machine: number): Member | undefined {
+  return descriptionOf(change).members.find((member) => member.machine === machine);
+}

@@ -1,0 +1,149 @@
+import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { Random } from "@destiny/core/kernel/random";
+import { Anchor } from "@destiny/core/wire/anchor";
+import { digestOfChange } from "@destiny/core/wire/change";
+import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/handover";
+import type { Message } from "@destiny/core/wire/messages";
+import { StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Trust } from "@destiny/simulator/trust/trust";
+import { copied } from "../byzantine/mutation.ts";
+import type { Observer } from "../harness/observer.ts";
+import { demand } from "../oracles/violation.ts";
+import { oneOf } from "../plan/plan.ts";
+import type { EpochCluster } from "./cluster.ts";
+import { descriptionOf, encodeDescription } from "./description.ts";
+import { Drafts } from "./drafts.ts";
+import type { EpochHarness } from "./epoch-harness.ts";
+
+const WITHHELD = [StatePages, StateDigests, Anchor, HandoverShare];
+/** The frames of an epoch that are kept for the next one, and how many of them are replayed there. */
+const REMEMBERED = 256;
+const REPLAYS = 100;
+const REPLAY_PERIOD: Micros = 20_000;
+
+interface Frame {
+  readonly instance: InstanceId;
+  readonly message: Message;
+}
+
+/** Carries out the sabotage that changes what a machine sends. E3: no signature of an earlier epoch holds in a later one. */
+export class Saboteurs {
+  readonly #cluster: EpochCluster;
+  readonly #replayed = new WeakSet<Message>();
+  /** Frames between the members of the newest epoch. */
+  #remembered: Frame[] = [];
+
+  constructor(cluster: EpochCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Lets the saboteurs act in a new epoch. The returned observer must watch that epoch. */
+  enter(harness: EpochHarness): Observer {
+    const { random, tally } = this.#cluster;
+    const { n } = harness.faults;
+    harness.interferences.push(({ self }, effect) => {
+      if (!("message" in effect) || harness.machines.get(self)?.sabotage !== "withholds state") return null;
+      if (!WITHHELD.some((kind) => effect.message instanceof kind)) return null;
+      tally.fault("withheld state");
+      return [];
+    });
+    for (const self of harness.faulty)
+      if (harness.machines.get(self)?.sabotage === "replays old frames") this.#replay(harness, self);
+    const frames: Frame[] = [];
+    this.#remembered = frames;
+    return {
+      sent({ from, to, instance, content }) {
+        if (from >= n || to >= n) return;
+        const place = frames.length < REMEMBERED ? frames.length : random.below(16 * REMEMBERED);
+        if (place < REMEMBERED) frames[place] = { instance, message: content as Message };
+      },
+      stepping: (self, cause) => {
+        if (cause.type === "message" && this.#replayed.has(cause.message))
+          this.#onAccepted(harness, self, cause);
+      },
+    };
+  }
+
+  #replay({ world, faults }: EpochHarness, self: ReplicaId): void {
+    const { random, tally } = this.#cluster;
+    for (let count = 0; count < REPLAYS && this.#remembered.length > 0; count += 1) {
+      const { instance, message } = oneOf(this.#remembered, random);
+      const content = copied(instance, message);
+      if (content === null) continue;
+      this.#replayed.add(content);
+      const to = (self + 1 + random.below(faults.n - 1)) % faults.n;
+      world.engine.after(count * REPLAY_PERIOD, () =>
+        world.network.send({ from: self, to, instance, content }),
+      );
+      tally.fault("frame of an earlier epoch");
+    }
+  }
+
+  #onAccepted(harness: EpochHarness, self: ReplicaId, { instance, message }: Frame): void {
+    if (harness.faulty.has(self) || !harness.serves(self)) return;
+    const checks = harness.replica(self).checks(instance, message) ?? [];
+    demand(
+      checks.every((check) => !("claim" in check)),
+      "E3 votes in their epoch",
+      () =>
+        `replica ${self} accepts the signature on a message of kind ${message.kind} of the previous epoch`,
+    );
+  }
+}
+
+/** Makes half of all fetched handovers forgeries. The forger has every key of the ended epoch's members, and no administrator's key. */
+export function forgeHandovers(cluster: EpochCluster, seed: number): void {
+  const random = new Random(seed);
+  cluster.forge = (ended, real) => {
+    if (random.chance(0.5)) return real;
+    cluster.tally.fault("forged handover");
+    return oneOf(FORGERIES, random)(cluster, ended, real);
+  };
+}
+
+type Forgery = (cluster: EpochCluster, ended: EpochHarness, real: Handover) => Handover;
+
+/** The forger's own description, with approvals of the forger's keys, or with the real change's approvals and digest. */
+function ownDescription(keepsApprovals: boolean): Forgery {
+  return (cluster, ended, real) => {
+    const description = { ...descriptionOf(real.approved.change), administrators: ["forger"], threshold: 1 };
+    const change = { ...real.approved.change, description: encodeDescription(description) };
+    const digest = digestOfChange(change, digestOf);
+    const drafts = new Drafts(cluster, ended);
+    const approvals = real.approved.approvals.map((_, index) =>
+      drafts.approval(cluster.keyOf(`forger ${index}`), digest),
+    );
+    const approved = keepsApprovals ? { ...real.approved, change } : { change, digest, approvals };
+    return signed({ ...real, approved }, cluster.trustOf(ended.epoch.number, ended.description.members));
+  };
+}
+
+/** The real change with another state, certified by keys that the ended epoch does not have. */
+const otherKeys: Forgery = (cluster, ended, real) => {
+  const members = ended.description.members.map((member, index) => ({ ...member, name: `forger ${index}` }));
+  return signed({ ...real, state: digestOf(real.aggregate) }, cluster.trustOf(ended.epoch.number, members));
+};
+
+/** The handover of the previous epoch, which the same keys may have certified. */
+const earlier: Forgery = (cluster, ended, real) =>
+  cluster.machines.find(({ handovers }) => handovers.length >= ended.epoch.number)?.handovers[
+    ended.epoch.number - 1
+  ] ?? real;
+
+const FORGERIES: readonly Forgery[] = [ownDescription(false), ownDescription(true), otherKeys, earlier];
+
+function signed(handover: Handover, trust: Trust): Handover {
+  const claim = handoverClaim(handover, digestOf);
+  const subsystem = trust.createSubsystem(0);
+  const shares = trust.identities(0, subsystem).genesis.flatMap((_, signer) => {
+    const result = trust.certify(signer, subsystem, claim);
+    return result.type === "certified" ? [{ signer, share: result.share }] : [];
+  });
+  const result = trust.combine(claim, shares);
+  return {
+    ...handover,
+    aggregate: present((result.type === "combined" && result.aggregate) || undefined, "a certificate"),
+  };
+}
