@@ -71,6 +71,7 @@ async function newMachine(options: KeysOptions): Promise<void> {
   const drawn = await createMachine({ directory, cluster, host, basePort, http, status, origins, program });
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;
+  const connect = `--connect ${shellWord(options.cluster)}`;
   const needsProgram = program === undefined && cluster.genesis.service !== undefined;
   printLine(
     `A new machine is in ${directory}: ${host}, ports ${mesh.port} for replicas and ${client.port} for clients.`,
@@ -79,8 +80,8 @@ async function newMachine(options: KeysOptions): Promise<void> {
   printLine(
     `Start it here:           destiny start --config ${shellWord(directory)}${needsProgram ? " --program FILE" : ""}`,
   );
-  printLine(`Then, as administrator:  destiny add ${pathOf(drawn)}`);
-  printLine(`or in place of member N: destiny replace N ${pathOf(drawn)}`);
+  printLine(`Then, as administrator:  destiny add ${pathOf(drawn)} ${connect}`);
+  printLine(`or in place of member N: destiny replace N ${pathOf(drawn)} ${connect}`);
 }
 
 async function nextKeys({ dir, json }: KeysOptions, command: Command): Promise<void> {
@@ -99,7 +100,7 @@ async function nextKeys({ dir, json }: KeysOptions, command: Command): Promise<v
   const where = join(dir, "next");
   printLine(`The next keys of replica ${drawn.member} ${drawn.isNew ? "are" : "were already"} in ${where}.`);
   printLine(`Fingerprint:       ${fingerprintOfCard(drawn.card)}`);
-  printLine(`As administrator:  destiny rotate ${drawn.member} ${pathOf(drawn)}`);
+  printLine(`As administrator:  destiny rotate ${drawn.member} ${pathOf(drawn)} --dir CLUSTER`);
 }
 
 /** The version is not compared, because a program may hold two. The replica compares it when it starts. */

@@ -15,7 +15,7 @@ import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
 import type { Listener } from "../mesh/listener.ts";
-import type { DescribedChange } from "./change-finder.ts";
+import { type DescribedChange, nextOf } from "./change-finder.ts";
 import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
 import { hexOfDigest } from "./machine-report.ts";
 import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
@@ -78,13 +78,23 @@ export class Readiness {
     return this.#required().some((key) => own.includes(key));
   }
 
+  /** The reason, if the change awaits keys at this machine's address that the machine does not have. */
+  #lackOfKeys(): string | null {
+    const { host, port } = this.#run.configuration.self.client;
+    const here = nextOf(this.#change)?.replicas.find(
+      ({ client }) => client.host === host && client.port === port,
+    );
+    if (here === undefined || !this.#required().includes(here.hostKey)) return null;
+    return "the change names keys at its address that are not in next/ of its folder";
+  }
+
   #required(): string[] {
     return this.#change.approved.change.required.map(hexOfDigest);
   }
 
   async #repeat(): Promise<void> {
     for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
-      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : null;
+      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : this.#lackOfKeys();
       if (this.#isStopped) return this.stop();
       if (outcome !== null && typeof outcome !== "string") return this.#sayReady(outcome);
       this.#note(outcome);

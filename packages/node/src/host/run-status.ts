@@ -13,16 +13,17 @@ const NO_CLIENTS: ClientServerStatistics = {
 };
 
 /** The status of a machine in any role. */
-export function statusOf(run: EpochRun, uptimeSeconds: number): NodeStatus {
+export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: number): NodeStatus {
   const { epoch, configuration, driver, mesh, clients } = run;
   const { disk, refusals } = run.lasting;
   const { n, f, quorum } = faultsOfGenesis(epoch);
+  const core = fromGenesis(coreStatusOf(run));
   const { tier, bootEpoch } = disk.signer.description;
   return {
     ...{ replica: configuration.id, protocol: epoch.protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds },
     member: configuration.member,
     epoch: epochReportOf(epoch),
-    core: fromGenesis(coreStatusOf(run)),
+    core: { ...core, commands: commandsBefore + core.commands },
     peers: mesh.statistics().filter(({ peer }) => peer < n),
     clients: clients?.statistics() ?? NO_CLIENTS,
     store: disk.store.statistics(),

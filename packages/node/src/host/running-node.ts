@@ -68,6 +68,8 @@ export class RunningNode implements RunningReplica {
   #steps: Promise<unknown> = Promise.resolve();
   #onRun: (() => Promise<void>) | undefined;
   #quietUntil = 0;
+  /** The commands that earlier runs of this process have executed. */
+  #commandsBefore = 0;
   #isOver = false;
   #hasFailed = false;
   #fail: (error: Error) => void = () => {};
@@ -135,7 +137,7 @@ export class RunningNode implements RunningReplica {
   }
 
   status(): NodeStatus {
-    return statusOf(this.#run, (performance.now() - this.#startedAt) / 1_000);
+    return statusOf(this.#run, (performance.now() - this.#startedAt) / 1_000, this.#commandsBefore);
   }
 
   prove(key: Uint8Array): ProvenEntry | null {
@@ -254,6 +256,7 @@ export class RunningNode implements RunningReplica {
       await run.stop();
       throw error;
     }
+    if (this.#current !== undefined) this.#commandsBefore = this.status().core.commands;
     this.#current = { run, follower };
     follower.start();
     const { member, self } = run.configuration;
