@@ -27,6 +27,7 @@ const v2 = defineService({
   ...common,
   version: 2,
   previous: v1,
+  initial: ({ prices }, founding) => prices.set("first", founding.price),
   convert({ prices }) {
     for (const [item, euros] of prices.entries()) {
       if (euros < 0) throw new Error(item + " has a negative price");
@@ -73,7 +74,13 @@ test("a service is upgraded once its conversion works, and is taken back", {
     await local.startReplica(id);
   }
 
-  const command = new Command(upgrade("2"));
+  const command = new Command([
+    "upgrade",
+    "--dir",
+    local.directory,
+    "--program",
+    programOf("v2.mjs", "export default v2;"),
+  ]);
   onTestFinished(() => void command.child.kill());
   const says = (text: string) =>
     until(text, () => (command.stdout + command.stderr).includes(text), HANG_MILLIS);

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { ServiceId } from "@destiny/core/service/service";
-import { describeProgram } from "@destiny/node/cluster/describe-program";
+import { describeLaterProgram } from "@destiny/node/cluster/describe-program";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { createMachine, type DrawnKeys, drawNextKeys } from "@destiny/node/epochs/create-machine";
@@ -66,8 +66,7 @@ async function newMachine(options: KeysOptions): Promise<void> {
   }
   const description = readClusterFile(options.cluster, "copy the cluster's client.json to this machine");
   const cluster = await fetchCluster(description, interruption());
-  if (program !== undefined)
-    checkService(cluster.genesis, await describeProgram(program, cluster.genesis.founding));
+  if (program !== undefined) checkService(cluster.genesis, await describeLaterProgram(program));
   const drawn = await createMachine({ directory, cluster, host, basePort, http, status, origins, program });
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;

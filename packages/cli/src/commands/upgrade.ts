@@ -1,5 +1,5 @@
 import type { ServiceId } from "@destiny/core/service/service";
-import { describeProgram } from "@destiny/node/cluster/describe-program";
+import { describeLaterProgram } from "@destiny/node/cluster/describe-program";
 import type { Survey } from "@destiny/node/epochs/changes/survey";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
@@ -44,10 +44,10 @@ export function upgradeCommand(): Command {
 }
 
 async function serviceOf(
-  { current, serviceName: name }: Survey,
+  { serviceName: name }: Survey,
   { service: version, program }: UpgradeOptions,
 ): Promise<ServiceId | undefined> {
-  if (program !== undefined) return describeProgram(program, current.founding);
+  if (program !== undefined) return describeLaterProgram(program);
   if (version === undefined) return undefined;
   if (name !== undefined) return { name, version };
   throw new UsageError(

@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
-import { DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../process/run-replica.ts";
+import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../process/run-replica.ts";
 import { entryPath } from "./replica-process.ts";
 
 /**
@@ -13,10 +13,18 @@ import { entryPath } from "./replica-process.ts";
  * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service cannot begin
  * with the founding data.
  */
-export async function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
+export function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
+  return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding);
+}
+
+/** Like {@link describeProgram}, for a cluster that has data already. A later version need not fit the founding data of the first. */
+export function describeLaterProgram(file: string): Promise<ServiceId> {
+  return askProgram(file, [`--${CONTINUES_STATE}`]);
+}
+
+async function askProgram(file: string, flags: readonly string[], founding?: Json): Promise<ServiceId> {
   const path = resolve(file);
-  const flags = [`--${DESCRIBE_SERVICE}`, ...(founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`])];
-  const child = fork(entryPath(), ["--program", path, ...flags], {
+  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
     stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
   });
   // A program that cannot be loaded ends without reading, and says why on its standard error.

@@ -7,7 +7,14 @@ import { settleService } from "../configuration/service-memory.ts";
 import { guardService } from "../service/guard-service.ts";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../service/program.ts";
 import { endProcess } from "./end-process.ts";
-import { DESCRIBE_SERVICE, EXIT_WITH_STDIN, ExitCode, FOUNDING_ON_STDIN, runReplica } from "./run-replica.ts";
+import {
+  CONTINUES_STATE,
+  DESCRIBE_SERVICE,
+  EXIT_WITH_STDIN,
+  ExitCode,
+  FOUNDING_ON_STDIN,
+  runReplica,
+} from "./run-replica.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
 
@@ -82,7 +89,8 @@ async function describe(program: Program): Promise<never> {
   const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;
-  guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL, founding }, () => undefined);
+  const continues = process.argv.includes(`--${CONTINUES_STATE}`);
+  guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL, founding, continues }, () => undefined);
   return new Promise(() => {
     const end = (): never => process.exit(0);
     if (process.send === undefined) end();

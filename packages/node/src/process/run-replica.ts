@@ -53,6 +53,8 @@ export const EXIT_WITH_STDIN = "exit-with-stdin";
 export const DESCRIBE_SERVICE = "describe-service";
 /** Flag that says, beside {@link DESCRIBE_SERVICE}, that the standard input has founding data as JSON. */
 export const FOUNDING_ON_STDIN = "founding-on-stdin";
+/** Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running cluster. */
+export const CONTINUES_STATE = "continues-state";
 /** A replay of the log may differ from the recorded results. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 const OPTIONS = {
