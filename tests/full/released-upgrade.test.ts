@@ -4,7 +4,6 @@ import { pathToFileURL } from "node:url";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { type Connection, connect, verifyProof, verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
-import { followAndAudit } from "../support/audited.ts";
 import { destiny } from "../support/command.ts";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/mixed-cluster.ts";
 import { CURRENT, RELEASES, releasedBuild } from "../support/released-builds.ts";
@@ -38,6 +37,22 @@ async function start(directory: string, service?: string): Promise<Sample> {
 async function upgrade(directory: string, ...options: string[]): Promise<void> {
   const { code, stdout, stderr } = await destiny("upgrade", "--dir", directory, ...options);
   expect(code, stdout + stderr).toBe(0);
+}
+
+/** Exports the state of a raised cluster, whose history begins with the upgrade. Returns a function that audits what has executed since. */
+async function beginAudit(directory: string, ...options: string[]): Promise<() => Promise<void>> {
+  const [file, out] = [`${directory}.export`, `${directory}-history`];
+  const succeeds = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await destiny(...args, "--dir", directory);
+    expect(code, stdout + stderr).toBe(0);
+    return stdout;
+  };
+  await succeeds("export", "--out", file);
+  return async () => {
+    await succeeds("follow", "--out", out, "--once");
+    const report = JSON.parse(await succeeds("audit", out, "--from", file, "--json", ...options));
+    expect(report.commands).toBeGreaterThan(0);
+  };
 }
 
 /** Kills a member and replaces it. Then stops another, so that the new member's vote is needed. */
@@ -89,8 +104,9 @@ test.for([
     await expect(db.range({ prefix: "load-" })).rejects.toThrow(/destiny upgrade/);
 
     await upgrade(directory);
+    const audit = await beginAudit(directory);
     await useNewCalls(sample);
-    expect((await followAndAudit(directory)).commands).toBeGreaterThan(0);
+    await audit();
     await replaceMember(sample);
     expect(await readAll()).toEqual(before);
     if (commit !== "ae591cd") return;
@@ -130,13 +146,14 @@ test.for([
     expect(await calls[query]()).toEqual(expected);
 
     await upgrade(directory, "--service", `${version}`);
+    const audit = await beginAudit(directory, "--program", program);
     const begun = Date.now();
     expect(await calls.stamp()).toBeGreaterThan(begun - STEP_MILLIS);
     for await (const event of sample.db.events(service)) {
       expect(event).toMatchObject({ type: "stamped", data: { caller: sample.db.id } });
       break;
     }
-    expect((await followAndAudit(directory, "--program", program)).commands).toBeGreaterThan(0);
+    await audit();
     await replaceMember(sample);
     expect(await calls[query]()).toEqual(expected);
   },
