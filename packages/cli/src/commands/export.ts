@@ -29,7 +29,7 @@ import { decimal, jsonOption, whole } from "./options.ts";
 const EXAMPLES = `
 Examples:
   destiny export --dir cluster --out backup.destiny
-  destiny export --connect client.json --admin-key admin.key --out backup.destiny     from another machine
+  destiny export --connect client.json --key admin.key --out backup.destiny           from another machine
   destiny export --config replica-2 --out rescue.destiny                              from a stopped replica
 
 An export of a running cluster holds everything that was acknowledged before the command began, and the cluster's certificate.
@@ -38,7 +38,7 @@ is not encrypted. destiny verify checks it, and destiny init --from makes a new 
 
 interface ExportOptions extends ClientOptions {
   readonly out: string;
-  readonly adminKey?: string;
+  readonly clientKey?: string;
   readonly replica?: number;
   readonly config?: string;
   readonly program?: string;
@@ -56,14 +56,14 @@ export function exportCommand(): Command {
       "--out <file>",
       "the file to write; an earlier export of this name is replaced at the end",
     );
-  const ofCluster = ["adminKey", "key", "replica"];
+  const ofCluster = ["key", "clientKey", "replica"];
   return withClusterOptions(command)
     .option(
-      "--admin-key <file>",
+      "--key <file>",
       `an administrator's key, or a replica.key if the cluster has no administrators (default: ${CLUSTER_FILES.adminKey} beside the description)`,
     )
     .option(
-      "--key <file>",
+      "--client-key <file>",
       "key of a client that may submit (default: client.key beside the description, or the administrator's)",
     )
     .option("--replica <position>", "the replica to ask first (default: any)", whole(0, REPLICAS_MAX - 1))
@@ -114,9 +114,9 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
     throw new UsageError(
       `there is no replica ${first}: give --replica a number from 0 to ${cluster.faults.n - 1}`,
     );
-  const administrator = readExportKey(options.adminKey ?? keyBeside(descriptionPath(options)));
+  const administrator = readExportKey(options.key ?? keyBeside(descriptionPath(options)));
   const millis = Math.ceil(options.deadline * 1_000);
-  const seed = seedOf(options) ?? administrator;
+  const seed = seedOf({ ...options, key: options.clientKey }) ?? administrator;
   return withProgress("exporting", async (told) => {
     const client = await connect({
       cluster,
@@ -139,7 +139,7 @@ function keyBeside(description: string): string {
   const names = [CLUSTER_FILES.adminKey, ...replicas.map((name) => join(name, FILES.key))];
   const found = names.map((name) => join(folder, name)).find((path) => isThere(path));
   if (found !== undefined) return found;
-  throw new UsageError("only an administrator may export the state: give the key with --admin-key FILE");
+  throw new UsageError("only an administrator may export the state: give the key with --key FILE");
 }
 
 function fromReplica(folder: string, { out, program, certified }: ExportOptions): Promise<ExportFacts> {

@@ -124,7 +124,7 @@ function refusalOf(answer: number | undefined): SourceError {
   switch (answer) {
     case Answer.NotAdministrator:
       return new SourceError(
-        "the key is not an administrator's: give an administrator's key with --admin-key FILE, " +
+        "the key is not an administrator's: give an administrator's key with --key FILE, " +
           "or a replica's replica.key if the cluster has no administrators",
         true,
       );
