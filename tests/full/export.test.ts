@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { changeCluster } from "@destiny/node/epochs/changes/change-cluster";
 import { type Connection, connect } from "destiny";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -41,7 +42,9 @@ async function done(...args: string[]): Promise<string> {
 }
 
 /** Starts a cluster and connects to it. Both end with the test. */
-async function started(directory: string): Promise<{ readonly cluster: LocalCluster; readonly db: Connection }> {
+async function started(
+  directory: string,
+): Promise<{ readonly cluster: LocalCluster; readonly db: Connection }> {
   const cluster = new LocalCluster(directory);
   onTestFinished(() => cluster.stop());
   await cluster.start();
@@ -76,7 +79,8 @@ test("a store is exported under load with a replica down, and goes on in another
   const acknowledged: string[] = [];
   let isLoaded = true;
   const writers = ["a", "b", "c"].map(async (name) => {
-    for (let i = 0; isLoaded; i += 1) await old.db.put(`${name}${i}`, "1").then(() => acknowledged.push(`${name}${i}`));
+    for (let i = 0; isLoaded; i += 1)
+      await old.db.put(`${name}${i}`, "1").then(() => acknowledged.push(`${name}${i}`));
   });
   await until("the load runs", () => acknowledged.length > 30);
 
@@ -85,16 +89,44 @@ test("a store is exported under load with a replica down, and goes on in another
   for (const name of ["client.json", "admin.key"]) cpSync(at("store", name), at("remote", name));
   const origin = at("remote", "client.json");
   const before = [...acknowledged];
-  const exported = await destiny("export", "--connect", origin, "--replica", "2", "--out", at("store.export"));
+  const exported = await destiny(
+    "export",
+    "--connect",
+    origin,
+    "--replica",
+    "2",
+    "--out",
+    at("store.export"),
+  );
   isLoaded = false;
   await Promise.all(writers);
   expect(exported).toMatchObject({ code: 0, stderr: expect.stringContaining("replica 2 is given up") });
-  const refused = await destiny("export", "--connect", origin, "--key", at("store", "client.key"), "--out", at("no"));
+  const refused = await destiny(
+    "export",
+    "--connect",
+    origin,
+    "--key",
+    at("store", "client.key"),
+    "--out",
+    at("no"),
+  );
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("not an administrator's") });
   await old.cluster.stop();
   expect(await done("verify", at("store.export"), "--connect", origin)).toContain("certified by the cluster");
 
-  await done("init", "--from", at("store.export"), "--cluster", origin, "-p", "dqpbft", "-n", "4", "--dir", at("new"));
+  await done(
+    "init",
+    "--from",
+    at("store.export"),
+    "--cluster",
+    origin,
+    "-p",
+    "dqpbft",
+    "-n",
+    "4",
+    "--dir",
+    at("new"),
+  );
   const { db } = await started(at("new"));
   expect(await Promise.all(before.map((key) => db.get(key)))).toEqual(before.map(() => "1"));
   expect(await db.get("big/199")).toHaveLength(20_000);
@@ -114,7 +146,10 @@ test("an idle service is restored with its events, and a restored replica surviv
   const bytes = readFileSync(at("notes.export"));
   writeFileSync(at("cut.export"), bytes.subarray(0, -1));
   const restore = ["init", "-n", "3", "--program", NOTES_FILE, "--dir", at("notes-new"), "--from"];
-  expect(await destiny(...restore, at("cut.export"))).toMatchObject({ code: 1, stderr: expect.stringContaining("cut") });
+  expect(await destiny(...restore, at("cut.export"))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("cut"),
+  });
   expect(readdirSync(folder).filter((name) => name.includes("notes-new"))).toEqual([]);
   expect(await done(...restore, at("notes.export"))).toContain("NOT checked");
 
@@ -138,17 +173,36 @@ test("an export after a change of epoch is verified with the first client.json",
   const old = await started(at("epochs"));
   await old.db.put("before", "0");
   const admin = at("second.key");
-  const { id } = JSON.parse(await done("key", admin, "--json"));
-  await done("admins", id, "--dir", at("epochs"));
+  const { id } = JSON.parse(await done("key", "new", admin, "--json"));
+  await changeCluster(at("epochs"), { type: "admins", administrators: { keys: [id], threshold: 1 } });
   await old.db.put("after", "1");
-  const printed = await done("export", "--connect", at("first.json"), "--key", admin, "--out", at("epochs.export"), "--json");
+  const printed = await done(
+    "export",
+    "--connect",
+    at("first.json"),
+    "--key",
+    admin,
+    "--out",
+    at("epochs.export"),
+    "--json",
+  );
   expect(JSON.parse(printed)).toMatchObject({ epoch: 1, certified: true });
   await old.db.put("last", "2");
   await old.cluster.stop();
 
   await done("verify", at("epochs.export"), "--connect", at("first.json"));
   await done("export", "--config", at("epochs", "replica-1"), "--out", at("epochs.export"));
-  await done("init", "--from", at("epochs.export"), "--cluster", at("first.json"), "-n", "3", "--dir", at("epochs-new"));
+  await done(
+    "init",
+    "--from",
+    at("epochs.export"),
+    "--cluster",
+    at("first.json"),
+    "-n",
+    "3",
+    "--dir",
+    at("epochs-new"),
+  );
   const { db } = await started(at("epochs-new"));
   expect(await Promise.all(["before", "after", "last"].map((key) => db.get(key)))).toEqual(["0", "1", "2"]);
 });
@@ -158,7 +212,10 @@ test("a killed survivor without a checkpoint gives what it has executed, and its
   const old = await started(at("lost"));
   for (let i = 0; i < 10; i += 1) await old.db.put(`key${i}`, `${i}`);
   const survivor = ["export", "--config", at("lost", "replica-1"), "--out", at("lost.export")];
-  expect(await destiny(...survivor)).toMatchObject({ code: 2, stderr: expect.stringContaining("is running") });
+  expect(await destiny(...survivor)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("is running"),
+  });
   for (const id of [0, 1, 2]) await old.cluster.kill(id);
 
   expect((await destiny(...survivor, "--certified")).stderr).toContain("has no stable checkpoint");
@@ -166,7 +223,17 @@ test("a killed survivor without a checkpoint gives what it has executed, and its
   expect(await done(...survivor)).toContain("the word of replica 1 alone");
   expect(contentOf(at("lost", "replica-1"))).toEqual(content);
   const origin = at("lost", "client.json");
-  const printed = await done("init", "--from", at("lost.export"), "--cluster", origin, "-n", "3", "--dir", at("found"));
+  const printed = await done(
+    "init",
+    "--from",
+    at("lost.export"),
+    "--cluster",
+    origin,
+    "-n",
+    "3",
+    "--dir",
+    at("found"),
+  );
   expect(printed).toContain("NOT certified");
   const { db } = await started(at("found"));
   expect(await db.get("key9")).toBe("9");
@@ -188,17 +255,24 @@ const withSamples = test.skipIf(!existsSync(join(SAMPLES, "ae591cd")));
 withSamples.for([
   { commit: "8165f3d", name: "dqpbft-4", level: 1, more: { "a/b c%d": "value of a/b c%d" } },
   { commit: "ae591cd", name: "kv-destiny-3", level: 2, more: { counter: "209", gone: undefined } },
-])("the released store $name is restored at the newest feature level", async ({ commit, name, level, more }) => {
-  expect(await restoreSample(commit, name)).toContain(`raised from ${level} to 3`);
-  const { db } = await started(at(name));
-  for (const [key, value] of Object.entries({ alpha: "second", empty: "", ...more })) expect(await db.get(key)).toBe(value);
-  expect(await firstOf(2_001, db.entries({ prefix: "load-", keysOnly: true }))).toHaveLength(2_000);
-});
+])(
+  "the released store $name is restored at the newest feature level",
+  async ({ commit, name, level, more }) => {
+    expect(await restoreSample(commit, name)).toContain(`raised from ${level} to 3`);
+    const { db } = await started(at(name));
+    for (const [key, value] of Object.entries({ alpha: "second", empty: "", ...more }))
+      expect(await db.get(key)).toBe(value);
+    expect(await firstOf(2_001, db.entries({ prefix: "load-", keysOnly: true }))).toHaveLength(2_000);
+  },
+);
 
-withSamples("a released service is restored at its own feature level, with the commands after its checkpoint", async () => {
-  const program = ["--program", at("ae591cd", "shelves.mjs")];
-  expect(await restoreSample("ae591cd", "shelves-dqpbft-4", ...program)).toContain("kept at 2");
-  await started(at("shelves-dqpbft-4"));
-  const printed = await done("call", "summary", "--query", "--dir", at("shelves-dqpbft-4"));
-  expect(JSON.parse(printed)).toEqual({ pages: 477_556, size: 791 });
-});
+withSamples(
+  "a released service is restored at its own feature level, with the commands after its checkpoint",
+  async () => {
+    const program = ["--program", at("ae591cd", "shelves.mjs")];
+    expect(await restoreSample("ae591cd", "shelves-dqpbft-4", ...program)).toContain("kept at 2");
+    await started(at("shelves-dqpbft-4"));
+    const printed = await done("call", "summary", "--dir", at("shelves-dqpbft-4"));
+    expect(JSON.parse(printed)).toEqual({ pages: 477_556, size: 791 });
+  },
+);

@@ -116,7 +116,8 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
     );
   const administrator = readExportKey(options.key ?? keyBeside(descriptionPath(options)));
   const millis = Math.ceil(options.deadline * 1_000);
-  const seed = seedOf({ ...options, key: options.clientKey }) ?? administrator;
+  const { key: _, clientKey, ...where } = options;
+  const seed = seedOf(clientKey === undefined ? where : { ...where, key: clientKey }) ?? administrator;
   return withProgress("exporting", async (told) => {
     const client = await connect({
       cluster,

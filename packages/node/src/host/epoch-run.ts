@@ -23,6 +23,7 @@ import {
 import { guestsOf, outsidersOf } from "../epochs/guests.ts";
 import type { KnownEpochs } from "../epochs/known-epochs.ts";
 import { standbyKeyOf } from "../epochs/machine-keys.ts";
+import { ExportServer } from "../export/export-server.ts";
 import { faultsOfGenesis, protocolOf, provesReplies } from "../genesis/check-genesis.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
@@ -151,7 +152,8 @@ export class EpochRun {
     const { replica } = driver;
     if (!(replica instanceof Replica)) return;
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
-    const clients = await openClientServer(configuration, { driver, replica, port, refusals });
+    const exports = new ExportServer({ configuration, store: disk.store, log });
+    const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
     this.#parts.onStop(() => clients.close());
   }

@@ -4,7 +4,7 @@ import type { Replica } from "@destiny/core/replica/replica";
 import { ClientPort } from "../clients/client-port.ts";
 import { ClientServer } from "../clients/client-server.ts";
 import { affordableConnections, openFilesMax } from "../clients/open-files.ts";
-import type { ClientPortOptions } from "../clients/options.ts";
+import type { ClientPortOptions, ExportHandler } from "../clients/options.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { clientPolicyOf } from "./from-genesis.ts";
 import { OverloadDetector } from "./overload-detector.ts";
@@ -28,12 +28,13 @@ interface Parts {
   readonly replica: Replica;
   readonly port: ClientPort;
   readonly refusals: Reporter;
+  readonly exports: ExportHandler;
 }
 
 /** Begins to serve the clients of one epoch. */
 export function openClientServer(
   configuration: ReplicaConfiguration,
-  { driver, replica, port, refusals }: Parts,
+  { driver, replica, port, refusals, exports }: Parts,
 ): Promise<ClientServer> {
   const clientPolicy = clientPolicyOf(configuration.genesis);
   const overload = new OverloadDetector();
@@ -55,6 +56,7 @@ export function openClientServer(
         if (await driver.reassign(assign)) from.prove();
       },
       reads: driver.reads,
+      exports,
     },
     port,
   );
