@@ -30,6 +30,7 @@ const MANUAL = [
     Security: "/repository/SECURITY",
     Monitoring: "/monitoring",
     Recovery: "/recovery",
+    "Changing members": "/membership",
     Upgrades: "/upgrades",
     "History and audit": "/audit",
     Troubleshooting: "/troubleshooting",

@@ -1,5 +1,6 @@
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { readChangeFile, writeChangeFile } from "@destiny/node/epochs/changes/change-file";
+import { updateClientFile } from "@destiny/node/epochs/changes/cluster-folder";
 import {
   digestOfProposal,
   missingApprovals,
@@ -63,6 +64,7 @@ export function leaveForApproval(scene: Scene, proposal: Proposal): void {
 /** Writes a proposal, and says what comes next. */
 export function saveProposal({ survey, options, output }: Scene, proposal: Proposal, file: string): void {
   writeChangeFile(file, proposal);
+  refreshClientFile(survey);
   const missing = missingApprovals(proposal, survey.current);
   const [name, where] = [shellWord(file), clusterWords(options)];
   const how = survey.current.administrators === undefined ? "--config REPLICA" : `--key FILE ${where}`;
@@ -70,6 +72,15 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}`);
   output.line(`Submit it:   destiny change ${name} ${where}`);
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
+}
+
+/** An administrator who only approves would otherwise keep a `client.json` whose machines are all gone one day. */
+function refreshClientFile({ clientFile, epochs }: Survey): void {
+  try {
+    if (isThere(clientFile)) updateClientFile(clientFile, epochs);
+  } catch {
+    // The file is read-only, and still leads to the cluster.
+  }
 }
 
 /** A file is replaced only if it is a change, and without `--out` only if no approvals of another open change are lost. */

@@ -16,14 +16,12 @@ export type Outcome = "done" | "in-force" | "dry-run" | "written" | "cancelled" 
 /** What a change command prints: results on standard output, as lines or as one JSON value, and progress on standard error. */
 export class ChangeOutput {
   readonly #isJson: boolean;
-  readonly #clock: () => number;
   readonly #obstacles = new Map<number, { readonly cause: string; since: number; shown?: string }>();
   #difference: readonly string[] = [];
   #readiness = "";
 
-  constructor({ json }: { readonly json?: true }, clock: () => number = () => performance.now()) {
+  constructor({ json }: { readonly json?: true }) {
     this.#isJson = json === true;
-    this.#clock = clock;
   }
 
   difference(lines: readonly string[]): void {
@@ -54,7 +52,7 @@ export class ChangeOutput {
   }
 
   #tell({ member, kind, text }: Obstacle, canDraft: boolean): void {
-    const [now, cause] = [this.#clock(), kind === "fetching" ? kind : text];
+    const [now, cause] = [performance.now(), kind === "fetching" ? kind : text];
     const known = this.#obstacles.get(member);
     const entry = known?.cause === cause ? known : { cause, since: now };
     this.#obstacles.set(member, entry);

@@ -15,8 +15,8 @@ export interface NewAddress {
 
 /** Reads `HOST`, `HOST:PORT` or `[IPv6]:PORT`. */
 export function parseAddress(text: string): NewAddress {
-  if (isIPv6(text)) return { host: text.toLowerCase(), port: undefined };
-  const [, v6, name, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]{1,253}))(?::(\d+))?$/i.exec(text.trim()) ?? [];
+  const spelt = isIPv6(text) ? `[${text}]` : text.trim();
+  const [, v6, name, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]{1,253}))(?::(\d+))?$/i.exec(spelt) ?? [];
   const [host, port] = [v6 ?? name, digits === undefined ? undefined : Number(digits)];
   const isWildcard = host === "0.0.0.0" || host === "::";
   if (host !== undefined && !isWildcard && port !== 0 && (port ?? 1) <= PORT_MAX)

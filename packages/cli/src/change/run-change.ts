@@ -51,9 +51,10 @@ export async function runChange(
   const proposal = propose(survey, draftNext(survey, intent, first?.administrators), options);
   await checkNextMembers(survey, proposal, interruption());
   showDifference(run, proposal);
-  if (first !== undefined && !options.dryRun) {
-    first.save();
-    output.line(`the administrator's key is ${first.path}: keep it safe, every later change needs it`);
+  if (first !== undefined) {
+    if (!options.dryRun) first.save();
+    const is = options.dryRun ? "would be" : "is";
+    output.line(`the administrator's key ${is} ${first.path}: keep it safe, every later change needs it`);
   }
   await finish(run, approve(withSavedApprovals(proposal, options), survey.current, seeds));
 }
@@ -73,7 +74,8 @@ export function showDifference({ survey, output }: ChangeRun, proposal: Proposal
 export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> {
   const { survey, options, output } = run;
   const isAccepted = isPending(survey, proposal);
-  output.line(isAccepted ? "the cluster has accepted this change" : describeApprovals(survey, proposal));
+  const approvals = `${options.dryRun ? "would be " : ""}${describeApprovals(survey, proposal)}`;
+  output.line(isAccepted ? "the cluster has accepted this change" : approvals);
   if (options.dryRun) return output.end("dry-run", survey.epochs.length - 1);
   if (!isAccepted && (missingApprovals(proposal, survey.current) > 0 || options.out !== undefined))
     return leaveForApproval(run, proposal);

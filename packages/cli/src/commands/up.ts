@@ -237,7 +237,7 @@ async function keepRunning(
   const say = (line: string): void => progress.line(line);
   const onEpoch = (): void => {
     page.onEpoch();
-    say(`\nepoch ${cluster.genesis.epoch}: ${membersOf(cluster)}`);
+    say(`\nEpoch ${cluster.genesis.epoch} has begun.\n${membersOf(cluster)}\n`);
   };
   // A machine that is starting must not hold up the stop, which ends that start.
   void followEpochs(cluster, { onEpoch, say }, signal);
@@ -252,7 +252,8 @@ async function explainSilence({ genesis }: LocalCluster, error: unknown): Promis
 
 function describeRest(cluster: LocalCluster, lost: number): string {
   const { n, f, quorum } = cluster.description.faults;
-  const { size } = cluster.processes;
+  const elsewhere = cluster.genesis.replicas.filter((each) => cluster.machines.folderOf(each) === undefined);
+  const size = cluster.processes.size + elsewhere.length;
   const again = `start it again with: destiny start --config ${shellWord(cluster.replicaDirectory(lost))}`;
   if (size >= quorum) return `the other ${size} go on, as ${f} of ${n} may fail; ${again}`;
   return `${size} of ${n} are left, and nothing executes with fewer than ${quorum}; ${again}`;

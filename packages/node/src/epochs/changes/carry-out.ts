@@ -3,6 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { connect } from "@destiny/client/client";
 import { encodeChange } from "@destiny/core/wire/change";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { ChangeError } from "./change-error.ts";
 import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
@@ -61,7 +62,8 @@ export async function carryOut(
     const next = await awaitEnd(survey.current, proposal, { onProgress, signal });
     if (next === null) return survey.epochs;
     const epochs = [...survey.epochs, next];
-    await awaitStable(next, { onProgress, signal });
+    const omitted = next.replicas.filter(({ hostKey }) => !proposal.required.includes(hostKey));
+    await awaitStable(next, omitted.map(memberOf), { onProgress, signal });
     updateClientFile(survey.clientFile, epochs);
     return epochs;
   } finally {

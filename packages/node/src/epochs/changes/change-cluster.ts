@@ -49,7 +49,7 @@ export async function cancelChange(directory: string, options: ChangeOptions = {
 
 /** Completes the change that has begun the present epoch: waits for a stable checkpoint, and updates `client.json`. */
 export async function settle(survey: Survey, options: WatchOptions): Promise<readonly Genesis[]> {
-  if (survey.current.epoch !== undefined) await awaitStable(survey.current, options);
+  if (survey.current.epoch !== undefined) await awaitStable(survey.current, survey.silent, options);
   updateClientFile(survey.clientFile, survey.epochs);
   return survey.epochs;
 }

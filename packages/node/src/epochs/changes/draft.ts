@@ -6,6 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
+import { protocolOf } from "../../genesis/check-genesis.ts";
 import { encodeDescription } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "../../genesis/genesis.ts";
@@ -71,8 +72,7 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   if (intent.type === "move") return seats.with(position, { ...old(), ...addressesOf(intent.addresses) });
 
   const staying = withoutThresholdKeys(basis, current, { seats, leaving: position });
-  if (intent.type === "remove")
-    return staying.with(position, present(staying.at(-1), "a last member")).slice(0, -1);
+  if (intent.type === "remove") return withoutSeat(current, staying, position);
   if (intent.type === "add")
     return [...staying, seatOfCard(intent.card, unusedNumber(basis.epochs), basis.epochs)];
   const fresh = seatOfCard(intent.card, intent.member, basis.epochs);
@@ -80,6 +80,14 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
     return staying.with(position, fresh);
   throw new ConfigurationError(
     `this member.json has another address than replica ${intent.member}: run destiny keys in that replica's folder, or use destiny replace`,
+  );
+}
+
+function withoutSeat({ protocol, parameters }: Genesis, seats: readonly Seat[], position: number): Seat[] {
+  const rest = seats.with(position, present(seats.at(-1), "a last member")).slice(0, -1);
+  if (protocolOf(protocol).faults(rest.length, parameters.slowReplicas).f >= 1) return rest;
+  throw new ConfigurationError(
+    `${rest.length} replicas cannot run ${protocol}, because none of them could fail: add a member first, or use destiny replace`,
   );
 }
 

@@ -13,7 +13,7 @@ import type { ChangeProgress, Obstacle } from "./progress.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 
 const PAUSE_MILLIS = { first: 100, last: 1_000 } as const;
-/** For how long members that answer are awaited in an epoch that is stable without them. */
+/** For how long members are awaited in an epoch that is stable without them. */
 const STRAGGLER_MILLIS = 5_000;
 
 /** How a caller follows and ends a wait. */
@@ -56,8 +56,15 @@ export async function awaitEnd(
   }
 }
 
-/** Waits until f + 1 members report a stable checkpoint of the epoch, after which former members are no longer needed. */
-export async function awaitStable(genesis: Genesis, { onProgress, signal }: WatchOptions): Promise<void> {
+/**
+ * Waits until f + 1 members report a stable checkpoint of the epoch, after which former members are no longer needed. The other members
+ * get a few seconds more, except those that are known to be `down`.
+ */
+export async function awaitStable(
+  genesis: Genesis,
+  down: readonly number[],
+  { onProgress, signal }: WatchOptions,
+): Promise<void> {
   const { epoch = 0, replicas } = genesis;
   let stableAt = Number.POSITIVE_INFINITY;
   for (let count = 0; ; count += 1) {
@@ -70,7 +77,10 @@ export async function awaitStable(genesis: Genesis, { onProgress, signal }: Watc
       stableAt = Math.min(stableAt, performance.now());
     const late = replicas.filter(({ id }) => !isIn(reports[id]));
     const absent = late.map(memberOf);
-    if (performance.now() - stableAt >= (absent.length === 0 ? 0 : STRAGGLER_MILLIS))
+    if (
+      performance.now() - stableAt >=
+      (absent.every((member) => down.includes(member)) ? 0 : STRAGGLER_MILLIS)
+    )
       return onProgress?.({ type: "stable", epoch, absent });
     const obstacles = late.map((replica) =>
       obstacleOf(replica, reports[replica.id] ?? null, "has not entered the epoch yet"),
