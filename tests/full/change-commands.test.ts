@@ -173,13 +173,16 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
     replicas: 4,
     protocol: "dqpbft",
     parameters: { featureLevel: 2 },
+    schemes: { replies: "threshold" },
+    admission: [],
     service,
     module,
   });
   try {
     const { local } = cluster;
     mkdirSync("operator");
-    copyFileSync(join(local.directory, "client.json"), "operator/client.json");
+    for (const name of ["client.json", "client.key"])
+      copyFileSync(join(local.directory, name), join("operator", name));
     const where = "--connect operator/client.json";
     await run(`call add ${where}`);
     expect(await run(`remove 3 ${where}`, 2)).toContain("no other change before");
@@ -192,7 +195,10 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
 
     copyFileSync("operator/admin.key", join(local.directory, "admin.key"));
     await local.replace(3);
-    expect([...local.processes.keys()]).toEqual([0, 1, 2, 3]);
+    expect(local.genesis.schemes.replies.kind).toBe("multisig");
+    await local.add();
+    await local.remove(1);
+    expect([...local.processes.values()].map(({ id }) => id)).toEqual([0, 4, 2, 3]);
     expect(await run(`upgrade --program ${module} ${where}`)).toContain('version of the service: "1" -> "2"');
     expect(await run(`call add ${where}`)).toContain("101");
   } finally {

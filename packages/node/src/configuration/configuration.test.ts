@@ -157,7 +157,7 @@ test("an empty volume takes a cluster, and stays the same folder: one that is mo
 
 test("a cluster never goes where something is", async () => {
   const again = initCluster({ replicas: 3, directory: cluster.directory }, () => undefined);
-  await expect(again).rejects.toThrow(/is not empty, it has client.json: choose a new folder/);
+  await expect(again).rejects.toThrow(/is not empty, it has admin.key: choose a new folder/);
 });
 
 test.each([

@@ -19,7 +19,7 @@ export function withGateways(current: Genesis, next: Genesis): Genesis {
   return {
     ...next,
     admission: admission.type === "list" ? { type: "list", clients: follow(admission.clients) } : admission,
-    ...(rules !== undefined && { access: rules.filter(({ clients }) => clients.length > 0) }),
+    access: rules?.filter(({ clients }) => clients.length > 0),
   };
 }
 
