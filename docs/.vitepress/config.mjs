@@ -30,6 +30,7 @@ const MANUAL = [
     Security: "/repository/SECURITY",
     Monitoring: "/monitoring",
     Recovery: "/recovery",
+    "Backup and restore": "/backup",
     "Changing members": "/membership",
     Upgrades: "/upgrades",
     "History and audit": "/audit",

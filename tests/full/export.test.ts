@@ -74,7 +74,7 @@ test("a store is exported under load with a replica down, and goes on in another
   await Promise.all(Array.from({ length: 200 }, (_, i) => old.db.put(`big/${i}`, "x".repeat(20_000))));
   await old.db.getEntry("twice");
   for (const value of ["first", "second"]) await old.db.put("twice", value);
-  const entry = await old.db.getEntry("twice");
+  const { entry } = await old.db.getEntry("twice");
   await old.cluster.kill(2);
   const acknowledged: string[] = [];
   let isLoaded = true;
@@ -130,9 +130,9 @@ test("a store is exported under load with a replica down, and goes on in another
   const { db } = await started(at("new"));
   expect(await Promise.all(before.map((key) => db.get(key)))).toEqual(before.map(() => "1"));
   expect(await db.get("big/199")).toHaveLength(20_000);
-  expect(await db.getEntry("twice")).toEqual({ ...entry, version: 2 });
+  expect((await db.getEntry("twice")).entry).toEqual({ ...entry, version: 2 });
   await db.put("twice", "third");
-  expect((await db.getEntry("twice"))?.modRevision).toBeGreaterThan(entry?.modRevision ?? Number.NaN);
+  expect((await db.getEntry("twice")).entry?.modRevision).toBeGreaterThan(entry?.modRevision ?? Number.NaN);
   expect((await destiny("verify", at("store.export"), "--dir", at("new"))).code).toBe(1);
 });
 

@@ -7,7 +7,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ExportHeader, encodeHeader } from "./format.ts";
 
 /** Bytes of an export that are read in one go: 256 KiB, which take about a millisecond. */
-export const CHUNK_BYTES = 262_144;
+const CHUNK_BYTES = 262_144;
 
 /** A tree on the disk. */
 export interface StoredTree {
