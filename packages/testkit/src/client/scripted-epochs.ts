@@ -72,7 +72,7 @@ export const PREAMBLE: Preamble = { cluster: digestOf(IDENTITY), configuration: 
 export const REPORT: MachineReport = {
   ...{ hostKey: "00", role: "member", epoch: 0, serial: 0, pending: null, unready: null, failure: null },
   ...{ fetched: null, isStable: true, engine: { version: "test", featureLevel: 3 } },
-  ...{ services: [], signers: [null], standbyKey: null },
+  ...{ services: [], signers: [null], standbyKey: null, addresses: [] },
 };
 
 /** The description of an epoch, as a change carries it. Without addresses, it names some at which no test may connect. */
