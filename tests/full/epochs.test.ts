@@ -10,7 +10,7 @@ import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readEpochs } from "@destiny/node/epochs/chain-files";
 import { cancelChange } from "@destiny/node/epochs/changes/change-cluster";
 import type { Intent } from "@destiny/node/epochs/changes/intent";
-import { drawNextKeys } from "@destiny/node/epochs/create-machine";
+import { createMachine, drawNextKeys } from "@destiny/node/epochs/create-machine";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { afterEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
@@ -22,7 +22,7 @@ let cluster: TestCluster;
 let load: Load;
 
 afterEach(async ({ task }) => {
-  if (task.result?.state === "fail") console.error(logs());
+  if (task.result?.state === "fail") process.stderr.write(logs());
   await cluster.close();
 });
 
@@ -190,6 +190,48 @@ test.each(["destiny", "dqpbft"])(
     await cluster.converged();
   },
 );
+
+test("a start completes a rotation of which a crash has left only the handover", async () => {
+  await start("dqpbft");
+  const folder = cluster.local.replicaDirectory(2);
+  const { card } = await drawNextKeys(folder);
+  await cluster.local.kill(2);
+  await cluster.local.change({ type: "rotate", member: 2, card }, { without: [2] });
+  copy(join(cluster.local.replicaDirectory(0), "epochs"), join(folder, "epochs"));
+  await cluster.local.startMachine(folder, 2);
+  await serves(2);
+  await cluster.local.kill(1);
+  await finish();
+});
+
+test("a successor takes the addresses of a dead member, and the threshold key gives way to standby keys", async () => {
+  await start("destiny", { schemes: { commits: "multisig", replies: "threshold" } });
+  const [genesis, folder] = [cluster.local.genesis, join(cluster.local.directory, "replica-0.2")];
+  const place = { directory: folder, host: "127.0.0.1", basePort: member(0).mesh.port };
+  await cluster.local.kill(0);
+  const { card } = await createMachine({ ...place, cluster: { genesis, handovers: [] } });
+  await cluster.local.startMachine(folder, 0);
+  await cluster.local.change({ type: "replace", member: 0, card });
+  expect(cluster.local.genesis.schemes.replies.kind).toBe("multisig");
+  await serves(0);
+  await cluster.local.kill(1);
+  await finish();
+});
+
+test("a member that has moved while it was down starts, although its former port is taken", async () => {
+  await start("dqpbft");
+  const former = member(2).mesh.port;
+  await cluster.local.kill(2);
+  const [planned] = await planAddresses({ hosts: ["127.0.0.1"], http: "loopback" });
+  await cluster.local.change(
+    { type: "move", member: 2, addresses: planned?.reached ?? member(2) },
+    { without: [2] },
+  );
+  const squatter = createServer((socket) => socket.destroy()).listen(former, "127.0.0.1");
+  await cluster.local.startReplica(2).finally(() => squatter.close());
+  await serves(2);
+  await finish();
+});
 
 test("a new machine whose change is cancelled waits again, and later joins under another number", async () => {
   await start("destiny");

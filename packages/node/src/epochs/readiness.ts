@@ -43,7 +43,8 @@ export class Readiness {
   #unready: string | null = null;
   #logged: string | null = null;
   #areKeysSound = false;
-  #listeners: Listener[] | undefined;
+  /** The listeners at the next addresses. Undefined again after a failure. */
+  #occupied: Promise<Listener[]> | undefined;
   #wake: () => void = () => {};
   #isStopped = false;
 
@@ -69,7 +70,8 @@ export class Readiness {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#wake();
-    await Promise.all(this.#listeners?.splice(0).map((listener) => listener.close()) ?? []);
+    const listeners = (await this.#occupied?.catch(() => undefined)) ?? [];
+    await Promise.all(listeners.map((listener) => listener.close()));
   }
 
   /** Also true for keys in `next/`, which the operator may have drawn since the last look. */
@@ -95,7 +97,7 @@ export class Readiness {
   async #repeat(): Promise<void> {
     for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
       const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : this.#lackOfKeys();
-      if (this.#isStopped) return this.stop();
+      if (this.#isStopped) return;
       if (outcome !== null && typeof outcome !== "string") return this.#sayReady(outcome);
       this.#note(outcome);
       await new Promise<void>((resolve) => {
@@ -128,13 +130,22 @@ export class Readiness {
     const otherSigner = flawOfSigner(next, own.self, signer);
     if (otherSigner !== null) return otherSigner;
     await this.#checkKeys(next, own);
-    this.#listeners ??= await occupyNextAddresses(configuration, own);
+    await this.#occupy(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
     const reasons = await Promise.all(others.map((other) => unreachability(other, epoch)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
     return lasting.services.readiness(next) ?? own;
+  }
+
+  async #occupy(own: ReplicaConfiguration): Promise<void> {
+    if (this.#isStopped) return;
+    this.#occupied ??= occupyNextAddresses(this.#run.configuration, own);
+    await this.#occupied.catch((error: unknown) => {
+      this.#occupied = undefined;
+      throw error;
+    });
   }
 
   async #checkKeys(next: Genesis, own: ReplicaConfiguration): Promise<void> {

@@ -3,14 +3,29 @@ import { join, resolve } from "node:path";
 import { FILES } from "../configuration/replica-files.ts";
 import { readSettings } from "../configuration/replica-settings.ts";
 import { replaceFile } from "../files/replace-file.ts";
+import type { Genesis } from "../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
 
 /** The file that marks the folder of a removed machine. Its text is for the operator. */
 const NOTICE = "removed.txt";
 const SIGNER_KEYS = "signer.json";
 
-/** Marks a folder as that of a machine that has left the cluster after `epoch`, and then deletes the folder's secret keys. */
-export function removeMachine(directory: string, member: number, epoch: number): void {
+/** The part of a replica's configuration that a removal needs. */
+interface Former {
+  readonly directory: string;
+  readonly member: number;
+  /** The last epoch of which the machine was a member. */
+  readonly genesis: Genesis;
+  readonly epochs: readonly Genesis[];
+}
+
+/** Whether the machine left before the previous epoch, so that nobody needs its state. */
+export function isLongGone({ genesis, epochs }: Former): boolean {
+  return (genesis.epoch ?? 0) < epochs.length - 2;
+}
+
+/** Marks a folder as that of a machine that has left the cluster, and then deletes the folder's secret keys. */
+export function removeMachine({ directory, member, genesis: { epoch = 0 } }: Former): void {
   const text =
     `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +
     "Its secret keys are deleted. To use the machine again, make a new folder with destiny keys";

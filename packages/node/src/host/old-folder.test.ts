@@ -58,3 +58,19 @@ test("a new signer counts as new after a crash in its first start, until the rep
   await confirmSigner(own, working, 8);
   expect(isLost(8)).toBe(false);
 });
+
+test.each([
+  ["that has served before, and whose log is empty", "served", "started", FIRST, false, false],
+  ["with rotated keys", "served", "never-started", FIRST, true, false],
+  ["of a new machine, or a copy of that", "new", "never-started", FIRST, true, false],
+  ["whose data was deleted", "new", "started", FIRST, false, true],
+  ["with a new signer", "served", "missing", LATER, false, true],
+] as const)("in a later epoch, a folder %s", async (name, ...[data, past, later, advances, lost]) => {
+  const { genesis, directory, self } = configuration;
+  const own = { ...configuration, genesis: { ...genesis, epoch: 1 }, dataDirectory: join(directory, name) };
+  mkdirSync(own.dataDirectory);
+  const bootEpoch = self.signer.bootEpoch + later;
+  const working = { barrier: () => 1, whenDurable: () => Promise.resolve() };
+  if (data === "served") await confirmSigner(own, working, past === "started" ? bootEpoch : 7);
+  expect(originOf(own, storeOf(0), { past, bootEpoch, advances })).toEqual({ lost });
+});

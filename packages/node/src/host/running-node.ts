@@ -19,7 +19,7 @@ import { KnownEpochs } from "../epochs/known-epochs.ts";
 import { promoteNextKeys } from "../epochs/machine-keys.ts";
 import { idleReportOf, reportOf } from "../epochs/machine-report.ts";
 import { areNextKeysInForce } from "../epochs/next-keys.ts";
-import { removeMachine } from "../epochs/removal.ts";
+import { isLongGone, removeMachine } from "../epochs/removal.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
@@ -224,7 +224,7 @@ export class RunningNode implements RunningReplica {
     this.#configuration = configuration;
     const { current: epoch, number } = this.#known;
     const distance = (configuration.genesis.epoch ?? 0) - number;
-    if (distance < -1) return this.#remove();
+    if (isLongGone(configuration)) return this.#remove();
     this.#disk ??= await openDisk(configuration, this.#options, this.#onFailure);
     const disk = this.#disk;
     const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
@@ -253,7 +253,7 @@ export class RunningNode implements RunningReplica {
     try {
       await run.start();
     } catch (error) {
-      await run.stop();
+      await Promise.all([run.stop(), follower.stop()]);
       throw error;
     }
     if (this.#current !== undefined) this.#commandsBefore = this.status().core.commands;
@@ -289,8 +289,7 @@ export class RunningNode implements RunningReplica {
   async #remove(): Promise<void> {
     await this.#finishRun();
     await this.#disk?.close();
-    const { directory, member, genesis } = this.#configuration;
-    removeMachine(directory, member, genesis.epoch ?? 0);
+    removeMachine(this.#configuration);
     this.#finishAs("removed");
   }
 

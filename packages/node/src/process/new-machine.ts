@@ -7,6 +7,7 @@ import { type ReplicaSettings, readSettings } from "../configuration/replica-set
 import { readEpochs } from "../epochs/chain-files.ts";
 import { type MachineKeys, readMachineKeys } from "../epochs/machine-keys.ts";
 import { CARD_FILE, fingerprintOfCard } from "../epochs/member-card.ts";
+import { isLongGone, removeMachine } from "../epochs/removal.ts";
 import { WaitingMachine } from "../epochs/waiting-machine.ts";
 import { StopList } from "../host/stop-list.ts";
 import type { Ending } from "../host/types.ts";
@@ -97,6 +98,10 @@ class NewMachine implements Serving {
   }
 
   async #run(configuration: ReplicaConfiguration): Promise<void> {
+    if (isLongGone(configuration)) {
+      removeMachine(configuration);
+      return this.#end("removed");
+    }
     const serving = await this.#options.start(configuration);
     this.#running = serving;
     void serving.failed.then(this.#fail);

@@ -32,6 +32,14 @@ export interface GatewayParts {
   readonly log: Log;
 }
 
+/** What the gateway has for one gateway key. */
+interface Submitter {
+  readonly key: string;
+  readonly client: Client;
+  readonly follower: EpochFollower;
+  readonly context: RouteContext;
+}
+
 /**
  * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client with its own key, so it retries
  * requests, verifies replies and follows epochs like any other client.
@@ -41,7 +49,7 @@ export class OwnGateway {
   readonly #listener = new MovingListener("http");
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
-  #present: { readonly key: string; readonly client: Client; readonly context: RouteContext } | undefined;
+  #present: Submitter | undefined;
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
@@ -53,6 +61,8 @@ export class OwnGateway {
     const { configuration, role } = replica;
     if (configuration.listen.http === null || role === "joining") return;
     if (this.#present?.key !== configuration.self.gatewayKey) await this.#connect();
+    // The replica has verified the handovers, so the client need not wait for its own links to tell it.
+    this.#present?.follower.newerOf(describeEpochs(configuration.epochs));
     own.listens("http", await this.#listener.follow(configuration, () => this.#listen()));
   }
 
@@ -83,7 +93,7 @@ export class OwnGateway {
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
     const backend = backendOf(this.#parts, client, new ClientRelays(cluster, pool));
     const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
-    this.#present = { key: self.gatewayKey, client, context };
+    this.#present = { key: self.gatewayKey, client, context, follower: pool.epochs };
   }
 
   #listen(): Promise<HttpGateway> {

@@ -4,6 +4,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
 import { settleService } from "../configuration/service-memory.ts";
+import { catchUp } from "../epochs/catch-up.ts";
 import { guardService } from "../service/guard-service.ts";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../service/program.ts";
 import { endProcess } from "./end-process.ts";
@@ -71,11 +72,11 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       reason: (text) => void process.send?.({ reason: text }, undefined, undefined, () => undefined),
       told: toldToStop(),
     },
-    (configuration, log) => {
+    async (configuration, log) => {
       settleService(configuration, replicated, program);
       return serve(configuration, log, replicated, parent);
     },
-    versionsOf(replicated).filter((id) => id !== null),
+    { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
   );
   return endProcess(code);
 }

@@ -11,8 +11,8 @@ import {
 import { readEpochs } from "../epochs/chain-files.ts";
 import { promoteNextKeys } from "../epochs/machine-keys.ts";
 import { areNextKeysInForce } from "../epochs/next-keys.ts";
-import { deleteSecrets, removalOf, removeMachine } from "../epochs/removal.ts";
-import { type Log, openLog } from "../observability/logger.ts";
+import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/removal.ts";
+import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
@@ -66,36 +66,75 @@ const OPTIONS = {
 const USAGE =
   "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
 
-/** Runs one replica from start to stop, and returns the exit code. `services` are the versions that the program has. Never rejects. */
+/** What a replica's program adds to {@link runReplica}. */
+export interface ProgramParts {
+  /** The versions of the service that the program has. */
+  readonly services?: readonly ServiceId[];
+  /** Called when the replica cannot start. Returns whether the folder now knows a later epoch, in which the start is tried again. */
+  readonly catchUp?: (directory: string) => Promise<boolean>;
+}
+
+/** Runs one replica from start to stop, and returns the exit code. Never rejects. */
 export async function runReplica(
   surroundings: Surroundings,
   start: Start,
-  services: readonly ServiceId[] = [],
+  parts: ProgramParts = {},
 ): Promise<ExitCode> {
   let log: Log | undefined;
+  const logOf = (options: LogOptions): Log => {
+    log ??= openLog(options);
+    return log;
+  };
+  const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
+  const run: Start = (configuration, own) => start({ ...configuration, acceptsChangedResults }, own);
   try {
     checkPlatform();
     const directory = resolve(configFolder(surroundings.args));
-    completeSteps(directory);
-    if (removalOf(directory) !== null) return tellOfRemoval(directory, surroundings);
-    const folder = readNewFolder(directory) ?? loadReplicaConfiguration(directory);
-    const isNew = "keys" in folder;
-    const own = openLog(
-      isNew ? { level: folder.settings.logLevel } : { level: folder.logLevel, replica: folder.member },
+    const started = await startFolder(directory, { ...parts, run, logOf });
+    if (started === null) return tellOfRemoval(directory, surroundings);
+    const { replica, member } = started;
+    surroundings.stdout(readyLine(replica, member));
+    started.log.logger.info(
+      { ...replica.addresses, pid: process.pid },
+      member === null ? "listening" : "serving",
     );
-    log = own;
-    const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
-    const run = (configuration: ReplicaConfiguration): Promise<Serving> =>
-      start({ ...configuration, acceptsChangedResults }, own);
-    const replica = await (isNew ? serveNewMachine(folder, { log, services, start: run }) : run(folder));
-    surroundings.stdout(readyLine(replica, isNew ? null : folder.member));
-    log.logger.info({ ...replica.addresses, pid: process.pid }, isNew ? "listening" : "serving");
-    const code = await untilTheEnd(replica, surroundings, log);
+    const code = await untilTheEnd(replica, surroundings, started.log);
     return removalOf(directory) === null ? code : tellOfRemoval(directory, surroundings);
   } catch (error) {
     return explain(error, surroundings, log);
   } finally {
     await log?.flush();
+  }
+}
+
+interface Starting extends ProgramParts {
+  readonly run: Start;
+  readonly logOf: (options: LogOptions) => Log;
+}
+
+/** Starts what the folder holds: a replica, or a new machine, which has no member number. Null for the folder of a removed machine. */
+async function startFolder(
+  directory: string,
+  starting: Starting,
+): Promise<{ readonly replica: Serving; readonly member: number | null; readonly log: Log } | null> {
+  const { run, logOf, catchUp, services = [] } = starting;
+  completeSteps(directory);
+  if (removalOf(directory) !== null) return null;
+  const folder = readNewFolder(directory);
+  if (folder !== null) {
+    const log = logOf({ level: folder.settings.logLevel });
+    const replica = await serveNewMachine(folder, { log, services, start: (named) => run(named, log) });
+    return { replica, member: null, log };
+  }
+  const configuration = loadReplicaConfiguration(directory);
+  const { logLevel: level, member } = configuration;
+  const log = logOf({ level, replica: member });
+  try {
+    return { replica: await run(configuration, log), member, log };
+  } catch (error) {
+    if (error instanceof ConfigurationError && (await catchUp?.(directory)))
+      return startFolder(directory, starting);
+    throw error;
   }
 }
 
@@ -106,8 +145,7 @@ function completeSteps(directory: string): void {
   if (epochs.length === 1) return;
   if (areNextKeysInForce(directory, epochs)) promoteNextKeys(directory);
   const last = configurationIn(directory, epochs);
-  if (last !== null && !epochs.slice(-2).includes(last.genesis))
-    removeMachine(directory, last.member, last.genesis.epoch ?? 0);
+  if (last !== null && isLongGone(last)) removeMachine(last);
 }
 
 /** The status is 0, so that a supervisor does not start the machine again. */

@@ -1,0 +1,24 @@
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { readEpochs } from "./chain-files.ts";
+import { informantsInFolder } from "./epoch-watch.ts";
+import { KnownEpochs } from "./known-epochs.ts";
+
+const ANSWER_MILLIS = 2_000;
+
+/**
+ * Asks the members once for handovers, and saves those that hold. Returns whether the folder now knows a later epoch. For a replica that
+ * cannot start in the epoch that it knows, because its program or its address fits only a later one. Throws `ConfigurationError`.
+ */
+export async function catchUp(directory: string): Promise<boolean> {
+  const known = new KnownEpochs(directory, readEpochs(directory));
+  const after = known.number;
+  const addresses = [...known.current.replicas.map(({ client }) => client), ...informantsInFolder(directory)];
+  const ask = async (address: (typeof addresses)[number]): Promise<void> => {
+    const page = await fetchEpochs(address, { after, signal: AbortSignal.timeout(ANSWER_MILLIS) }).catch(
+      () => null,
+    );
+    known.append(await known.verified(page?.handovers ?? []));
+  };
+  await Promise.all(addresses.map(ask));
+  return known.number > after;
+}
