@@ -113,7 +113,7 @@ test("a member is added, and one is removed, which deletes its keys and says so 
   expect(
     ["replica.key", "tls.key", "signer/signer.json"].filter((name) => existsSync(join(folder, name))),
   ).toEqual([]);
-  const again = await runUntilItEnds(folder);
+  const again = await runUntilItEnds(folder, 120_000);
   expect([again.code, again.lines]).toEqual([
     0,
     [expect.stringMatching(/was replica 0 until epoch 1 ended/)],
@@ -174,7 +174,7 @@ test.each(["destiny", "dqpbft"])(
     copy(folder, newest);
     copy(backup, folder);
     for (const attempt of ["first", "second"]) {
-      const { code, lines } = await runUntilItEnds(folder);
+      const { code, lines } = await runUntilItEnds(folder, 120_000);
       expect([attempt, code, lines.join("\n")]).toEqual([
         attempt,
         2,

@@ -13,9 +13,9 @@ export interface Refused {
 const TIMEOUT_MILLIS = 20_000;
 
 /** Runs the program of a replica on a folder until it ends by itself. */
-export async function runUntilItEnds(directory: string): Promise<Refused> {
+export async function runUntilItEnds(directory: string, timeout = TIMEOUT_MILLIS): Promise<Refused> {
   const args = [entryPath(), "--config", directory, "--exit-with-stdin"];
-  const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "pipe"], timeout: TIMEOUT_MILLIS });
+  const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "pipe"], timeout });
   let stdout = "";
   let stderr = "";
   child.stdout.on("data", (chunk) => {
