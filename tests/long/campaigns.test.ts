@@ -32,6 +32,12 @@ test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
   HANG_MILLIS,
 );
 
+test.concurrent.each(TESTED_PROTOCOLS)(
+  "$name: simulations with changes of members, keys and versions show no violation",
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 20 : 2, "--changes"),
+  HANG_MILLIS,
+);
+
 test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
   "%s: simulations in which one of six replicas is slow show no violation",
   (name) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "6", "--slow", "1"),

@@ -19,8 +19,9 @@ const FAULTS = [
   "pause",
   "stall",
   "skew",
-  ...CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`),
 ];
+/** Plans with changes have few Byzantine clients. */
+const CLIENT_FAULTS = CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`);
 
 /** The same for plans with applications. */
 const APPLICATION_COUNTS = [
@@ -58,7 +59,7 @@ const CHANGE_COUNTS = [
 ];
 
 /** What runs with changes ought to have seen and have not. */
-export function missingInChanges({ counts }: Tally): readonly string[] {
+function missingInChanges({ counts }: Tally): readonly string[] {
   return CHANGE_COUNTS.filter((name) => (counts[name] ?? 0) === 0);
 }
 
@@ -73,6 +74,6 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
     ...(tally.get("runs with applications") === seeds ? missingInApplications(tally) : []),
-    ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : []),
+    ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
   ];
 }

@@ -41,14 +41,9 @@ export class Saboteurs {
 
   /** Lets the saboteurs act in a new epoch. The returned observer must watch that epoch. */
   enter(harness: EpochHarness): Observer {
-    const { random, tally } = this.#cluster;
+    const { random } = this.#cluster;
     const { n } = harness.faults;
-    harness.interferences.push(({ self }, effect) => {
-      if (!("message" in effect) || harness.machines.get(self)?.sabotage !== "withholds state") return null;
-      if (!WITHHELD.some((kind) => effect.message instanceof kind)) return null;
-      tally.fault("withheld state");
-      return [];
-    });
+    for (const [self, { sabotage }] of harness.machines) if (sabotage === "withholds state") this.#withhold(harness, self);
     for (const self of harness.faulty)
       if (harness.machines.get(self)?.sabotage === "replays old frames") this.#replay(harness, self);
     const frames: Frame[] = [];
@@ -64,6 +59,15 @@ export class Saboteurs {
           this.#onAccepted(harness, self, cause);
       },
     };
+  }
+
+  #withhold(harness: EpochHarness, self: ReplicaId): void {
+    harness.interferences.push((host, effect) => {
+      if (host.self !== self || !("message" in effect)) return null;
+      if (!WITHHELD.some((kind) => effect.message instanceof kind)) return null;
+      this.#cluster.tally.fault("withheld state");
+      return [];
+    });
   }
 
   #replay({ world, faults }: EpochHarness, self: ReplicaId): void {

@@ -8,6 +8,8 @@ import { oneOf, type Plan, shuffled } from "./plan.ts";
 /** Keeps this random stream apart from those of the rest of the plan, of the clients and of the applications. */
 const STREAM = 3_000;
 const CHANGES_MAX = 3;
+/** About so many commands of a plan are kept. A change under load adds commands where they matter. */
+const COMMANDS = 20;
 const SECOND: Micros = 1_000_000;
 /** Room for about three replies, and for about twelve. */
 const LOW_KEPT_BYTES = [1_000, 4_000];
@@ -20,7 +22,7 @@ export function withChanges(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
   const count = 1 + random.below(CHANGES_MAX);
   const plan = withSetup(random.fork(1), drawn, maxFaulty);
-  const faults = withinBounds(plan.decisions, maxFaulty);
+  const faults = withinBounds(lightened(random.fork(6), plan.decisions), maxFaulty);
   const decisions = [
     ...faults,
     ...drawSuspects(random.fork(2), { ...plan, decisions: faults }, { maxFaulty, count }),
@@ -47,6 +49,15 @@ function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
   if (choice >= 2) return withApplications(plan, random.chance(0.3) ? maxFaulty : 0);
   const { clientsMax: _, ...parameters } = plan.parameters;
   return { ...plan, parameters: { ...parameters, treeFrom: undefined, featureLevel: 1 + random.below(2) } };
+}
+
+/** Leaves out many commands, gluttons, and most other Byzantine clients. They would take most of a run's time. */
+function lightened(random: Random, decisions: readonly Decision[]): Decision[] {
+  const share = Math.min(1, COMMANDS / decisions.filter(({ kind }) => kind === "command").length);
+  return decisions.filter((each) => {
+    if (each.kind === "rogue") return each.behaviour !== "glutton" && random.chance(0.3);
+    return each.kind !== "command" || random.chance(share);
+  });
 }
 
 /** Leaves out trusted subsystems that break their rules, liars about events, and losses of subsystems beyond the f. */

@@ -3,6 +3,7 @@ import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
+import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { HOTSTUFF_BUGS } from "./bugs/hotstuff.ts";
 import { HYBSTER_BUGS } from "./bugs/hybster.ts";
 import { MIRBFT_BUGS } from "./bugs/mirbft.ts";
@@ -43,5 +44,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...STATE_TRANSFER_BUGS,
+  ...EPOCH_BUGS,
   ...VARIANT_BUGS,
 ];

@@ -104,8 +104,8 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     title: "takes checkpoints by slots alone: a coordinator that has used up its window waits for ever",
     source: "prime.md 8",
     file: `${FOLDER}/execution.ts`,
-    find: "if (executed.seq - this.#checkpoint.seq < checkpointPeriod && !isUsed) return;",
-    replace: "if (executed.seq - this.#checkpoint.seq < checkpointPeriod && !(isUsed && false)) return;",
+    find: "const isDue = isUsed || ",
+    replace: "const isDue = ",
     test: [CLUSTER_TEST, "prime 8: a coordinator that has used up"],
   },
 });

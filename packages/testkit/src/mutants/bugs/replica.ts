@@ -3,6 +3,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const EXECUTOR = "packages/core/src/replica/executor.ts";
 const CLIENT_TABLE = "packages/core/src/replica/client-table.ts";
 const REQUEST_HANDLER = "packages/core/src/replica/request-handler.ts";
+const REPLIES = "packages/core/src/replica/replies.ts";
 const CHECKPOINTS = "packages/core/src/replica/checkpoints.ts";
 const ANCHORS = "packages/core/src/replica/anchors.ts";
 const PROOFS = "packages/core/src/replica/execution-proofs.ts";
@@ -66,8 +67,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "expired-called-superseded": {
     title: "tells an evicted client that its request never executed: the client signs the command again",
     source: "S4",
-    file: REQUEST_HANDLER,
-    find: "if (this.#options.clients.hasExpired(client, timestamp)) return RefusalCode.Expired;",
+    file: REPLIES,
+    find: "if (clients.hasExpired(client, timestamp)) return RefusalCode.Expired;",
   },
   "gc-before-stable": {
     title: "forgets slots as soon as it has taken a checkpoint, before anybody else vouches for it",
@@ -122,8 +123,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "other-request-same-timestamp": {
     title: "answers a request with the reply to another one of the same timestamp",
     source: "S11",
-    file: REQUEST_HANDLER,
-    find: "if (kept.request !== request.digest) return this.#refuse(request, RefusalCode.TimestampUsed);",
+    file: REPLIES,
+    find: "if (kept.request !== request.digest) return RefusalCode.TimestampUsed;",
     test: ["packages/core/src/replica/replica.test.ts", "requests are refused for a reason"],
   },
   "status-for-status": {

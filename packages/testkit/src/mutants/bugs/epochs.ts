@@ -1,0 +1,157 @@
+import { type PlantedBug, plant } from "../planted-bug.ts";
+
+const SOURCE = "docs/adr/epochs.md";
+const EPOCH_STATE = "packages/core/src/replica/epochs/epoch-state.ts";
+const LEARNER = "packages/core/src/replica/epochs/learner.ts";
+
+/** Those that `destiny check --changes` has to notice. */
+const SIMULATED = plant("single-hybster", 3, {
+  "epoch-rest-of-batch": {
+    title: "executes the requests that follow the last Ready in its batch",
+    source: "E1",
+    file: "packages/core/src/replica/executor.ts",
+    find: " || this.#hasEnded) break;",
+    replace: ") break;",
+  },
+  "epoch-state-not-final": {
+    title: "signs a handover of the newest saved state, also if that is not the final one",
+    source: "E1",
+    protocol: "destiny",
+    file: "packages/core/src/replica/checkpointer.ts",
+    find: "return this.#isFinal(this.#checkpoint.seq) && form",
+    replace: "return form",
+    oracle: "E1 one end",
+  },
+  "epoch-end-in-memory": {
+    title: "leaves the end out of the state: a replica that restarts from the final checkpoint goes on",
+    source: "E1",
+    file: EPOCH_STATE,
+    find: ".u48(this.#finalSlot ?? 0)",
+    replace: ".u48(0)",
+  },
+  "epoch-approval-twice": {
+    title: "counts one administrator's approval twice",
+    source: "E2",
+    file: "packages/core/src/wire/change.ts",
+    find: "approvers.size >= threshold",
+    replace: "valid.filter(({ key }) => approvers.has(key)).length >= threshold",
+  },
+  "epoch-serial-ignored": {
+    title: "accepts a change with any serial number: a cancelled change can be replayed",
+    source: "E2",
+    file: EPOCH_STATE,
+    find: " || change.serial !== this.#serial + 1",
+  },
+  "epoch-first-ready": {
+    title: "ends the epoch at the first Ready",
+    source: "E2",
+    file: EPOCH_STATE,
+    find: "pending?.readiness.every(",
+    replace: "pending?.readiness.some(",
+  },
+  "epoch-not-in-preamble": {
+    title: "signs without the epoch's number: a vote of one epoch holds in the next",
+    source: "E3",
+    file: "packages/core/src/wire/statement.ts",
+    find: ".u32(preamble.configuration);",
+    replace: ".u32(0);",
+  },
+  "epoch-any-saved-state": {
+    title: "takes part in an epoch with whatever checkpoint it has",
+    source: "E3",
+    file: LEARNER,
+    find: "?.digest === firstState;",
+    replace: " !== null;",
+    oracle: "E3 votes in their epoch",
+  },
+  "epoch-approvals-skipped": {
+    title: "follows a handover without looking at its approvals: retired keys can name any members",
+    source: "E4",
+    file: "packages/core/src/wire/handover.ts",
+    find: "return isNext && isApproved(approved, epoch.administrators, hash);",
+    replace: "return isNext;",
+    oracle: "E4 real handovers",
+  },
+  "epoch-advance-repeated": {
+    title: "resets the trusted counters when the host repeats an advance",
+    source: "S9",
+    file: "packages/crypto/src/trusted/threshsign.ts",
+    find: "    if (next.epoch === epoch)\n",
+    replace: "    if (next.epoch === epoch && epoch === 0)\n",
+    oracle: "S9 trusted counter",
+  },
+  "epoch-no-offset": {
+    title: "counts the slots of replies from 0 in each epoch",
+    source: "S10, S11",
+    file: "packages/core/src/replica/epochs/slot-offset.ts",
+    find: "seq: delivery.seq + slotsBefore }",
+    replace: "seq: delivery.seq }",
+  },
+  "epoch-clients-forgotten": {
+    title: "begins an epoch with an empty client table: a repeated request executes again",
+    source: "S10, S11",
+    file: "packages/core/src/replica/execution-state.ts",
+    find: "    time.enterEpoch();",
+    replace: "    time.enterEpoch();\n    clients.loadRecords([]);",
+  },
+  "epoch-no-final-checkpoint": {
+    title: "takes no checkpoint at the end: the final state is never saved",
+    source: "L13",
+    file: EPOCH_STATE,
+    find: "    this.#hasNews = true;\n    if (this.#options.convert",
+    replace: "    if (this.#options.convert",
+    oracle: "L13 change",
+  },
+  "epoch-leaver-exits-at-once": {
+    title: "exits at the handover, although it may be the only correct holder of the final state",
+    source: "L13",
+    file: LEARNER,
+    find: "if (newest > 0) this.#finish",
+    replace: "if (newest >= 0) this.#finish",
+    oracle: "L13 change",
+  },
+});
+
+/** Those of code that the simulator does not run, and those that chance does not reach. */
+const TESTED = plant("destiny", 3, {
+  "epoch-own-keys": {
+    title: "verifies a handover with the keys that the handover itself names",
+    source: "E4",
+    file: "packages/client/src/epochs/epoch-chain.ts",
+    find: "handoverChecks(handover, hash), this.current)",
+    replace: "handoverChecks(handover, hash), readNext(handover))",
+    test: ["packages/client/src/epochs/epoch-chain.test.ts", "a handover with the keys that it names itself"],
+  },
+  "epoch-link-outlives": {
+    title: "greets with the cluster's identity in every epoch: frames of an ended epoch count in the next",
+    source: "E3",
+    file: "packages/node/src/epochs/guests.ts",
+    find: "if (genesis.epoch === undefined) return cluster;",
+    replace: "if (cluster.length > 0) return cluster;",
+    test: ["packages/node/src/epochs/link-name.test.ts", "each epoch has a name of its own"],
+  },
+  "epoch-share-before-durable": {
+    title: "sends its share of the handover before the final state is durable",
+    source: SOURCE,
+    file: "packages/core/src/replica/epochs/epoch-end.ts",
+    find: "port.persist(0, draft.own);",
+    test: ["packages/core/src/replica/epochs/epoch-end.test.ts", "a member signs once its final state is saved"],
+  },
+  "epoch-stale-ready-held": {
+    title: "keeps a Ready that is no longer awaited: its host's request for readmission is never proposed",
+    source: "a real bug",
+    file: "packages/core/src/replica/request-handler.ts",
+    find: "if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);",
+    test: ["packages/core/src/replica/request-handler.test.ts", "a Ready that is no longer awaited"],
+  },
+  "epoch-joiner-serves": {
+    title: "offers a tree that it has deleted: a member's request stops the joining machine",
+    source: "a real bug",
+    file: LEARNER,
+    find: 'if (this.#options.role === "joining") return;',
+    test: ["packages/testkit/src/epochs/learner.test.ts", "a joining machine that has replaced its saved tree"],
+  },
+});
+
+/** Changes of epoch. */
+export const EPOCH_BUGS: readonly PlantedBug[] = [...SIMULATED.map((bug) => ({ ...bug, changes: true })), ...TESTED];
