@@ -185,7 +185,7 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
       copyFileSync(join(local.directory, name), join("operator", name));
     const where = "--connect operator/client.json";
     await run(`call add ${where}`);
-    expect(await run(`remove 3 ${where}`, 2)).toContain("no other change before");
+    expect(await run(`remove 3 ${where}`, 2)).toContain("upgrade first");
     await local.kill(3);
     const drafted = await run(`upgrade --without 3 --out level.json ${where}`);
     expect(drafted).toContain("must get this version of Destiny before it starts again");
@@ -201,6 +201,12 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
     expect([...local.processes.values()].map(({ id }) => id)).toEqual([0, 4, 2, 3]);
     expect(await run(`upgrade --program ${module} ${where}`)).toContain('version of the service: "1" -> "2"');
     expect(await run(`call add ${where}`)).toContain("101");
+
+    await local.stopReplica(2);
+    const [free] = await planAddresses({ hosts: ["127.0.0.1"], http: "loopback" });
+    await run(`move 2 --address 127.0.0.1:${free?.reached.mesh.port} --without 2 ${where}`);
+    await local.startReplica(2);
+    await until("replica 2 is linked at its new address", async () => (await local.status(2)).links.length === 3);
   } finally {
     await cluster.close();
   }

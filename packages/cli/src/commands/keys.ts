@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { ServiceId } from "@destiny/core/service/service";
 import { describeLaterProgram } from "@destiny/node/cluster/describe-program";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
@@ -71,7 +72,8 @@ async function newMachine(options: KeysOptions): Promise<void> {
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;
   const connect = `--connect ${shellWord(options.cluster)}`;
-  const needsProgram = program === undefined && cluster.genesis.service !== undefined;
+  const { name } = cluster.genesis.service ?? KEY_VALUE;
+  const needsProgram = program === undefined && name !== KEY_VALUE.name;
   printLine(
     `A new machine is in ${directory}: ${host}, ports ${mesh.port} for replicas and ${client.port} for clients.`,
   );

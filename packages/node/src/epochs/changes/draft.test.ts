@@ -122,7 +122,7 @@ test("an earlier cluster allows only an upgrade, which gives it the level, the t
   const old = await makeSurvey({ replicas: 4, service, parameters: { featureLevel: 2, treeFrom: 640 } });
   expect(old.current.administrators).toBeUndefined();
   const first = { keys: [card.hostKey], threshold: 1 };
-  expect(() => draftNext(old, { type: "remove", member: 0 }, first)).toThrow("before destiny upgrade");
+  expect(() => draftNext(old, { type: "remove", member: 0 }, first)).toThrow("run destiny upgrade first");
   expect(draftNext(old, { type: "upgrade" }, first)).toMatchObject({
     parameters: { featureLevel: 3, treeFrom: 0, replies: "proven" },
     administrators: first,

@@ -38,7 +38,7 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
   const current = present(basis.epochs.at(-1), "a cluster has an epoch");
   if (intent.type !== "upgrade" && needsUpgrade(current)) {
     throw new ConfigurationError(
-      `the cluster has feature level ${parametersOf(current).featureLevel} or a flat state, and allows no other change before destiny upgrade`,
+      "this cluster has the feature level or the flat state of an earlier version: run destiny upgrade first",
     );
   }
   const { start: _, ...kept } = intent.type === "upgrade" ? upgraded(current, intent) : current;
