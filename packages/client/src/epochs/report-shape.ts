@@ -19,6 +19,8 @@ const objectOf =
     value !== null &&
     Object.entries(tests).every(([name, test]) => test(Reflect.get(value, name)));
 
+const address = objectOf({ host: text, port: number });
+
 const REPORT = objectOf({
   hostKey: text,
   role: text,
@@ -35,6 +37,9 @@ const REPORT = objectOf({
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),
   standbyKey: orNull(objectOf({ publicKey: text, proof: text })),
+  addresses: listOf(
+    objectOf({ mesh: address, client: address, http: orNull(address), status: orNull(address) }),
+  ),
 });
 
 /** Whether a value from another machine has the types of a report. Its strings may hold anything. */
