@@ -15,7 +15,7 @@ import { newPeer, type Peer } from "./peer.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
 
 /** Bytes of frames that may wait for one peer's first link. */
-const EARLY_BYTES_MAX = 4 << 20;
+const EARLY_BYTES_MAX = 4 * 1_048_576;
 const DRAIN_POLL_MILLIS = 2;
 
 /**
