@@ -17,8 +17,13 @@ Three replicas on this machine. Each row is one run of the command, from the sta
 that of the export's bytes. init --from writes three stores. The temporary folder needs room for five times the state.`;
 
 const DESTINY = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
-/** Makes a process print what it has used, as its last line. */
-const PROBE = `data:text/javascript,process.on("exit",()=>console.log(JSON.stringify(process.resourceUsage())))`;
+/** Makes a process print what it has used, as its last line. Its `maxRSS` would include the memory of the process that started it. */
+const PROBE = `data:text/javascript,${encodeURIComponent(`
+  import { readFileSync } from "node:fs";
+  process.on("exit", () => {
+    const [, peakKiB] = /VmHWM:\\s+(\\d+)/.exec(readFileSync("/proc/self/status", "utf8"));
+    console.log(JSON.stringify({ ...process.cpuUsage(), peakKiB: Number(peakKiB) }));
+  });`)}`;
 const REPLICAS = 3;
 
 interface Run {
@@ -81,7 +86,7 @@ async function timed(what: string, args: readonly string[]): Promise<Run> {
   const begun = performance.now();
   const { stdout } = await promisify(execFile)(process.execPath, ["--import", PROBE, DESTINY, ...args]);
   const seconds = (performance.now() - begun) / 1_000;
-  const used = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as NodeJS.ResourceUsage;
-  const processorSeconds = (used.userCPUTime + used.systemCPUTime) / 1e6;
-  return { what, seconds, processorSeconds, peakMB: Math.round((used.maxRSS * 1_024) / 1e6) };
+  const used = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as NodeJS.CpuUsage & { peakKiB: number };
+  const processorSeconds = (used.user + used.system) / 1e6;
+  return { what, seconds, processorSeconds, peakMB: Math.round((used.peakKiB * 1_024) / 1e6) };
 }

@@ -37,16 +37,7 @@ export function exportSurvivor(
 ): Promise<ExportFacts> {
   checkTarget(out);
   return withStoreCopy(configuration, { parent: dirname(resolve(out)), log }, async (copy) => {
-    await copy.store.beginEpoch(Math.max(copy.store.epoch, epochOf(configuration.genesis).number));
-    if (copy.store.epoch !== epochOf(configuration.genesis).number) {
-      throw new ConfigurationError(
-        `the replica of ${configuration.directory} is no member of epoch ${copy.store.epoch}, which its store has reached: export the folder of a member`,
-      );
-    }
-    const { header, tree } =
-      execution === null
-        ? certified(configuration, copy.store)
-        : await ownWord(configuration, copy, execution);
+    const { header, tree } = await contentOf(configuration, copy, execution);
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (const chunk of exportChunks(header, tree)) {
         signal?.throwIfAborted();
@@ -58,6 +49,24 @@ export function exportSurvivor(
       throw new ExportError(`what ${configuration.directory} holds is refused: ${error.message}`);
     });
   });
+}
+
+async function contentOf(
+  configuration: ReplicaConfiguration,
+  copy: StoreCopy,
+  execution: Execution | null,
+): Promise<Content> {
+  const { store } = copy;
+  const { number } = epochOf(configuration.genesis);
+  // A machine that has left the cluster has only the final state of its last epoch, which a handover certifies.
+  const later = store.epoch > number ? configuration.epochs[store.epoch] : undefined;
+  if (later !== undefined) return certified({ ...configuration, genesis: later }, store);
+  if (store.epoch > number)
+    throw new ConfigurationError(
+      `${configuration.directory} lacks the handover to epoch ${store.epoch}: copy epochs/ from another replica's folder`,
+    );
+  await store.beginEpoch(number);
+  return execution === null ? certified(configuration, store) : ownWord(configuration, copy, execution);
 }
 
 function certified(configuration: ReplicaConfiguration, store: Store): Content {
