@@ -183,6 +183,13 @@ test("a history holds through a change of all members, and the report says who a
   expect((await audit(undefined, services("otherwise"))).finding).toMatchObject({ kind: "state", slot: 3 });
 });
 
+test("an audit takes a handover that a follower stores meanwhile", async () => {
+  await follow(WHOLE, null);
+  const onProgress = (): void => saveHandover(dir, 1, encodeHandover(handover));
+  const report = await auditHistory({ dir, services: async () => services(), onProgress });
+  expect(report).toMatchObject({ finding: null, holdsThrough: 5 });
+});
+
 test("an epoch vouches for its own slots and for earlier ones, never for later ones", async () => {
   await follow([[0, 5, 1]]);
   expect(await audit()).toMatchObject({ finding: null, holdsThrough: 5 });
@@ -208,6 +215,9 @@ test("a handover that is damaged, signed by its own members, or not approved is 
   }
   await follow([[0, 2, 0]], unapproved);
   expect((await audit()).finding).toMatchObject({ kind: "handover", file: FILE });
+  // The old keys also verify later pages if the change has kept them.
+  await follow([[0, 5, 0]], unapproved);
+  expect(await audit()).toMatchObject({ finding: { kind: "handover", file: FILE } });
   await follow(WHOLE, null);
   expect((await audit()).finding?.message).toContain(`${FILE} is missing`);
 });

@@ -42,6 +42,8 @@ export async function auditPages(
   const { dir, epochs, after, signal, onProgress } = options;
   const { replay } = options.replay;
   let [holdsThrough, certificates] = [0, 0];
+  /** The handover at which the chain of epochs breaks. The history holds as far as it needs no later epoch. */
+  let broken: Finding | null = null;
   const progress = (): AuditProgress => {
     const { commands, checkpoints } = replay;
     const state = { stateThrough: checkpoints.last, checkpoints: checkpoints.count };
@@ -49,6 +51,7 @@ export async function auditPages(
   };
   try {
     for (const page of new PageReader(dir, after + 1).pages()) {
+      broken ??= await epochs.read(dir); // A running follower adds handovers.
       await checkCertificate(page, options);
       await execute(page, options);
       holdsThrough = Math.max(0, page.to.slot - 1);
@@ -57,26 +60,29 @@ export async function auditPages(
       await setImmediate(); // Lets a signal arrive.
       signal?.throwIfAborted();
     }
-    return { ...progress(), finding: await epochs.read(dir) };
+    return { ...progress(), finding: broken };
   } catch (error) {
     if (!(error instanceof FindingError)) throw error;
     const { finding } = error;
     if (finding.kind === "result" || finding.kind === "handover")
       holdsThrough = (finding.slot ?? holdsThrough + 1) - 1;
     if (finding.kind === "state") holdsThrough = replay.checkpoints.last;
-    return { ...progress(), finding };
+    return { ...progress(), finding: causeOf(finding, broken) };
   }
 }
 
-async function checkCertificate(page: ReadPage, { dir, epochs, keys }: AuditPagesOptions): Promise<void> {
-  if (await keys.isCertified(page)) return;
-  // A follower may have added a handover meanwhile. Or a handover that does not hold is the cause.
-  const cause = await epochs.read(dir);
+/** A broken handover makes the next epoch's pages look uncertified, or its own file look missing. */
+function causeOf(finding: Finding, broken: Finding | null): Finding {
+  const mayFollow = finding.kind === "uncertified" || finding.file === broken?.file;
+  return mayFollow ? (broken ?? finding) : finding;
+}
+
+async function checkCertificate(page: ReadPage, { epochs, keys }: AuditPagesOptions): Promise<void> {
   if (await keys.isCertified(page)) return;
   const message =
     "The checksums of this page match, but no epoch that may vouch for its slots has signed it: the page was changed on purpose, " +
     `or is of another cluster, or ${handoverFile(epochs.all.length)} is missing.`;
-  throw new FindingError(cause ?? { kind: "uncertified", message, ...page.place, slot: page.from.slot });
+  throw new FindingError({ kind: "uncertified", message, ...page.place, slot: page.from.slot });
 }
 
 async function execute(page: ReadPage, { epochs, keys, replay, after }: AuditPagesOptions): Promise<void> {
