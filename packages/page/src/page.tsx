@@ -83,7 +83,7 @@ function OwnService({ service, mayCall, follow }: OwnServiceProps): JSX.Element 
   if (service === null) return null;
   return (
     <div class="service">
-      <CallForm service={service} mayCall={mayCall} follow={follow} />
+      <CallForm key={service.version} service={service} mayCall={mayCall} follow={follow} />
       {service.hasApplications && <Events />}
     </div>
   );

@@ -54,6 +54,14 @@ test("too few next members, and a version that none has, are refused", () => {
   );
 });
 
+test("where a description names no service, next members with different services are refused", () => {
+  const { service: _, ...unnamed } = next;
+  const store = reportOf({ services: [{ name: "key-value", version: "1" }] });
+  expect(() => checkReachable(unnamed, [reportOf(), reportOf(), store, null, null])).toThrow(
+    'different services ("shop", "key-value")',
+  );
+});
+
 test("the same change resumes, also without a member or with a new signer; another needs a choice", () => {
   expect(propose(waiting, next, {})).toBe(proposal);
   expect(propose(waiting, next, { without: [0] }).serial).toBe(2);
