@@ -72,14 +72,6 @@ const SIMULATED = plant("single-hybster", 3, {
     replace: "return isNext;",
     oracle: "E4 real handovers",
   },
-  "epoch-advance-repeated": {
-    title: "resets the trusted counters when the host repeats an advance",
-    source: "S9",
-    file: "packages/crypto/src/trusted/threshsign.ts",
-    find: "    if (next.epoch === epoch)\n",
-    replace: "    if (next.epoch === epoch && epoch === 0)\n",
-    oracle: "S9 trusted counter",
-  },
   "epoch-no-offset": {
     title: "counts the slots of replies from 0 in each epoch",
     source: "S10, S11",
@@ -129,6 +121,14 @@ const TESTED = plant("destiny", 3, {
     find: "if (genesis.epoch === undefined) return cluster;",
     replace: "if (cluster.length > 0) return cluster;",
     test: ["packages/node/src/epochs/link-name.test.ts", "each epoch has a name of its own"],
+  },
+  "epoch-advance-repeated": {
+    title: "resets the trusted counters when the host repeats an advance",
+    source: "S9",
+    file: "packages/crypto/src/trusted/threshsign.ts",
+    find: "    if (next.epoch === epoch)\n",
+    replace: "    if (next.epoch === epoch && epoch === 0)\n",
+    test: ["packages/crypto/src/trusted/advance.test.ts", "neither a repetition nor a refused advance"],
   },
   "epoch-share-before-durable": {
     title: "sends its share of the handover before the final state is durable",
