@@ -162,7 +162,7 @@ test("an idle service is restored with its events, and a restored replica surviv
   await cluster.startReplica(1);
   await until("replica 1 has caught up", async () => {
     const [ours, theirs] = await Promise.all([cluster.status(1), cluster.status(0)]);
-    return ours.executed >= theirs.executed && ours.checkpoint.root === theirs.checkpoint.root;
+    return ours.executed >= theirs.executed && ours.checkpoint.digest === theirs.checkpoint.digest;
   });
   expect(await notes(db).all()).toEqual(["one", "two", "three"]);
 });

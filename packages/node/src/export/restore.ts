@@ -66,7 +66,9 @@ async function serviceFor(
   }
   if (program === undefined) return old.service;
   if (old.service === undefined)
-    log(`the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`);
+    log(
+      `the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`,
+    );
   return (await openService(old, { program, log })).service.id;
 }
 
