@@ -36,8 +36,8 @@ export class GlobalLog implements Observer {
   readonly #options: GlobalLogOptions;
   /** How many entries each replica has executed, in its present life. */
   readonly #cursors = new Map<ReplicaId, number>();
-  /** Entries up to the end of a slot, where a checkpoint was taken. */
-  readonly #ends = new Map<SequenceNumber, number>();
+  /** Entries up to the end of a slot, where a checkpoint was taken. A later epoch begins with a checkpoint of slot 0. */
+  readonly #ends = new Map<SequenceNumber, number>([[0, 0]]);
 
   constructor(options: GlobalLogOptions) {
     this.#options = options;

@@ -145,7 +145,7 @@ const TESTED = plant("destiny", 3, {
     test: ["packages/core/src/replica/request-handler.test.ts", "a Ready that is no longer awaited"],
   },
   "epoch-joiner-serves": {
-    title: "offers a tree that it has deleted: a member's request stops the joining machine",
+    title: "offers members a tree whose nodes it has deleted",
     source: "a real bug",
     file: LEARNER,
     find: 'if (this.#options.role === "joining") return;',
