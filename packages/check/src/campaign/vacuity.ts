@@ -74,6 +74,8 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
     ...(tally.get("runs with applications") === seeds ? missingInApplications(tally) : []),
-    ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
+    ...(tally.get("runs with changes") > 0
+      ? missingInChanges(tally)
+      : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
   ];
 }

@@ -43,7 +43,8 @@ export class Saboteurs {
   enter(harness: EpochHarness): Observer {
     const { random } = this.#cluster;
     const { n } = harness.faults;
-    for (const [self, { sabotage }] of harness.machines) if (sabotage === "withholds state") this.#withhold(harness, self);
+    for (const [self, { sabotage }] of harness.machines)
+      if (sabotage === "withholds state") this.#withhold(harness, self);
     for (const self of harness.faulty)
       if (harness.machines.get(self)?.sabotage === "replays old frames") this.#replay(harness, self);
     const frames: Frame[] = [];

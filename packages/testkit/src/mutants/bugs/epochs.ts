@@ -135,7 +135,10 @@ const TESTED = plant("destiny", 3, {
     source: SOURCE,
     file: "packages/core/src/replica/epochs/epoch-end.ts",
     find: "port.persist(0, draft.own);",
-    test: ["packages/core/src/replica/epochs/epoch-end.test.ts", "a member signs once its final state is saved"],
+    test: [
+      "packages/core/src/replica/epochs/epoch-end.test.ts",
+      "a member signs once its final state is saved",
+    ],
   },
   "epoch-stale-ready-held": {
     title: "keeps a Ready that is no longer awaited: its host's request for readmission is never proposed",
@@ -149,9 +152,15 @@ const TESTED = plant("destiny", 3, {
     source: "a real bug",
     file: LEARNER,
     find: 'if (this.#options.role === "joining") return;',
-    test: ["packages/testkit/src/epochs/learner.test.ts", "a joining machine that has replaced its saved tree"],
+    test: [
+      "packages/testkit/src/epochs/learner.test.ts",
+      "a joining machine that has replaced its saved tree",
+    ],
   },
 });
 
 /** Changes of epoch. */
-export const EPOCH_BUGS: readonly PlantedBug[] = [...SIMULATED.map((bug) => ({ ...bug, changes: true })), ...TESTED];
+export const EPOCH_BUGS: readonly PlantedBug[] = [
+  ...SIMULATED.map((bug) => ({ ...bug, changes: true })),
+  ...TESTED,
+];
