@@ -2,7 +2,6 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const EXECUTOR = "packages/core/src/replica/executor.ts";
 const CLIENT_TABLE = "packages/core/src/replica/client-table.ts";
-const REQUEST_HANDLER = "packages/core/src/replica/request-handler.ts";
 const REPLIES = "packages/core/src/replica/replies.ts";
 const CHECKPOINTS = "packages/core/src/replica/checkpoints.ts";
 const ANCHORS = "packages/core/src/replica/anchors.ts";
