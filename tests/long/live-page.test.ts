@@ -111,10 +111,11 @@ test("whoever has not the key may look, and changes nothing", async () => {
   const { origin } = new URL(cluster.page);
   const { page } = await open(origin);
   await says(page, "All 3 replicas work.");
-  expect(await page.getByRole("button", { name: /^(Kill|Stop|Freeze)/ }).count()).toBe(0);
+  expect(await page.getByRole("button", { name: /^(Kill|Stop|Freeze|Add|Replace|Remove)/ }).count()).toBe(0);
   expect(await page.getByRole("button", { name: "Put" }).count()).toBe(0);
   for (const [method, path] of [
     ["POST", "/replicas/1/kill"],
+    ["POST", "/members/add"],
     ["PUT", "/kv/a"],
   ] as const) {
     expect((await fetch(`${origin}${path}`, { method })).status).toBe(403);

@@ -37,7 +37,7 @@ export function Charts({ report: { local, at }, series, members }: ChartsProps):
             <b>{latestOf(edges.at(-1))}</b> commands/s
           </span>
         </figcaption>
-        <Chart lines={areas} marks={marks} span={span} />
+        <Chart key={members.join()} lines={areas} marks={marks} span={span} />
       </figure>
       <figure aria-label={`Latency: median ${latestOf(p50)} milliseconds`}>
         <figcaption>

@@ -51,6 +51,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
           view={view}
           rates={series.commands.map((column) => column.at(-1) ?? null)}
           controls={local !== null && key !== null}
+          change={local?.change}
         />
         <Log replicas={replicas} chosen={place} choose={follow} />
         <Follow

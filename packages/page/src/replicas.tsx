@@ -1,7 +1,9 @@
 import type { ClusterView, ReplicaView } from "@destiny/node/live/cluster-view";
+import type { ChangeReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { numberOf } from "./chart.tsx";
+import { ChangeButton, Members } from "./members.tsx";
 import { type Action, control } from "./server.ts";
 import { useAction } from "./use-action.ts";
 
@@ -25,9 +27,10 @@ interface ReplicasProps {
   readonly rates: readonly (number | null)[];
   /** Whether this page may stop and start them. */
   readonly controls: boolean;
+  readonly change: ChangeReport | null | undefined;
 }
 
-export function Replicas({ view, rates, controls }: ReplicasProps): JSX.Element {
+export function Replicas({ view, rates, controls, change = null }: ReplicasProps): JSX.Element {
   const furthest = Math.max(0, ...view.replicas.map(({ executed }) => executed ?? 0));
   const most = Math.max(1, ...rates.map((rate) => rate ?? 0));
   return (
@@ -64,10 +67,12 @@ export function Replicas({ view, rates, controls }: ReplicasProps): JSX.Element 
               share={(rates[replica.id] ?? 0) / most}
               rate={rates[replica.id] ?? null}
               controls={controls}
+              isChanging={change?.state === "running"}
             />
           ))}
         </tbody>
       </table>
+      {controls && <Members change={change} />}
     </section>
   );
 }
@@ -79,9 +84,10 @@ interface ReplicaProps {
   /** Of the highest rate. */
   readonly share: number;
   readonly controls: boolean;
+  readonly isChanging: boolean;
 }
 
-function Replica({ replica, furthest, rate, share, controls }: ReplicaProps): JSX.Element {
+function Replica({ replica, furthest, rate, share, controls, isChanging }: ReplicaProps): JSX.Element {
   const { member: id, condition, state, executed, stable, orders } = replica;
   // They are asked one after the other: those that work are not behind.
   const behind = condition === "working" ? 0 : furthest - (executed ?? furthest);
@@ -111,9 +117,39 @@ function Replica({ replica, furthest, rate, share, controls }: ReplicaProps): JS
       {controls && (
         <td class="controls">
           <Controls replica={replica} />
+          <MemberControls member={id} isBusy={isChanging} />
         </td>
       )}
     </tr>
+  );
+}
+
+function MemberControls({
+  member,
+  isBusy,
+}: {
+  readonly member: number;
+  readonly isBusy: boolean;
+}): JSX.Element {
+  const replaces = `A new machine with new keys takes the place of replica ${member}.`;
+  const removes = `Replica ${member} leaves the cluster for good.`;
+  return (
+    <div>
+      <ChangeButton
+        path={`${member}/replace`}
+        name="Replace"
+        label={`Replace replica ${member}`}
+        does={replaces}
+        isBusy={isBusy}
+      />
+      <ChangeButton
+        path={`${member}/remove`}
+        name="Remove"
+        label={`Remove replica ${member}`}
+        does={removes}
+        isBusy={isBusy}
+      />
+    </div>
   );
 }
 

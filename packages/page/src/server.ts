@@ -76,6 +76,11 @@ export async function control(replica: number, action: Action): Promise<void> {
   await call(`/replicas/${replica}/${action}`, { method: "POST" }, 60_000);
 }
 
+/** Begins a change of members: `add`, `N/replace` or `N/remove`. The live report has its progress. */
+export async function changeMembers(path: string): Promise<void> {
+  await call(`/members/${path}`, { method: "POST" });
+}
+
 /** Has the server write commands for show, or ends that. */
 export async function switchTraffic(on: boolean): Promise<void> {
   await call(`/traffic/${on ? "start" : "stop"}`, { method: "POST" }, 60_000);

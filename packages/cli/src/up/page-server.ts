@@ -8,10 +8,12 @@ import { refuseConditions } from "@destiny/node/gateway/conditions";
 import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
 import { pageFile } from "@destiny/node/gateway/page-files";
 import { readBody } from "@destiny/node/gateway/read-body";
-import type { LiveReport } from "@destiny/node/live/live-report";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import type { LiveReport, ProcessReport } from "@destiny/node/live/live-report";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
 import { guard } from "./guard.ts";
+import { type MemberChange, MemberChanges } from "./member-changes.ts";
 import { PageClients } from "./page-clients.ts";
 import { ACTIONS, type Action, type ReplicaSwitches } from "./replica-switches.ts";
 import { Traffic } from "./traffic.ts";
@@ -39,12 +41,14 @@ export class PageServer {
   #gateways: Gateways;
   readonly #key: string = randomBytes(SECRET_BYTES).toString("base64url");
   readonly #server: Server;
+  readonly #changes: MemberChanges;
   readonly #traffic = new Traffic();
   #clients: Promise<PageClients> | null = null;
 
   private constructor(cluster: LocalCluster, switches: ReplicaSwitches) {
     this.#cluster = cluster;
     this.#switches = switches;
+    this.#changes = new MemberChanges(cluster);
     this.#gateways = new Gateways(cluster.genesis);
     const timeouts = { requestTimeout: REQUEST_TIMEOUT_MILLIS, headersTimeout: REQUEST_TIMEOUT_MILLIS };
     this.#server = createServer(timeouts, (request, response) => void this.#onRequest(request, response));
@@ -113,8 +117,10 @@ export class PageServer {
     if (method === "GET" || method === "HEAD") return this.#read(url);
     const [, first = "", second = "", third = ""] = url.split("/");
     if (method === "PUT" && first === "kv") return this.#put(request, url.slice("/kv/".length));
-    if (method === "POST" && first === "replicas") return this.#act(second, third);
-    if (method === "POST" && first === "traffic") return this.#switchTraffic(second);
+    if (method !== "POST") throw new HttpError(405, "method", "This path takes GET.");
+    if (first === "replicas") return this.#act(second, third);
+    if (first === "members") return this.#change(changeOf(second, third));
+    if (first === "traffic") return this.#switchTraffic(second);
     throw new HttpError(405, "method", "This path takes GET.");
   }
 
@@ -137,21 +143,28 @@ export class PageServer {
     const { n, f, quorum } = description.faults;
     const replicas = await this.#gateways.live(this.#running);
     const keyValue = replicas.every(({ status }) => status.keyValue);
+    const members = this.#cluster.genesis.replicas.map(memberOf);
+    const byMember = <T extends ProcessReport>(report: T): T => ({
+      ...report,
+      replica: members[report.replica],
+    });
     return {
       at: Date.now(),
       cluster: { protocol: genesis.protocol, n, f, quorum, keyValue },
       replicas,
       local: {
-        processes: this.#switches.reports,
-        events: this.#switches.events,
+        change: this.#changes.report,
+        processes: this.#switches.reports.map(byMember),
+        events: this.#switches.events.map(byMember),
         traffic: this.#traffic.report,
       },
     };
   }
 
   async #act(replica: string, action: string): Promise<Answer> {
-    const [id, known] = [Number(replica), ACTIONS.find((each) => each === action)];
-    if (known === undefined || !/^\d+$/.test(replica) || this.#cluster.genesis.replicas[id] === undefined) {
+    const id = this.#cluster.genesis.replicas.find((each) => String(memberOf(each)) === replica)?.id;
+    const known = ACTIONS.find((each) => each === action);
+    if (known === undefined || id === undefined) {
       throw new HttpError(404, "no-such-path", `There is /replicas/ID/ with ${ACTIONS.join(", ")}.`);
     }
     if (await this.#do(id, known)) {
@@ -159,7 +172,7 @@ export class PageServer {
         void this.#clients?.then((clients) => clients.renew(id)).catch(() => undefined);
       return DONE;
     }
-    throw new HttpError(409, "state", `Replica ${id} is in no state to do that: look again.`);
+    throw new HttpError(409, "state", `Replica ${replica} is in no state to do that: look again.`);
   }
 
   async #do(replica: number, action: Action): Promise<boolean> {
@@ -168,6 +181,14 @@ export class PageServer {
     } catch (error) {
       throw new HttpError(500, "failed", messageOf(error));
     }
+  }
+
+  #change(change: MemberChange): Answer {
+    const down = this.#switches.reports
+      .filter(({ state }) => state !== "running")
+      .map(({ replica }) => replica);
+    if (this.#changes.begin(change, down)) return DONE;
+    throw new HttpError(409, "state", "Another change of members is running.");
   }
 
   async #switchTraffic(action: string): Promise<Answer> {
@@ -202,6 +223,17 @@ export class PageServer {
       throw new HttpError(503, "down", messageOf(error));
     }
   }
+}
+
+function changeOf(member: string, type: string): MemberChange {
+  if (member === "add") return { type: "add" };
+  if (/^\d{1,5}$/.test(member) && (type === "replace" || type === "remove"))
+    return { type, member: Number(member) };
+  throw new HttpError(
+    404,
+    "no-such-path",
+    "There are /members/add, and /members/NUMBER/ with replace or remove.",
+  );
 }
 
 function keyOf(encoded: string): string {

@@ -64,8 +64,20 @@ export interface TrafficReport {
   readonly failed: number;
 }
 
+/** A change of members that the page has asked for. */
+export interface ChangeReport {
+  /** The command that makes the same change. */
+  readonly command: string;
+  readonly state: "running" | "done" | "failed";
+  /** What the change does, as lines. */
+  readonly difference: readonly string[];
+  /** How far the change is, or why it has failed. */
+  readonly progress: readonly string[];
+}
+
 /** Information that only `destiny up` has, because it runs the replicas' processes. */
 export interface LocalReport {
+  readonly change: ChangeReport | null;
   readonly processes: readonly ProcessReport[];
   /** Events of the last minutes, the oldest first. */
   readonly events: readonly ProcessEvent[];

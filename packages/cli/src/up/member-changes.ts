@@ -1,0 +1,56 @@
+import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import type { ChangeOptions } from "@destiny/node/epochs/changes/change-cluster";
+import { describeProgress } from "@destiny/node/epochs/changes/progress";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import type { ChangeReport } from "@destiny/node/live/live-report";
+
+/** A change of members that the live page can ask for. */
+export type MemberChange =
+  | { readonly type: "add" }
+  | { readonly type: "replace" | "remove"; readonly member: number };
+
+/** Makes the changes of members that the live page asks for, one at a time, and reports the progress of the newest. */
+export class MemberChanges {
+  readonly #cluster: LocalCluster;
+  #report: ChangeReport | null = null;
+
+  constructor(cluster: LocalCluster) {
+    this.#cluster = cluster;
+  }
+
+  get report(): ChangeReport | null {
+    return this.#report;
+  }
+
+  /** Returns false if another change is running. The replicas at the positions in `down` need not be ready. */
+  begin(change: MemberChange, down: readonly number[]): boolean {
+    if (this.#report?.state === "running") return false;
+    const report = { command: commandOf(change), state: "running", difference: [], progress: [] } as const;
+    this.#report = report;
+    const update = (fields: Partial<ChangeReport>): void => {
+      this.#report = { ...(this.#report ?? report), ...fields };
+    };
+    const absent = this.#cluster.genesis.replicas.filter(({ id }) => down.includes(id)).map(memberOf);
+    const options: ChangeOptions = {
+      without: absent.filter((member) => change.type === "add" || member !== change.member),
+      // The page shows the new f, and its cluster is for trying things out.
+      lowerF: true,
+      onProgress: (progress) =>
+        update({ [progress.type === "drafted" ? "difference" : "progress"]: describeProgress(progress) }),
+    };
+    const made =
+      change.type === "add" ? this.#cluster.add(options) : this.#cluster[change.type](change.member, options);
+    made.then(
+      () => update({ state: "done" }),
+      (error: unknown) =>
+        update({ state: "failed", progress: [error instanceof Error ? error.message : String(error)] }),
+    );
+    return true;
+  }
+}
+
+function commandOf(change: MemberChange): string {
+  return change.type === "add"
+    ? "destiny add member.json"
+    : `destiny ${change.type} ${change.member}${change.type === "replace" ? " member.json" : ""}`;
+}
