@@ -30,6 +30,7 @@ const MANUAL = [
     Security: "/repository/SECURITY",
     Monitoring: "/monitoring",
     Recovery: "/recovery",
+    "Recovering from disasters": "/disasters",
     "Backup and restore": "/backup",
     "Changing members": "/membership",
     Upgrades: "/upgrades",
