@@ -206,7 +206,10 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
     const [free] = await planAddresses({ hosts: ["127.0.0.1"], http: "loopback" });
     await run(`move 2 --address 127.0.0.1:${free?.reached.mesh.port} --without 2 ${where}`);
     await local.startReplica(2);
-    await until("replica 2 is linked at its new address", async () => (await local.status(2)).links.length === 3);
+    await until(
+      "replica 2 is linked at its new address",
+      async () => (await local.status(2)).links.length === 3,
+    );
   } finally {
     await cluster.close();
   }

@@ -10,7 +10,6 @@ import type { Admitted } from "@destiny/core/wire/roster";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
 import { coreStatusOf } from "../host/run-status.ts";
-import type { ChangeFollower } from "./change-follower.ts";
 
 /** All packages have the same version. */
 const { version } = createRequire(import.meta.url)("../../package.json") as { version: string };
@@ -36,7 +35,10 @@ export function idleReportOf({ hostKey, role, epoch, services }: MachineFacts): 
 }
 
 /** The report of a machine in a run. */
-export function reportOf(run: EpochRun, follower: ChangeFollower): MachineReport {
+export function reportOf(
+  run: EpochRun,
+  follower: { readonly pending: ApprovedChange | null; readonly unready: string | null },
+): MachineReport {
   const { configuration, role, epoch, roster, standbyKey } = run;
   const { services } = run.lasting;
   const { epoch: own, transfer, stable } = coreStatusOf(run);

@@ -9,7 +9,7 @@ import type { Change } from "@destiny/core/wire/change";
 import { applyAccessRules } from "../genesis/access-rules.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
-import type { HostLog } from "../host/types.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import { guardForGenesis } from "../service/guard-service.ts";
 import { runConversion, tryConversion } from "../service/guarded-conversion.ts";
 import { lastingState } from "../service/lasting-state.ts";

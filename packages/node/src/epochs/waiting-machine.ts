@@ -5,7 +5,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import { ClientPort } from "../clients/client-port.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { HostLog } from "../host/types.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import { readEpochs } from "./chain-files.ts";
 import { ChangeFinder, nextOf } from "./change-finder.ts";
 import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";

@@ -7,7 +7,7 @@ import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { administratorsOf, epochOf } from "../genesis/epoch.ts";
 import { clusterOf } from "../genesis/genesis.ts";
-import type { HostLog } from "../host/types.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import type { Store } from "../store/store.ts";
 import { Answer, openRequest, REQUEST_BYTES } from "./export-protocol.ts";
 import { anchorIn, chainOf, treeIn } from "./stored-state.ts";
@@ -16,7 +16,7 @@ import { digestOfTree, exportChunks, type StoredTree } from "./tree-frames.ts";
 /** Exports that one replica serves at once. Each keeps one state on the disk. */
 export const EXPORTS_MAX = 2;
 /** How long a replica waits for a stable checkpoint, and for a reader to take more bytes. */
-export const PATIENCE_MILLIS = 60_000;
+const PATIENCE_MILLIS = 60_000;
 const REQUEST_MILLIS = 5_000;
 const POLL_MILLIS = 20;
 

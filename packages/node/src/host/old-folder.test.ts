@@ -65,7 +65,8 @@ test.each([
   ["of a new machine, or a copy of that", "new", "never-started", FIRST, true, false],
   ["whose data was deleted", "new", "started", FIRST, false, true],
   ["with a new signer", "served", "missing", LATER, false, true],
-] as const)("in a later epoch, a folder %s", async (name, ...[data, past, later, advances, lost]) => {
+] as const)("in a later epoch, a folder %s", async (...row) => {
+  const [name, data, past, later, advances, lost] = row;
   const { genesis, directory, self } = configuration;
   const own = { ...configuration, genesis: { ...genesis, epoch: 1 }, dataDirectory: join(directory, name) };
   mkdirSync(own.dataDirectory);

@@ -5,8 +5,8 @@ import { linkNameOf } from "../epochs/guests.ts";
 import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { MeshFault, MeshPeer } from "../mesh/options.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import type { ReplicaDriver } from "./replica-driver.ts";
-import type { HostLog } from "./types.ts";
 
 /** The machines of a new epoch enter it at different moments, normally within this time. */
 const GATHER_MILLIS = 3_000;

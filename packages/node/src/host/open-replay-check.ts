@@ -1,11 +1,11 @@
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { epochOf } from "../genesis/epoch.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import { ResultLog } from "../store/log/result-log.ts";
 import type { Store } from "../store/store.ts";
 import { ReplayCheck } from "./replay-check.ts";
 import { StateChecksums } from "./state-checksums.ts";
-import type { HostLog } from "./types.ts";
 
 const DELAY_MILLIS_MIN = 100;
 /** Checksums of the whole state take at most one hundredth of the time. */

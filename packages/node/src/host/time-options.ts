@@ -1,7 +1,7 @@
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { OutcomeCode } from "@destiny/core/wire/reply";
+import type { HostLog } from "../observability/host-log.ts";
 import { shown } from "./replay-check.ts";
-import type { HostLog } from "./types.ts";
 
 /** Failures of scheduled commands that are logged in one second. The next line counts the others. */
 const FAILURES_PER_SECOND = 10;

@@ -3,15 +3,9 @@ import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { ServiceVersions } from "../epochs/service-versions.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
-
-/** The logger of a running replica. */
-export type HostLog = (
-  level: "debug" | "info" | "warn" | "error",
-  event: string,
-  fields: Readonly<Record<string, string | number | boolean>>,
-) => void;
 
 /** What a replica runs with, beside its configuration. */
 export interface HostOptions {

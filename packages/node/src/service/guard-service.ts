@@ -4,7 +4,7 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
-import type { HostLog } from "../host/types.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import { inScope } from "./command-scope.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";

@@ -2,7 +2,7 @@ import { writeSync } from "node:fs";
 import { inspect } from "node:util";
 import { promiseHooks } from "node:v8";
 import { StateOutsideCommandError } from "@destiny/core/service/transaction";
-import type { HostLog } from "../host/types.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import { currentScope } from "./command-scope.ts";
 
 /** The promises that a service created, in a command or in the continuation of such a promise. */
