@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { decodeHandover, encodeHandover } from "@destiny/core/wire/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { readHandovers, saveHandover } from "@destiny/node/epochs/chain-files";
+import { readHandovers, saveHandover } from "@destiny/node/epochs/folder/chain-files";
 import type { AuditReport } from "@destiny/node/history/audit";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";

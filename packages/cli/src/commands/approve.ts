@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { readEpochs } from "@destiny/node/epochs/chain-files";
 import { readChangeFile } from "@destiny/node/epochs/changes/change-file";
 import { hostSeedOf, seedsAtHand } from "@destiny/node/epochs/changes/cluster-folder";
 import { checkProposal } from "@destiny/node/epochs/changes/plan";
 import { approve } from "@destiny/node/epochs/changes/proposal";
 import { type Survey, surveyCluster } from "@destiny/node/epochs/changes/survey";
+import { readEpochs } from "@destiny/node/epochs/folder/chain-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, saveProposal } from "../change/approvals.ts";

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
-import { readEpochs } from "@destiny/node/epochs/chain-files";
+import { readEpochs } from "@destiny/node/epochs/folder/chain-files";
 import { type Inspection, inspectStore } from "@destiny/node/store/checks/inspection";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";

@@ -6,7 +6,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type ChangeOptions, changeCluster } from "../epochs/changes/change-cluster.ts";
 import { unusedNumber } from "../epochs/changes/draft.ts";
 import type { Intent } from "../epochs/changes/intent.ts";
-import type { MemberCard } from "../epochs/member-card.ts";
+import type { MemberCard } from "../epochs/folder/member-card.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { StatusReport } from "../observability/status-report.ts";

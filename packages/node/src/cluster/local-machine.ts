@@ -4,9 +4,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { FILES } from "../configuration/replica-files.ts";
 import { readSettings } from "../configuration/replica-settings.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
-import { hasHandover, readHandovers } from "../epochs/chain-files.ts";
-import { createMachine } from "../epochs/create-machine.ts";
-import type { MemberCard } from "../epochs/member-card.ts";
+import { hasHandover, readHandovers } from "../epochs/folder/chain-files.ts";
+import { createMachine } from "../epochs/folder/create-machine.ts";
+import type { MemberCard } from "../epochs/folder/member-card.ts";
 import type { ClusterMachines } from "./cluster-machines.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
-import { readEpochs } from "./chain-files.ts";
 import { informantsInFolder } from "./epoch-watch.ts";
+import { readEpochs } from "./folder/chain-files.ts";
 import { KnownEpochs } from "./known-epochs.ts";
 
 const ANSWER_MILLIS = 2_000;

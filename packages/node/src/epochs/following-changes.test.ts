@@ -7,10 +7,10 @@ import { expect, test } from "vitest";
 import { readClientKey } from "../configuration/key-files.ts";
 import { listenAfterMoves } from "../configuration/moved-listeners.ts";
 import { clusterOf, type Genesis, type GenesisReplica } from "../genesis/genesis.ts";
-import { readHandovers, saveHandover } from "./chain-files.ts";
 import { ChangeFinder } from "./change-finder.ts";
 import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
 import { approve, approvedChangeOf } from "./changes/proposal.ts";
+import { readHandovers, saveHandover } from "./folder/chain-files.ts";
 import { guestsOf, linkNameOf } from "./guests.ts";
 import { idleReportOf, pendingReportOf } from "./machine-report.ts";
 

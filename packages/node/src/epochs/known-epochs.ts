@@ -6,7 +6,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { genesisAfter } from "../genesis/description.ts";
 import { type Genesis, identityOf } from "../genesis/genesis.ts";
-import { readHandovers, saveHandover } from "./chain-files.ts";
+import { readHandovers, saveHandover } from "./folder/chain-files.ts";
 
 /** The epochs that a running machine knows. Every handover is durable in the machine's folder before anybody is told of it. */
 export class KnownEpochs {

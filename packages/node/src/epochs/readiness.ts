@@ -17,9 +17,9 @@ import type { EpochRun } from "../host/epoch-run.ts";
 import type { Listener } from "../mesh/listener.ts";
 import { type DescribedChange, nextOf } from "./change-finder.ts";
 import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
+import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./folder/next-keys.ts";
 import { hexOfDigest } from "./machine-report.ts";
 import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
-import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./next-keys.ts";
 
 const RETRY_MILLIS_MIN = 100;
 const RETRY_MILLIS_MAX = 1_000;

@@ -6,11 +6,11 @@ import { ClientPort } from "../clients/client-port.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
-import { readEpochs } from "./chain-files.ts";
 import { ChangeFinder, nextOf } from "./change-finder.ts";
 import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";
+import { readEpochs } from "./folder/chain-files.ts";
+import type { MachineKeys } from "./folder/machine-keys.ts";
 import { KnownEpochs } from "./known-epochs.ts";
-import type { MachineKeys } from "./machine-keys.ts";
 import { hexOfDigest, idleReportOf, pendingReportOf } from "./machine-report.ts";
 
 const PAUSE_MILLIS = 700;

@@ -5,7 +5,7 @@ import { Anchor } from "@destiny/core/wire/anchor";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { readHandovers } from "../epochs/chain-files.ts";
+import { readHandovers } from "../epochs/folder/chain-files.ts";
 import { identityOf } from "../genesis/genesis.ts";
 import type { Store } from "../store/store.ts";
 import type { ExportHeader } from "./format.ts";

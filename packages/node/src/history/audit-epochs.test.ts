@@ -27,7 +27,7 @@ import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import type { InitialCluster } from "../configuration/init-cluster.ts";
 import { loadReplicaConfiguration, openReplyShares } from "../configuration/replica-configuration.ts";
-import { readHandovers, saveHandover } from "../epochs/chain-files.ts";
+import { readHandovers, saveHandover } from "../epochs/folder/chain-files.ts";
 import { exportChunks } from "../export/tree-frames.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { encodeDescription, genesisAfter } from "../genesis/description.ts";

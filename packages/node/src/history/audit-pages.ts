@@ -5,7 +5,7 @@ import type { Check } from "@destiny/core/wire/check";
 import { addRequestChecks, assignCheck } from "@destiny/core/wire/client-checks";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { handoverFile } from "../epochs/chain-files.ts";
+import { handoverFile } from "../epochs/folder/chain-files.ts";
 import type { EpochKeys } from "./epoch-keys.ts";
 import type { EpochReplay } from "./epoch-replay.ts";
 import { type Finding, FindingError } from "./finding.ts";

@@ -1,7 +1,7 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Identities } from "@destiny/core/replica/membership";
-import { handoverFile } from "../epochs/chain-files.ts";
+import { handoverFile } from "../epochs/folder/chain-files.ts";
 import type { ServiceVersions } from "../epochs/service-versions.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";

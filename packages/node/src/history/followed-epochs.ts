@@ -6,7 +6,7 @@ import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { saveHandover } from "../epochs/chain-files.ts";
+import { saveHandover } from "../epochs/folder/chain-files.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { readBeginning } from "./beginning.ts";
 import { slotsBeforeHistory } from "./exported-start.ts";

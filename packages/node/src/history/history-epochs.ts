@@ -9,7 +9,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { approvalChecks } from "@destiny/core/wire/change";
 import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { handoverFile, readHandover } from "../epochs/chain-files.ts";
+import { handoverFile, readHandover } from "../epochs/folder/chain-files.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { genesisAfter } from "../genesis/description.ts";
 import type { Genesis } from "../genesis/genesis.ts";

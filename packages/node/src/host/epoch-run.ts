@@ -20,9 +20,9 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
+import { standbyKeyOf } from "../epochs/folder/machine-keys.ts";
 import { guestsOf, outsidersOf } from "../epochs/guests.ts";
 import type { KnownEpochs } from "../epochs/known-epochs.ts";
-import { standbyKeyOf } from "../epochs/machine-keys.ts";
 import { ExportServer } from "../export/export-server.ts";
 import { faultsOfGenesis, protocolOf, provesReplies } from "../genesis/check-genesis.ts";
 import { firstStateOf } from "../genesis/epoch.ts";

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { readServiceMemory } from "../configuration/service-memory.ts";
-import { readEpochs } from "../epochs/chain-files.ts";
+import { readEpochs } from "../epochs/folder/chain-files.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { guardProcess } from "../service/guard-service.ts";
 import { loadService } from "./load-service.ts";

@@ -8,10 +8,10 @@ import {
   loadReplicaConfiguration,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { readEpochs } from "../epochs/chain-files.ts";
-import { promoteNextKeys } from "../epochs/machine-keys.ts";
-import { areNextKeysInForce } from "../epochs/next-keys.ts";
-import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/removal.ts";
+import { readEpochs } from "../epochs/folder/chain-files.ts";
+import { promoteNextKeys } from "../epochs/folder/machine-keys.ts";
+import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
+import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/folder/removal.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";

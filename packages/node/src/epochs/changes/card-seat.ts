@@ -1,7 +1,7 @@
 import { toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
-import { fingerprintOfCard, type MemberCard } from "../member-card.ts";
+import { fingerprintOfCard, type MemberCard } from "../folder/member-card.ts";
 import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";
 
 /** The seat of a new member. Throws {@link ConfigurationError} if the card is for another cluster, or one of these epochs has one of its keys. */

@@ -12,7 +12,7 @@ import { FILES } from "../../configuration/replica-files.ts";
 import { describeEpochs } from "../../genesis/describe-cluster.ts";
 import { administratorsOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { machineFolders } from "../machine-folders.ts";
+import { machineFolders } from "../folder/machine-folders.ts";
 import { replaceJsonFile } from "./change-file.ts";
 import type { AdministratorKeys } from "./intent.ts";
 import { publicKeyOf } from "./proposal.ts";

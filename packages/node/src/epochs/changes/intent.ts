@@ -3,7 +3,7 @@ import type { MemberAddresses } from "@destiny/client/epoch-messages";
 import type { ServiceId } from "@destiny/core/service/service";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import type { MemberCard } from "../member-card.ts";
+import type { MemberCard } from "../folder/member-card.ts";
 import { upgraded } from "./upgraded.ts";
 
 /** The keys that approve changes, in hex, and how many of them must. */

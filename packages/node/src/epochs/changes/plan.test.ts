@@ -4,7 +4,7 @@ import type { MachineReport } from "@destiny/client/epoch-messages";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { fingerprintOfCard } from "../member-card.ts";
+import { fingerprintOfCard } from "../folder/member-card.ts";
 import { agreeing } from "./ask-machine.ts";
 import { readChangeFile, writeChangeFile } from "./change-file.ts";
 import { seedsAtHand, submitterSeed } from "./cluster-folder.ts";

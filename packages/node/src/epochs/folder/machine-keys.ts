@@ -6,11 +6,11 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { generateMultisigKey, type MultisigMember } from "@destiny/crypto/certificates/keys";
 import { readText } from "@destiny/system/files/read-text";
 import { syncDirectory } from "@destiny/system/files/writing";
-import { type ReplicaSecrets, readReplicaKey } from "../configuration/key-files.ts";
-import { FILES } from "../configuration/replica-files.ts";
-import { readSettings } from "../configuration/replica-settings.ts";
-import { checkSecretFile } from "../files/secret-file.ts";
-import { withAdvice } from "../store/opening-errors.ts";
+import { type ReplicaSecrets, readReplicaKey } from "../../configuration/key-files.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
+import { checkSecretFile } from "../../files/secret-file.ts";
+import { withAdvice } from "../../store/opening-errors.ts";
 import { CARD_FILE, type MemberCard, readMemberCard } from "./member-card.ts";
 
 /** The folder, in a replica's folder, of the keys that `rotate` brings into force. */

@@ -6,9 +6,9 @@ import { OtherCertificateError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { describeCluster } from "../genesis/describe-cluster.ts";
-import { clusterOf, type Genesis } from "../genesis/genesis.ts";
-import { parseGenesis, parseIdentity } from "../genesis/read-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
+import { parseGenesis, parseIdentity } from "../../genesis/read-genesis.ts";
 import type { KnownCluster } from "./create-machine.ts";
 
 const PATIENCE_MILLIS = 10_000;

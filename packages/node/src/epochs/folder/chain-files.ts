@@ -5,12 +5,12 @@ import { decodeHandover } from "@destiny/core/wire/handover";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { syncDirectory } from "@destiny/system/files/writing";
-import { readSettings } from "../configuration/replica-settings.ts";
-import { replaceFile } from "../files/replace-file.ts";
-import { genesisAfter } from "../genesis/description.ts";
-import { clusterOf, type Genesis } from "../genesis/genesis.ts";
-import { readGenesis } from "../genesis/read-genesis.ts";
-import { withAdvice } from "../store/opening-errors.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
+import { replaceFile } from "../../files/replace-file.ts";
+import { genesisAfter } from "../../genesis/description.ts";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
+import { readGenesis } from "../../genesis/read-genesis.ts";
+import { withAdvice } from "../../store/opening-errors.ts";
 
 /** The folder of the handovers. It lies outside `data/`, so that a replica whose data is deleted still knows its epoch. */
 const FOLDER = "epochs";

@@ -11,11 +11,11 @@ import {
   type SchemeKeys,
 } from "@destiny/crypto/certificates/keys";
 import { createSignerDirectory, UNBOUND } from "@destiny/crypto/trusted/signer-directory";
-import { writeReplicaKey } from "../configuration/key-files.ts";
-import { FILES } from "../configuration/replica-files.ts";
-import { toJsonText, writeNewFile } from "../files/secret-file.ts";
-import { clusterOf, type Genesis } from "../genesis/genesis.ts";
-import { createReplicaCertificate } from "../identity/certificates.ts";
+import { writeReplicaKey } from "../../configuration/key-files.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
+import { createReplicaCertificate } from "../../identity/certificates.ts";
 import { CARD_FILE, type MemberCard, signCard } from "./member-card.ts";
 
 const BOOT_EPOCH_BYTES = 6;

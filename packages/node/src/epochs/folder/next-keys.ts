@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import type { Genesis } from "../genesis/genesis.ts";
-import type { SignerKeys } from "./change-flaws.ts";
+import { configurationIn, type ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import type { SignerKeys } from "../change-flaws.ts";
 import { type MachineKeys, NEXT_FOLDER, readNextKeys } from "./machine-keys.ts";
 
 /** Whether an epoch in force names the keys in `next/`, so that they must take the place of the present keys. */

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { FILES } from "../configuration/replica-files.ts";
+import { FILES } from "../../configuration/replica-files.ts";
 
 /** The folders of machines that lie directly in a cluster's folder, without those that are still being written. */
 export function machineFolders(directory: string): string[] {

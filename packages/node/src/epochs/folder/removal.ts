@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { FILES } from "../configuration/replica-files.ts";
-import { readSettings } from "../configuration/replica-settings.ts";
-import { replaceFile } from "../files/replace-file.ts";
-import type { Genesis } from "../genesis/genesis.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
+import { replaceFile } from "../../files/replace-file.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
 
 /** The file that marks the folder of a removed machine. Its text is for the operator. */

@@ -9,9 +9,9 @@ import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { sha256 } from "@destiny/crypto/hash/sha256";
 import { openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
-import { readJsonFile } from "../files/json-file.ts";
-import type { GenesisReplica } from "../genesis/genesis.ts";
-import { hexOf, replicaShape } from "../genesis/shape.ts";
+import { readJsonFile } from "../../files/json-file.ts";
+import type { GenesisReplica } from "../../genesis/genesis.ts";
+import { hexOf, replicaShape } from "../../genesis/shape.ts";
 
 /** The name of the card in a machine's folder. */
 export const CARD_FILE = "member.json";
