@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { toHex } from "@destiny/client/hex";
 import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
 import type { Survey } from "@destiny/node/epochs/changes/survey";
-import { drawKeys } from "@destiny/node/epochs/draw-keys";
-import type { MemberCard } from "@destiny/node/epochs/member-card";
+import { drawKeys } from "@destiny/node/epochs/folder/draw-keys";
+import type { MemberCard } from "@destiny/node/epochs/folder/member-card";
 import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
 import { makeCluster } from "./cluster-files.ts";
 
