@@ -138,7 +138,7 @@ test("a port in use is said in one line, with nothing left behind", async () => 
   const dir = join(folder, "cluster");
   expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;
-  const other = createServer();
+  const other = createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => other.listen(port, "127.0.0.1", resolve));
   const { code, stdout, stderr } = await destiny("up", "--dir", dir);
   await new Promise((resolve) => other.close(resolve));

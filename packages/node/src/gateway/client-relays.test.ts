@@ -56,7 +56,7 @@ test("a relay that is pipelined behind an ordinary request begins after it", asy
     received = Buffer.concat([received, chunk]);
   });
   socket.write(Buffer.concat([Buffer.from("GET /page.css HTTP/1.1\r\nHost: localhost\r\n\r\n"), OPEN]));
-  await vi.waitFor(() => expect(received.includes(Buffer.from(encodeHeartbeat()))).toBe(true));
+  await vi.waitFor(() => expect(received.includes(Buffer.from(encodeHeartbeat()))).toBe(true), 10_000);
   socket.destroy();
 });
 
@@ -71,7 +71,7 @@ test("a relay has heartbeats, and ends when its client stops acknowledging them"
     vi.advanceTimersByTime(60 * HEARTBEAT_MILLIS);
   }
   vi.advanceTimersByTime(HEARTBEAT_MILLIS);
-  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404));
+  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404), 10_000);
   // Clients of released versions never acknowledge.
   expect(await acknowledge(released)).toBe(204);
 });

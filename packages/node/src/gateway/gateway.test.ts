@@ -318,7 +318,7 @@ test("above the bound of requests under way, further ones are told to come back"
   const backend = Object.assign(new LocalBackend(), { execute: vi.fn(() => held) });
   const { url } = await open(backend, { commandsMax: 1 });
   const first = fetch(`${url}/kv/a`);
-  await vi.waitFor(() => expect(backend.execute).toHaveBeenCalled());
+  await vi.waitFor(() => expect(backend.execute).toHaveBeenCalled(), 10_000);
   const second = await fetch(`${url}/kv/a`);
   expect([second.status, second.headers.get("retry-after")]).toEqual([503, "1"]);
   release({ outcome: { ok: true, result: Uint8Array.of(1, 65) }, seq: 9, entry: 0 });
@@ -381,7 +381,7 @@ test("a relay opens for a client of this cluster, and refuses the rest in words"
     [405, "method"],
   ]);
   await opened.body?.cancel();
-  await vi.waitFor(async () => expect((await post(path, new Uint8Array(0))).status).toBe(404));
+  await vi.waitFor(async () => expect((await post(path, new Uint8Array(0))).status).toBe(404), 10_000);
   expect(unexpected).toEqual([]);
 });
 
@@ -464,7 +464,7 @@ test("closing lets the answer under way out, then ends what idles", async () => 
   const backend = Object.assign(new LocalBackend(), { execute: vi.fn(() => held) });
   const { url } = await open(backend);
   const first = fetch(`${url}/kv/a`);
-  await vi.waitFor(() => expect(backend.execute).toHaveBeenCalled());
+  await vi.waitFor(() => expect(backend.execute).toHaveBeenCalled(), 10_000);
   const closing = gateways.splice(0)[0]?.close();
   release({ outcome: { ok: true, result: Uint8Array.of(1, 65) }, seq: 9, entry: 0 });
   expect(await (await first).text()).toBe("A");

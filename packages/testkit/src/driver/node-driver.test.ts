@@ -58,7 +58,12 @@ class StallingDisk {
   }
 
   #member(name: string | symbol): unknown {
-    if (name === "onDurable") return (listener: (position: number) => void) => this.#listeners.push(listener);
+    if (name === "onDurable") {
+      return (listener: (position: number) => void) => {
+        this.#listeners.push(listener);
+        return () => void this.#listeners.splice(this.#listeners.indexOf(listener) >>> 0, 1);
+      };
+    }
     if (name === "durablePosition" || name === "entrustedPosition")
       return this.#stalledAt ?? this.#real[name];
     const member: unknown = Reflect.get(this.#real, name, this.#real);
