@@ -190,13 +190,34 @@ export function savedTree(part: Uint8Array, rootId: number, nodes: SavedNodes): 
   return { pages: pages.map((bytes, index) => ({ index, bytes })), pageCount: OWN_PAGES, nodes };
 }
 
-/** What the disk must save of a fetched tree. */
+/**
+ * What the disk must save of a fetched tree. `before` is the saved tree whose nodes the transfer has reused, if no other node was written
+ * since. The cost is then proportional to the difference between the two trees.
+ */
 export function savedTransfer(
   part: Uint8Array,
   collected: TreeCollecting,
+  before: Branch | null,
   nodes: HotNodes,
 ): TakenState["saved"] {
-  return savedTree(part, collected.root.id, { end: nodes.end, ...allBut(collected, nodes) });
+  const gone = before === null ? allBut(collected, nodes) : { dropped: unusedBy(collected, before, nodes) };
+  return savedTree(part, collected.root.id, { end: nodes.end, ...gone });
+}
+
+/** The nodes of the tree `before`, and the nodes that the transfer has written, which the fetched tree does not contain. */
+function unusedBy({ root, written }: TreeCollecting, before: Branch, nodes: HotNodes): number[] {
+  const unused = new Set(written);
+  const shared = new Set<number>();
+  walk(nodes, root, ({ id }) => {
+    const isWritten = unused.delete(id);
+    if (!isWritten) shared.add(id);
+    return isWritten;
+  });
+  walk(nodes, before, ({ id }) => {
+    if (!shared.has(id)) unused.add(id);
+    return !shared.has(id);
+  });
+  return [...unused];
 }
 
 /** Drops all nodes but those of a fetched tree. */
@@ -225,13 +246,14 @@ function idsOf(nodes: readonly Replaced[]): number[] {
 /** The numbers of all nodes of a tree, ascending. */
 function idsBelow(nodes: HotNodes, root: Branch): Float64Array {
   const ids: number[] = [];
-  const visit = (node: Node): void => {
-    ids.push(node.id);
-    if (node instanceof Branch)
-      for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) visit(child);
-  };
-  visit(root);
+  walk(nodes, root, ({ id }) => ids.push(id) > 0);
   return Float64Array.from(ids).sort();
+}
+
+/** Visits a node, and its descendants if `visit` returns true. */
+function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void {
+  if (!visit(node) || !(node instanceof Branch)) return;
+  for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) walk(nodes, child, visit);
 }
 
 /** The entries of one part of the state, without the byte that says which part. */

@@ -129,6 +129,45 @@ test("a joining machine that has replaced its saved tree declines a request for 
   expect(stage.answerOf(learner, anchor.seq)).toBeInstanceOf(StateDigests);
 });
 
+test("a joining machine keeps exactly the nodes of its newest tree", () => {
+  const { stage } = withFetchedState();
+  const learner = stage.start({ role: "joining" });
+  const fresh = new Stage();
+  for (let count = 0; count < 3; count += 1) fresh.write();
+  fresh.exchange(fresh.start({ role: "joining" }));
+  for (let count = 0; count < 2; count += 1) {
+    stage.write();
+    learner.announce();
+    stage.exchange(learner);
+  }
+  const stored = ({ disk: { nodes } }: Stage) =>
+    Array.from({ length: nodes.end }, (_, id) => nodes.read(id)).filter((bytes) => bytes !== undefined)
+      .length;
+  expect(stage.disk.nodes.end).toBeGreaterThan(fresh.disk.nodes.end);
+  expect(stored(stage)).toBe(stored(fresh));
+});
+
+test.each([
+  { when: "a newer checkpoint is fetched quickly", writes: true, periods: 0 },
+  { when: "no newer checkpoint comes", writes: false, periods: 5 },
+])("after a long transfer, a joining machine has caught up when $when", ({ writes, periods }) => {
+  const stage = new Stage();
+  const anchor = stage.write();
+  const learner = stage.start({ role: "joining" });
+  const wait = (count: number): void => {
+    for (let left = count; left > 0; left -= 1) learner.expire(ROOT, STATUS_TIMER);
+  };
+  learner.receive(0, ROOT, anchor);
+  wait(2);
+  stage.exchange(learner);
+  expect([learner.status().held, stage.news]).toEqual([anchor.seq, []]);
+  if (writes) stage.write();
+  wait(periods);
+  learner.announce();
+  stage.exchange(learner);
+  expect(stage.news).toEqual(["caught-up"]);
+});
+
 test("a checkpoint that was relabelled counts only if it is the state with which the epoch began", () => {
   const { stage, tree } = withFetchedState();
   const { disk } = stage;

@@ -37,6 +37,8 @@ import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../tree-form.t
 
 /** A joining machine that has fetched this many checkpoints counts as caught up, even if the members write faster than it fetches. */
 const ROUNDS_MAX = 4;
+/** Status periods for which a joining machine waits for a newer checkpoint after a long transfer. */
+const IDLE_PERIODS_MAX = 5;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
@@ -88,6 +90,10 @@ export class Learner implements Driven {
   #held: SequenceNumber = -1;
   #left: readonly number[];
   #rounds = 0;
+  /** Status periods since the running transfer began, or since the last one ended. */
+  #periods = 0;
+  /** Whether the last transfer ended within two status periods. */
+  #wasQuick = false;
   #ready: Request | null = null;
   #isDone = false;
 
@@ -155,6 +161,7 @@ export class Learner implements Driven {
   expire(_instance: InstanceId, timer: TimerId): void {
     if (timer === TRANSFER_TIMER) this.#transfer.tick();
     else {
+      this.#periods += 1;
       this.#snapshots.tick();
       this.#transfer.renew();
       this.announce();
@@ -195,16 +202,21 @@ export class Learner implements Driven {
   }
 
   #proceed(): void {
-    const { role, parameters } = this.#options;
+    const { role } = this.#options;
     const newest = this.#newest?.seq ?? -1;
     this.#nodes.check();
     if (role === "leaving") {
       if (newest > 0) this.#finish({ type: "leave" });
       return;
     }
-    const isRecent = role === "member" || newest - this.#held <= parameters.checkpointPeriod;
-    if (this.#held >= 0 && (isRecent || this.#rounds >= ROUNDS_MAX)) this.#finish({ type: "caught-up" });
+    if (this.#held >= 0 && (role === "member" || this.#isRecent(newest))) this.#finish({ type: "caught-up" });
     if (role === "joining" || this.#held < 0) this.#transfer.start();
+  }
+
+  /** Clients wait while this machine fetches what was written after its checkpoint. A long transfer is therefore followed by another. */
+  #isRecent(newest: SequenceNumber): boolean {
+    if (this.#rounds >= ROUNDS_MAX) return true;
+    return newest <= this.#held && (this.#wasQuick || this.#periods >= IDLE_PERIODS_MAX);
   }
 
   #finish(news: EpochNews): void {
@@ -216,6 +228,7 @@ export class Learner implements Driven {
   #collect(anchor: Anchor, before: Collecting | null): Collecting {
     const ids = this.#left;
     this.#left = [];
+    if (before === null) this.#periods = 0;
     const left = { ids, found: indexLeft(this.#store, ids, this.#options.hash) };
     return new TreeCollecting({ anchor, before, nodes: this.#nodes, own: this.#root, left });
   }
@@ -224,7 +237,7 @@ export class Learner implements Driven {
     const { role, memory, outbox } = this.#options;
     // The replica that starts on this checkpoint could not tell that the data of earlier runs was lost.
     if (role === "member" && memory?.lost === true) this.#port.persist(0, this.#noMilestones(true));
-    const saved = savedTransfer(anchor.part, collected, this.#nodes);
+    const saved = savedTransfer(anchor.part, collected, this.#root, this.#nodes);
     outbox.push({
       type: "save-checkpoint",
       checkpoint: { seq: anchor.seq, ...saved, kept: [], first: true },
@@ -234,6 +247,8 @@ export class Learner implements Driven {
     this.#root = collected.root;
     this.#held = anchor.seq;
     this.#rounds += 1;
+    this.#wasQuick = this.#periods <= 1;
+    this.#periods = 0;
     this.announce();
   }
 
