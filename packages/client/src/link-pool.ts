@@ -1,6 +1,7 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClusterDescription, ReplicaAddress } from "./cluster-description.ts";
 import { EpochFollower, type PageSource } from "./epochs/epoch-follower.ts";
+import type { EpochNotice } from "./epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "./epochs/errors.ts";
 import { fetchEpochPage } from "./epochs/fetch-epochs.ts";
 import { clientContext } from "./open-tls.ts";
@@ -106,12 +107,17 @@ export class LinkPool implements LinkSource {
   #onDown(address: ReplicaAddress, reason: Error): void {
     if (!this.epochs.isHeeded) return;
     const now = performance.now();
-    if (reason instanceof LaterEpochError) return this.#look(address);
+    if (reason instanceof LaterEpochError) return void this.#follow(address, reason.notice);
     if (reason instanceof OtherCertificateError && now >= (this.#strangers.get(address.id) ?? 0)) {
       this.#strangers.set(address.id, now + STRANGER_MILLIS);
       this.#look(address);
     }
     this.#lookIfSilent(now);
+  }
+
+  async #follow(address: ReplicaAddress, { epoch, handover }: EpochNotice): Promise<void> {
+    if (handover.length > 0) await this.epochs.offer(handover);
+    if (this.epochs.isHeeded && this.epochs.epoch < epoch) this.#look(address);
   }
 
   /** An idle client has one link, and would not hear of changes once that replica is gone. */

@@ -304,8 +304,8 @@ export class ReplicaLink {
     const named = decodeEpochNotice(frame);
     if (named === null) return !this.#isBehind;
     const { epoch = 0 } = this.#options;
-    if (named > epoch) throw new LaterEpochError(named);
-    this.#isBehind = named < epoch;
+    if (named.epoch > epoch) throw new LaterEpochError(named);
+    this.#isBehind = named.epoch < epoch;
     return false;
   }
 

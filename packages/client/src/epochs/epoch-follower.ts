@@ -87,6 +87,13 @@ export class EpochFollower {
     return done;
   }
 
+  /** Follows a handover that a machine has sent unasked, if it proves the next epoch. Never rejects. */
+  async offer(handover: Uint8Array): Promise<void> {
+    // A look at that machine follows a failure, and records the trouble.
+    await this.#inTurn(() => this.#chain.extend({ handovers: [handover] })).catch(() => undefined);
+    this.#tell();
+  }
+
   async #look(source: PageSource, abort: AbortController): Promise<void> {
     try {
       await extendFrom(this.#chain, source, { abort, inTurn: (work) => this.#inTurn(work) });

@@ -1,3 +1,5 @@
+import type { EpochNotice } from "./epoch-notice.ts";
+
 /** A handover does not prove the next epoch, or cannot be verified with what the client knows. */
 export class HandoverError extends Error {
   override readonly name = "HandoverError";
@@ -24,8 +26,10 @@ export class OtherCertificateError extends Error {
 /** A machine says that it is in a later epoch than the link to it. */
 export class LaterEpochError extends Error {
   override readonly name = "LaterEpochError";
+  readonly notice: EpochNotice;
 
-  constructor(epoch: number) {
-    super(`it says that the cluster is in epoch ${epoch}`);
+  constructor(notice: EpochNotice) {
+    super(`it says that the cluster is in epoch ${notice.epoch}`);
+    this.notice = notice;
   }
 }

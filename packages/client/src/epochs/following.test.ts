@@ -78,6 +78,16 @@ test("clients that share links carry their requests into the next epoch without 
   expect(onEpoch.mock.calls).toMatchObject([[{ epoch: 1, slotsBefore: 100, configuration: 0 }]]);
 });
 
+test("a connected client gets the handover with the notice of the end, and need not ask for it", async () => {
+  const { leaver, a, b, end, open } = await scene();
+  await leaver.serve(0);
+  const onEpoch = vi.fn();
+  await open({ cluster: describeEpoch(0, FIRST_KEYS, [leaver.at(0), a.at(1), b.at(2)]), onEpoch });
+  await end(leaver);
+  await eventually(() => expect(onEpoch).toHaveBeenCalled());
+  expect([leaver, a, b].map(({ questions }) => questions)).toEqual([0, 0, 0]);
+});
+
 test("a client that slept follows through the one address that answers, although another machine has taken it over", async () => {
   const { leaver, a, b, joiner, first, end, open } = await scene();
   await end(joiner);

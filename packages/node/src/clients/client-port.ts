@@ -60,6 +60,11 @@ export class ClientPort {
     return this.#options.epochs?.handovers().length ?? 0;
   }
 
+  /** The handover that begins that epoch; undefined in epoch 0. */
+  get handover(): Uint8Array | undefined {
+    return this.#options.epochs?.handovers().at(-1);
+  }
+
   /** Gives the waiting and all later connections of clients to a server. After a call without one, connections wait. */
   serve(receiver: Receiver | undefined): void {
     this.#receiver = receiver;

@@ -159,9 +159,10 @@ export class ClientServer {
     this.#closed = true;
     clearInterval(this.#sweep);
     this.#options.exports?.close();
-    const { epoch } = this.#port;
+    const { epoch, handover } = this.#port;
+    const notice = encodeEpochNotice(epoch, handover);
     for (const connection of [...this.#connections]) {
-      if (epoch > this.#epoch && connection.followsEpochs) connection.endWith(encodeEpochNotice(epoch));
+      if (epoch > this.#epoch && connection.followsEpochs) connection.endWith(notice);
       else connection.close();
     }
     if (this.#ownsPort) await this.#port.close();

@@ -12,6 +12,8 @@ import { IDENTITY, PREAMBLE, REPORT } from "./scripted-epochs.ts";
 export class ScriptedMachine {
   handovers: readonly Uint8Array[] = [];
   readonly faults: ClientFault[] = [];
+  /** How often the machine was asked for handovers. */
+  questions = 0;
   /** The requests and reads that the present server has been sent. */
   requests: Request[] = [];
   reads: ClientRead[] = [];
@@ -81,7 +83,14 @@ export class ScriptedMachine {
     });
     const options = {
       ...{ ...pems, listen: { host: "127.0.0.1", port: 0 } },
-      epochs: { identity: IDENTITY, handovers: () => this.handovers, report: () => REPORT },
+      epochs: {
+        identity: IDENTITY,
+        handovers: () => this.handovers,
+        report: () => {
+          this.questions += 1;
+          return REPORT;
+        },
+      },
       report: (fault: ClientFault) => void this.faults.push(fault),
       ...overrides,
     };
