@@ -23,6 +23,8 @@ import type { ThreshSignState } from "./threshsign.ts";
 
 /** Default number of slots in a journal file beyond its initial snapshot: 8 MiB. */
 const RECORDS_PER_FILE = 65_536;
+/** The same for the file that a rewrite begins: 1 MiB. */
+const RECORDS_AFTER_REWRITE = 8_192;
 
 const JOURNAL_FILE = "journal";
 const SPARE_FILE = "journal.spare";
@@ -140,7 +142,8 @@ export class Journal {
 
   /** Starts a new file with the whole state. A crash leaves the old file or the new one, and the guard then refuses the old one. */
   rewrite(): void {
-    this.#startFile();
+    // Clients wait for this call, and for the zeroes of the new file unless a spare file is ready.
+    this.#startFile(Math.min(this.#recordsPerFile, RECORDS_AFTER_REWRITE));
   }
 
   close(): void {
@@ -156,7 +159,7 @@ export class Journal {
     this.#records += slots;
   }
 
-  #startFile(): void {
+  #startFile(room: number = this.#recordsPerFile): void {
     this.#guard.note(this.#mark); // Throws if another process now owns the guard and the journal.
     const { entries, binding } = this.#counters.exportState();
     const kept = this.#kept.all;
@@ -165,7 +168,7 @@ export class Journal {
     const summary = new Uint8Array(HEADER_BYTES + snapshot * RECORD_BYTES);
     summary.set(encodeHeader({ epoch, owner: this.#owner, snapshot, binding }));
     fill(summary.subarray(HEADER_BYTES), { epoch, index: 0, group: 0 }, entries, kept);
-    const file = this.#replaceFile(summary, snapshot);
+    const file = this.#replaceFile(summary, snapshot + room);
     if (this.#file >= 0) closeSync(this.#file);
     this.#file = file;
     this.#epoch = epoch;
@@ -174,8 +177,8 @@ export class Journal {
     this.#guard.advance(this.#mark);
   }
 
-  /** Puts a durable file that begins with this summary in the journal's place. */
-  #replaceFile(summary: Uint8Array, snapshot: number): number {
+  /** Puts a durable file that begins with this summary in the journal's place: the spare file, or a new one of `capacity` slots. */
+  #replaceFile(summary: Uint8Array, capacity: number): number {
     const spare = this.#spare;
     const roomy = spare !== null && summary.length < spare.bytes / 2;
     const taken = roomy ? spare.take() : null;
@@ -188,7 +191,7 @@ export class Journal {
     // The spare file is missing, too small, not ready, or could not be written: create the file now.
     spare?.close();
     this.#spare = null;
-    this.#capacity = snapshot + this.#recordsPerFile;
+    this.#capacity = capacity;
     const bytes = new Uint8Array(HEADER_BYTES + this.#capacity * RECORD_BYTES);
     bytes.set(summary);
     return replaceFile(this.#directory, bytes);
