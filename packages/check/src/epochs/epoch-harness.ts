@@ -13,18 +13,23 @@ import type { Epoch } from "@destiny/core/wire/handover";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { EpochKeys } from "@destiny/simulator/trust/signers";
 import { FIRST_BOOT } from "@destiny/simulator/trust/signers";
 import { Harness, type HarnessOptions } from "../harness/harness.ts";
 import { watchedReplica } from "../harness/watched-replica.ts";
 import { Handovers } from "../oracles/handovers.ts";
 import { ModelEpoch } from "../oracles/model-epoch.ts";
 import { type Oracles, setUpOracles } from "../oracles/oracles.ts";
-import type { EpochCluster } from "./cluster.ts";
+import type { Tally } from "../run/tally.ts";
 import { type Description, descriptionOf, memberIn } from "./description.ts";
-import type { Machine } from "./machine.ts";
+import type { HostedMachine } from "./hosted-machine.ts";
 
 export interface EpochHarnessOptions extends HarnessOptions {
-  readonly cluster: Pick<EpochCluster, "machine" | "boots" | "tally">;
+  readonly cluster: {
+    readonly boots: EpochKeys["boots"];
+    readonly tally: Tally;
+    machine(number: number): HostedMachine;
+  };
   readonly epoch: Epoch;
   readonly description: Description;
   /** The digest of the tree with which the epoch begins; null for the first epoch. */
@@ -41,7 +46,7 @@ export class EpochHarness extends Harness {
   readonly oracles: Oracles;
   readonly handovers: Handovers;
   /** By id: the members, the leavers, and the joiners that have come. */
-  readonly machines: Map<ReplicaId, Machine> = new Map();
+  readonly machines: Map<ReplicaId, HostedMachine> = new Map();
   /** The ids from n on that leavers have. A member with new keys leaves such an id unused. */
   readonly leavers: number;
   readonly #cluster: EpochHarnessOptions["cluster"];
@@ -68,20 +73,20 @@ export class EpochHarness extends Harness {
   }
 
   /** The id of a machine in this epoch; undefined if it is neither a member nor a guest. */
-  idOf(machine: Machine): ReplicaId | undefined {
+  idOf(machine: HostedMachine): ReplicaId | undefined {
     for (const [id, each] of this.machines) if (each === machine) return id;
     return undefined;
   }
 
   /** The pending change of a running member that names this machine. */
-  changeNaming({ number }: Machine): ApprovedChange | undefined {
+  changeNaming({ number }: HostedMachine): ApprovedChange | undefined {
     const changes = [...this.machines].flatMap(([id, { pending }]) => (this.serves(id) && pending) || []);
     const naming = changes.filter(({ change }) => memberIn(change, number) !== undefined);
     return naming.sort((a, b) => b.change.serial - a.change.serial)[0];
   }
 
   /** Makes a machine a guest that joins. */
-  invite(machine: Machine): void {
+  invite(machine: HostedMachine): void {
     this.#addGuest(this.faults.n + this.leavers + this.#joiners, machine);
     this.#joiners += 1;
   }
@@ -166,7 +171,7 @@ export class EpochHarness extends Harness {
     return leavers.length;
   }
 
-  #addGuest(id: ReplicaId, machine: Machine): void {
+  #addGuest(id: ReplicaId, machine: HostedMachine): void {
     this.machines.set(id, machine);
     this.world.addGuest(id, machine.disk);
   }
@@ -217,7 +222,7 @@ export class EpochHarness extends Harness {
     return present(this.description.members[self], "a member").name;
   }
 
-  #machine(self: ReplicaId): Machine {
+  #machine(self: ReplicaId): HostedMachine {
     return present(this.machines.get(self), "a member or a guest");
   }
 }

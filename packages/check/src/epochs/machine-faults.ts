@@ -53,7 +53,7 @@ export function stepWatcher(cluster: EpochCluster, harness: EpochHarness): Obser
   const { model, epoch, machines } = harness;
   const reach = (self: number, step: Step, ahead: number): void =>
     cluster.engine.after(0, () => {
-      const machine = machines.get(self);
+      const machine = cluster.machines.find((each) => each === machines.get(self));
       if (machine?.harness === harness) cluster.onStep(machine, step, epoch.number + ahead);
     });
   return {
@@ -72,7 +72,9 @@ function strike(cluster: EpochCluster, decision: Mishap): void {
   const { newest, tally } = cluster;
   const named = cluster.machine(decision.replica);
   const passes = named.isGone && HARMLESS.includes(decision.kind);
-  const machine = passes ? newest.machines.get(decision.replica % newest.faults.n) : named;
+  const machine = passes
+    ? cluster.machines.find((each) => newest.idOf(each) === decision.replica % newest.faults.n)
+    : named;
   if (machine?.id === undefined || machine.isGone) return;
   const { harness, id } = machine;
   const now = [{ ...decision, replica: id, at: 0 }];

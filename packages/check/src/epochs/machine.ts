@@ -10,16 +10,33 @@ import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import { SimulatedDisk } from "@destiny/simulator/disk/disk";
+import type { Engine } from "@destiny/simulator/engine/engine";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
 import { bootEpochOf } from "@destiny/simulator/trust/trust";
 import { Violation } from "../oracles/violation.ts";
 import type { Sabotage, Step } from "../plan/epoch-decisions.ts";
-import type { EpochCluster } from "./cluster.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Tally } from "../run/tally.ts";
 import { descriptionOf, memberIn } from "./description.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
+import type { HostedMachine } from "./hosted-machine.ts";
+
+/** What a machine needs of its cluster. */
+interface MachineCluster {
+  readonly engine: Engine;
+  readonly plan: Plan;
+  readonly tally: Tally;
+  readonly epochs: readonly EpochHarness[];
+  readonly faulty: ReadonlySet<number>;
+  machine(number: number): Machine;
+  keyOf(name: MemberKeys["name"]): Digest;
+  fetchHandovers(epoch: number): readonly Handover[];
+  adopts(ended: EpochHarness, given: Handover): boolean;
+  onStep(machine: Machine, step: Step, epoch: number): void;
+}
 
 /** A machine with its disk and its keys. It goes from epoch to epoch by the steps of every driver (docs/adr/epochs.md). */
-export class Machine {
+export class Machine implements HostedMachine {
   readonly number: number;
   readonly disk: SimulatedDisk;
   /** By the name of the keys. */
@@ -34,12 +51,12 @@ export class Machine {
   isAsleep = false;
   /** Whether the machine has exited for good, and was destroyed. */
   isGone = false;
-  readonly #cluster: EpochCluster;
+  readonly #cluster: MachineCluster;
   #isUp = false;
   /** What the running replica or learner has said and done. An object lasts as long as one of them. */
   #run: { said: Digest | null; isCaughtUp: boolean } | null = null;
 
-  constructor(number: number, cluster: EpochCluster) {
+  constructor(number: number, cluster: MachineCluster) {
     this.number = number;
     this.#cluster = cluster;
     this.disk = new SimulatedDisk(cluster.engine, { delay: cluster.plan.delays.diskMicros, durable() {} });

@@ -43,10 +43,13 @@ export class Saboteurs {
   enter(harness: EpochHarness): Observer {
     const { random } = this.#cluster;
     const { n } = harness.faults;
-    for (const [self, { sabotage }] of harness.machines)
+    const sabotages = new Map(
+      [...harness.machines].map(([id, { number }]) => [id, this.#cluster.machine(number).sabotage]),
+    );
+    for (const [self, sabotage] of sabotages)
       if (sabotage === "withholds state") this.#withhold(harness, self);
     for (const self of harness.faulty)
-      if (harness.machines.get(self)?.sabotage === "replays old frames") this.#replay(harness, self);
+      if (sabotages.get(self) === "replays old frames") this.#replay(harness, self);
     const frames: Frame[] = [];
     this.#remembered = frames;
     return {

@@ -1,0 +1,18 @@
+import type { EpochNews } from "@destiny/core/effects/effects";
+import type { ApprovedChange } from "@destiny/core/wire/change";
+import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
+import type { MemberKeys } from "@destiny/simulator/trust/signers";
+
+/** What the harness of an epoch needs of the machine at one of its positions. */
+export interface HostedMachine {
+  readonly number: number;
+  readonly disk: SimulatedDisk;
+  readonly signers: Map<MemberKeys["name"], ThreshSign>;
+  readonly pending: ApprovedChange | null;
+  wipedIn: number | null;
+  start(): void;
+  onCrashed(): void;
+  onNews(news: EpochNews): void;
+  onThrow(error: unknown): void;
+}
