@@ -9,7 +9,7 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
-import { EpochDesk } from "./epoch-desk.ts";
+import { EpochServer } from "./epoch-server.ts";
 import {
   type ClientFault,
   type ClientLimits,
@@ -29,7 +29,7 @@ type Receiver = (socket: TLSSocket, admitted: () => void) => void;
 export class ClientPort {
   readonly #options: ClientPortOptions;
   readonly #limits: ClientLimits;
-  readonly #desk: EpochDesk | undefined;
+  readonly #epochs: EpochServer | undefined;
   /** The connections that wait for a server, each with the function that passes it on. They count as pending. */
   readonly #waiting = new Map<TLSSocket, (receiver: Receiver) => void>();
   #receiver: Receiver | undefined;
@@ -39,8 +39,8 @@ export class ClientPort {
   private constructor(options: ClientPortOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
-    this.#desk =
-      options.epochs && new EpochDesk(options.epochs, this.#limits, (fault) => this.#report(fault));
+    this.#epochs =
+      options.epochs && new EpochServer(options.epochs, this.#limits, (fault) => this.#report(fault));
   }
 
   /** Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable. */
@@ -94,7 +94,7 @@ export class ClientPort {
     if (this.#closed || !ALL_PROTOCOLS.includes(protocol)) {
       socket.destroy();
       this.#report("handshake");
-    } else if (protocol === EPOCH_PROTOCOL) this.#desk?.answer(socket);
+    } else if (protocol === EPOCH_PROTOCOL) this.#epochs?.answer(socket);
     else if (this.#receiver === undefined) this.#hold(socket, admitted);
     else this.#receiver(socket, admitted);
   }

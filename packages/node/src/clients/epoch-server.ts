@@ -9,7 +9,7 @@ import type { ClientFault, ClientLimits } from "./options.ts";
 /**
  * Answers questions about epochs. A connection gets one page for its handshake, has a deadline, and counts as pending until it closes.
  */
-export class EpochDesk {
+export class EpochServer {
   readonly #source: EpochSource;
   readonly #limits: ClientLimits;
   readonly #report: (fault: ClientFault) => void;
