@@ -99,11 +99,25 @@ test("lengths 1 and the largest are frames", () => {
 });
 
 test("announcing the largest frame over and over does not take its memory", () => {
-  const before = process.memoryUsage.rss();
+  const before = process.memoryUsage().arrayBuffers;
   const parsers = Array.from({ length: 20 }, () => new FrameParser(16 << 20, () => undefined));
   for (const parser of parsers) parser.push(Uint8Array.of(0, 0, 0, 1, 42));
-  expect(process.memoryUsage.rss() - before).toBeLessThan(100 << 20);
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(30 << 20);
+  expect(parsers.map(({ pendingBytes }) => pendingBytes)).toEqual(parsers.map(() => 16 << 20));
 });
+
+test.each([(1 << 20) + 1, 2 << 20, 5_000_001])(
+  "a frame of %i bytes arrives whole in small chunks",
+  (length) => {
+    const body = Buffer.alloc(length, "abcdefg");
+    const stream = Buffer.concat([encodeFrame(body), frameOf(1)]);
+    const frames: Uint8Array[] = [];
+    const parser = new FrameParser(16 << 20, (frame) => frames.push(frame));
+    for (let at = 0; at < stream.length; at += 60_000) parser.push(stream.subarray(at, at + 60_000));
+    expect(frames.map((frame) => frame.length)).toEqual([length, 1]);
+    expect(body.equals(frames[0] as Uint8Array)).toBe(true);
+  },
+);
 
 test("the limit may be raised, and the parser stopped, from within a frame", () => {
   const frames: number[] = [];

@@ -2,14 +2,15 @@ import { Writer } from "./writer.ts";
 
 /** Bytes of a frame's header: its length as an unsigned 32-bit little-endian integer. */
 export const HEADER_BYTES = 4;
+/** Twice the size of a full batch, so that ordinary frames are copied once. */
+const FIRST_BUFFER_BYTES = 1_048_576;
 
 /**
  * Splits a byte stream into frames: a length from 1 to `frameBytesMax`, followed by that many bytes.
  *
  * A frame that lies entirely in one chunk is a view into that chunk and keeps the chunk in memory. For any
- * other frame, a buffer is allocated once its length is known. A peer that announces a large frame and sends
- * little costs address space but no memory, because the operating system backs the zeroed pages of a large
- * allocation only when they are written.
+ * other frame, a buffer is allocated once its length is known. Above `FIRST_BUFFER_BYTES` the buffer doubles
+ * as bytes arrive, so that a peer cannot take much memory by announcing a large frame.
  */
 export class FrameParser {
   /** Largest frame accepted from now on. It may be raised from within `onFrame`, as a handshake does. */
@@ -19,6 +20,7 @@ export class FrameParser {
   #headerLength = 0;
   #body: Uint8Array | undefined;
   #bodyLength = 0;
+  #announced = 0;
   #stopped = false;
 
   constructor(frameBytesMax: number, onFrame: (frame: Uint8Array) => void) {
@@ -28,7 +30,7 @@ export class FrameParser {
 
   /** The announced length of the frame that has arrived in part; 0 if there is none. */
   get pendingBytes(): number {
-    return this.#body?.length ?? 0;
+    return this.#body === undefined ? 0 : this.#announced;
   }
 
   /**
@@ -83,7 +85,8 @@ export class FrameParser {
   }
 
   #begin(length: number): void {
-    this.#body = new Uint8Array(length);
+    this.#announced = length;
+    this.#body = new Uint8Array(Math.min(length, FIRST_BUFFER_BYTES));
     this.#bodyLength = 0;
   }
 
@@ -91,9 +94,12 @@ export class FrameParser {
     const count = Math.min(body.length - this.#bodyLength, chunk.length - at);
     body.set(chunk.subarray(at, at + count), this.#bodyLength);
     this.#bodyLength += count;
-    if (this.#bodyLength === body.length) {
+    if (this.#bodyLength === this.#announced) {
       this.#body = undefined;
       this.#onFrame(body);
+    } else if (this.#bodyLength === body.length) {
+      this.#body = new Uint8Array(Math.min(this.#announced, 2 * body.length));
+      this.#body.set(body);
     }
     return at + count;
   }
