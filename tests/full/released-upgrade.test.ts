@@ -138,7 +138,7 @@ test.for([
   { timeout: HANG_MILLIS },
   async ({ name, file, version, query, expected }, context) => {
     const samples = await samplesOf("ae591cd", context);
-    const [directory, program] = [join(samples, name), join(samples, "next.mjs")];
+    const [directory, program] = [join(samples, name), join(samples, `next-${file}`)];
     writeFileSync(program, withContext(readFileSync(join(samples, file), "utf8"), version));
     const sample = await start(directory, program);
     const { default: service } = await import(pathToFileURL(program).href);
