@@ -7,16 +7,28 @@ const NODE = "^packages/node/src/";
 /** A package's sources may import these workspaces and no other. */
 const packageMayImport = {
   system: ["core"],
-  crypto: ["core", "system"],
-  client: ["core", "system", "crypto"],
-  simulator: ["core", "system", "crypto"],
-  check: ["core", "system", "crypto", "client", "simulator"],
-  node: ["core", "system", "crypto", "client"],
+  signer: ["core", "system"],
+  crypto: ["core", "system", "signer"],
+  client: ["core", "system", "signer", "crypto"],
+  simulator: ["core", "system", "signer", "crypto"],
+  check: ["core", "system", "signer", "crypto", "client", "simulator"],
+  node: ["core", "system", "signer", "crypto", "client"],
   page: ["core", "node"],
-  experiments: ["core", "system", "crypto", "client", "simulator", "check", "node"],
-  cli: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments", "destiny"],
-  destiny: ["core", "system", "crypto", "client", "node"],
-  testkit: ["core", "system", "crypto", "client", "simulator", "check", "node", "experiments"],
+  experiments: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node"],
+  cli: [
+    "core",
+    "system",
+    "signer",
+    "crypto",
+    "client",
+    "simulator",
+    "check",
+    "node",
+    "experiments",
+    "destiny",
+  ],
+  destiny: ["core", "system", "signer", "crypto", "client", "node"],
+  testkit: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node", "experiments"],
 };
 
 /** A part of the core, a folder or a file, may import these parts of the core and no other. */
@@ -34,7 +46,7 @@ const corePartMayImport = {
 
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({
   name: `package-${name}`,
-  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
+  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- signer <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
   severity: "error",
   from: { path: `^packages/${name}/src/`, pathNot: TESTS },
   to: { path: "^packages/[^/]+/", pathNot: `^packages/(${[name, ...allowed].join("|")})/` },

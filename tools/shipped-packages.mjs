@@ -5,6 +5,7 @@ import { join } from "node:path";
 export const SHIPPED = [
   "core",
   "system",
+  "signer",
   "crypto",
   "client",
   "simulator",

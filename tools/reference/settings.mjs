@@ -4,7 +4,18 @@ import { fieldsOf, load, modulesIn, textOf } from "./sources.mjs";
 
 const SETTINGS = "node/configuration/replica-settings";
 const HEADINGS = ["Setting", "Default", "Allowed", "Meaning"];
-const SHIPPED = ["check", "cli", "client", "crypto", "destiny", "experiments", "node", "simulator", "system"];
+const SHIPPED = [
+  "check",
+  "cli",
+  "client",
+  "crypto",
+  "destiny",
+  "experiments",
+  "node",
+  "signer",
+  "simulator",
+  "system",
+];
 
 /** The generator fails unless these are exactly the variables that the shipped sources name. */
 const VARIABLES = {

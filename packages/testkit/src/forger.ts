@@ -12,7 +12,7 @@ import type { Request } from "@destiny/core/wire/request";
 import type { Value } from "@destiny/core/wire/value";
 import { FIRST_VIEW_DIGEST, ViewChange } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { Cluster } from "./cluster.ts";
 
 /** Where a proposal is certified: by default in the next slot of view 0. */

@@ -12,7 +12,7 @@ import type { ApprovedChange, Change } from "@destiny/core/wire/change";
 import type { Epoch } from "@destiny/core/wire/handover";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { EpochKeys } from "@destiny/simulator/trust/signers";
 import { FIRST_BOOT } from "@destiny/simulator/trust/signers";
 import { Harness, type HarnessOptions } from "../harness/harness.ts";

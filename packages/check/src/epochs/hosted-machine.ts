@@ -1,6 +1,6 @@
 import type { EpochNews } from "@destiny/core/effects/effects";
 import type { ApprovedChange } from "@destiny/core/wire/change";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
 

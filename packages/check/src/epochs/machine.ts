@@ -8,7 +8,7 @@ import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
 import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { Engine } from "@destiny/simulator/engine/engine";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";

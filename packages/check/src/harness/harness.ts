@@ -26,7 +26,7 @@ import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table";
 import { Proposal } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { clientOf } from "@destiny/simulator/clients/client";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
 import type { HostTap, ReplicaHost } from "@destiny/simulator/cluster/replica-host";

@@ -1,11 +1,6 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
-import {
-  type Approval,
-  type ApprovedChange,
-  type Change,
-  changeOf,
-  digestOfChange,
-} from "@destiny/core/wire/change";
+import type { Approval } from "@destiny/core/wire/approval";
+import { type ApprovedChange, type Change, changeOf, digestOfChange } from "@destiny/core/wire/change";
 import type { Epoch } from "@destiny/core/wire/handover";
 import { readyOf } from "@destiny/core/wire/ready";
 import type { Request } from "@destiny/core/wire/request";

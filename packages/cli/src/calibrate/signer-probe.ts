@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Counter } from "@destiny/core/wire/statement";
-import type { CertifyRequest } from "@destiny/crypto/trusted/request";
-import { createSignerDirectory } from "@destiny/crypto/trusted/signer-directory";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { SignerCosts } from "@destiny/experiments/calibrate/modern-profile";
 import { resourceUse } from "@destiny/node/cluster/resource-use";
+import type { CertifyRequest } from "@destiny/signer/counters/request";
+import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { cpuMicrosEach, loneMicros } from "./timing.ts";
 
 const SIGNATURES = 2_000;

@@ -1,4 +1,4 @@
-import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
 import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { isThere } from "@destiny/system/files/read-text";

@@ -53,7 +53,8 @@ export interface ExecutionState extends StateParts {
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
   const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax);
-  const members = new Membership({ self, hash, identities, push });
+  const administrators = options.epoch?.administrators;
+  const members = new Membership({ self, hash, identities, administrators, push });
   const epoch = new EpochState({ ...options, members });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
   const time = new AgreedTime({ faults, parameters, hash, hostKeys });

@@ -141,7 +141,8 @@ export class Executor {
    * not apply to such a request.
    */
   isAdmission(request: Request): boolean {
-    return admissionOf(request) !== null && this.#options.members.hostOf(request.client) !== null;
+    const admission = admissionOf(request);
+    return admission !== null && this.#options.members.recognizes(admission, request.client);
   }
 
   /** Whether the request would readmit a replica if it executed at this slot in the current state. */

@@ -2,8 +2,15 @@ import type { Members } from "../agreement/agreement.ts";
 import type { Effect } from "../effects/effects.ts";
 import { CONFIGURATION_MAX, type Configuration } from "../kernel/configurations.ts";
 import { type Digest, type ReplicaId, ROOT, type SequenceNumber } from "../kernel/ids.ts";
+import { invariant } from "../kernel/invariant.ts";
 import type { PagedState } from "../service/service.ts";
-import type { Admission, GenesisMember } from "../wire/admission.ts";
+import {
+  type Admission,
+  type AdmissionApprovals,
+  digestOfReplacement,
+  type GenesisMember,
+} from "../wire/admission.ts";
+import { type Administrators, hasEnoughApprovals } from "../wire/approval.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { sameBytes } from "../wire/reply.ts";
 import { decodeRoster, encodeRoster, GENESIS_ROSTER, type Roster } from "../wire/roster.ts";
@@ -20,6 +27,8 @@ export interface Identities {
   readonly genesis: readonly GenesisMember[];
   /** The identity of this replica's trusted subsystem in the current run. */
   readonly own: SubsystemIdentity;
+  /** The approvals of `own`, if this replica's subsystem is external and replaces another. */
+  readonly approved?: AdmissionApprovals | undefined;
 }
 
 export interface MembershipOptions {
@@ -27,6 +36,8 @@ export interface MembershipOptions {
   readonly hash: Hash;
   /** Null if the cluster does not support readmission. */
   readonly identities: Identities | null;
+  /** The keys that approve new external subsystems. Without them no external subsystem is admitted. */
+  readonly administrators?: Administrators | undefined;
   readonly push: (effect: Effect) => void;
 }
 
@@ -92,6 +103,17 @@ export class Membership implements Members, PagedState {
   }
 
   /**
+   * Whether a request of `key` with this admission counts as an admission, and not as a client's command. Released versions take an
+   * admission with approvals for a command. They can be members of a cluster without external subsystems, so such a cluster does the same.
+   */
+  recognizes({ approved }: Admission, key: Digest): boolean {
+    if (this.hostOf(key) === null) return false;
+    return (
+      approved === null || this.#options.identities?.genesis.some(({ isExternal }) => isExternal) === true
+    );
+  }
+
+  /**
    * Whether an admission signed by `key` would succeed at this slot. Depends only on its bytes and the state.
    */
   admits(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
@@ -100,7 +122,7 @@ export class Membership implements Members, PagedState {
     if (predecessor !== this.epochOf(replica) || subsystem.bootEpoch === predecessor) return false;
     const member = this.#state.of(replica);
     if (member !== null && seq < member.seq + backOff(member.admissions)) return false;
-    return !this.#isUsed(subsystem);
+    return !this.#isUsed(subsystem) && this.#hasApproval(admission, key);
   }
 
   /** Executes an admission. Returns whether it succeeded. */
@@ -146,6 +168,22 @@ export class Membership implements Members, PagedState {
     this.#known = roster;
     this.#options.push({ type: "persist", record: { instance: ROOT, seq: 0, message: roster } });
     this.#options.push({ type: "configure", roster });
+  }
+
+  /** Whether the admission has the approvals that its replica needs: none, unless the subsystem is external. */
+  #hasApproval({ replica, predecessor, subsystem, approved }: Admission, hostKey: Digest): boolean {
+    const { identities, administrators, hash } = this.#options;
+    if (identities?.genesis[replica]?.isExternal !== true) return approved === null;
+    if (approved === null || administrators === undefined) return false;
+    invariant(
+      approved.approvals.every(({ valid }) => valid !== null),
+      "the edge has looked at every approval before a value is decided here",
+    );
+    const digest = digestOfReplacement(
+      { hostKey, predecessor, subsystem, evidence: approved.evidence },
+      hash,
+    );
+    return approved.digest === digest && hasEnoughApprovals(approved.approvals, administrators);
   }
 
   /**

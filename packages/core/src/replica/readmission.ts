@@ -31,7 +31,7 @@ export class Readmission {
     const { self, identities, members, clients, hash, jobs } = this.#options;
     const host = identities?.genesis[self]?.hostKey;
     if (identities === null || host === undefined || members.ownSince <= members.configuration) return;
-    const admission = new Admission(self, members.epochOf(self), identities.own);
+    const admission = new Admission(self, members.epochOf(self), identities.own, identities.approved);
     const fields = {
       client: host,
       timestamp: clients.last(host) + 1,

@@ -1,5 +1,12 @@
 import { type Digest, REPLICAS_MAX } from "../kernel/ids.ts";
-import type { Authenticity, ClientCheck } from "./check.ts";
+import {
+  type Administrators,
+  APPROVALS,
+  type Approval,
+  checksOfApprovals,
+  hasEnoughApprovals,
+} from "./approval.ts";
+import type { ClientCheck } from "./check.ts";
 import { bytes, digest, encoded, type Field, list, record, u32 } from "./fields.ts";
 import { LIMITS } from "./limits.ts";
 import { Reader, unlessMalformed } from "./reader.ts";
@@ -9,16 +16,6 @@ import { Writer } from "./writer.ts";
 
 /** First byte of a proposed change. It differs from the first bytes of all other operations. */
 const PROPOSE = 5;
-const SIGNATURE_BYTES = 64;
-/** The most administrators that an epoch can have. */
-export const ADMINISTRATORS_MAX: number = REPLICAS_MAX;
-
-/** The keys that may approve a change, and how many of them must. */
-export interface Administrators {
-  /** Ed25519 public keys. */
-  readonly keys: readonly Digest[];
-  readonly threshold: number;
-}
 
 /** What administrators approve (docs/adr/epochs.md). */
 export interface Change {
@@ -30,12 +27,6 @@ export interface Change {
   readonly description: Uint8Array;
   /** The host keys of the next members that must be ready before the present epoch ends. */
   readonly required: readonly Digest[];
-}
-
-/** One signature over the digest of a change. */
-export interface Approval extends Authenticity {
-  readonly key: Digest;
-  readonly signature: Uint8Array;
 }
 
 /** A change with its approvals. */
@@ -53,15 +44,10 @@ const CHANGE: Field<Change> = record({
   required: list(digest, REPLICAS_MAX, 32),
 });
 
-const APPROVAL: Field<Approval> = {
-  write: ({ key, signature }, out) => void out.digest(key).raw(signature),
-  read: (input) => ({ key: input.digest(), signature: input.raw(SIGNATURE_BYTES).slice(), valid: null }),
-};
-
 export const APPROVED_CHANGE: Field<ApprovedChange> = record({
   change: CHANGE,
   digest,
-  approvals: list(APPROVAL, ADMINISTRATORS_MAX, 32 + SIGNATURE_BYTES),
+  approvals: APPROVALS,
 });
 
 /** The digest that administrators sign, in an `approvalStatement`. */
@@ -104,25 +90,11 @@ export function changeOf(request: Request): ApprovedChange | null {
 
 /** The checks of the approvals that have not been verified yet. */
 export function approvalChecks({ digest: change, approvals }: ApprovedChange): ClientCheck[] {
-  const statement = { type: "approval", change } as const;
-  return approvals
-    .filter(({ valid }) => valid === null)
-    .map((subject) => ({
-      type: "client",
-      client: subject.key,
-      statement,
-      signature: subject.signature,
-      subject,
-    }));
+  return checksOfApprovals(approvals, { type: "approval", change });
 }
 
 /** Whether enough different administrators have approved. The driver must have performed {@link approvalChecks}. */
-export function isApproved(
-  approved: ApprovedChange,
-  { keys, threshold }: Administrators,
-  hash: Hash,
-): boolean {
-  const valid = approved.approvals.filter((approval) => approval.valid === true);
-  const approvers = new Set(valid.map(({ key }) => key).filter((key) => keys.includes(key)));
-  return approvers.size >= threshold && approved.digest === digestOfChange(approved.change, hash);
+export function isApproved(approved: ApprovedChange, administrators: Administrators, hash: Hash): boolean {
+  const isEnough = hasEnoughApprovals(approved.approvals, administrators);
+  return isEnough && approved.digest === digestOfChange(approved.change, hash);
 }

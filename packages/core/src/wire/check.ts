@@ -70,9 +70,10 @@ export function isLater(checks: readonly Check[]): boolean {
   return checks.some(({ type }) => type === "later");
 }
 
-/** The content that a client signed: the digest of a request, a request for another coordinator, or the digest of a change. */
+/** The content that a client signed: the digest of a request, a request for another coordinator, or the digest of what an administrator approves. */
 export type ClientStatement =
   | { readonly type: "approval"; readonly change: Digest }
+  | { readonly type: "signerApproval"; readonly replacement: Digest }
   | { readonly type: "request"; readonly digest: Digest }
   | { readonly type: "assign"; readonly coordinator: ReplicaId; readonly nonce: number };
 

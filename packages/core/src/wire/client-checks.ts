@@ -1,4 +1,5 @@
 import { admissionOf } from "./admission.ts";
+import { checksOfApprovals } from "./approval.ts";
 import { approvalChecks, changeOf } from "./change.ts";
 import type { Check, ClientCheck, ClientStatement } from "./check.ts";
 import type { AssignRequest } from "./messages.ts";
@@ -9,6 +10,7 @@ import {
   lastingOf,
   type Preamble,
   requestStatement,
+  signerApprovalStatement,
 } from "./statement.ts";
 
 /** The bytes that a client or an administrator has signed. They are the same in every epoch. */
@@ -16,6 +18,7 @@ export function clientStatementOf(statement: ClientStatement, preamble: Preamble
   const lasting = lastingOf(preamble);
   if (statement.type === "request") return requestStatement(lasting, statement.digest);
   if (statement.type === "approval") return approvalStatement(lasting, statement.change);
+  if (statement.type === "signerApproval") return signerApprovalStatement(lasting, statement.replacement);
   return assignStatement(lasting, statement.coordinator, statement.nonce);
 }
 
@@ -31,9 +34,13 @@ export function addRequestChecks(request: Request, checks: Check[]): void {
   const change = changeOf(request);
   if (change !== null) checks.push(...approvalChecks(change));
   const admission = admissionOf(request);
-  if (admission === null || admission.valid !== null) return;
-  const { replica, subsystem } = admission;
-  checks.push({ type: "admission", replica, subsystem, subject: admission });
+  if (admission === null) return;
+  const { replica, subsystem, approved } = admission;
+  if (admission.valid === null) checks.push({ type: "admission", replica, subsystem, subject: admission });
+  if (approved === null) return;
+  checks.push(
+    ...checksOfApprovals(approved.approvals, { type: "signerApproval", replacement: approved.digest }),
+  );
 }
 
 /** The checks of a request that have not been performed yet. */

@@ -1,11 +1,6 @@
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
-import {
-  type Administrators,
-  APPROVED_CHANGE,
-  type ApprovedChange,
-  approvalChecks,
-  isApproved,
-} from "./change.ts";
+import type { Administrators } from "./approval.ts";
+import { APPROVED_CHANGE, type ApprovedChange, approvalChecks, isApproved } from "./change.ts";
 import type { Check } from "./check.ts";
 import type { HandoverClaim } from "./claim.ts";
 import { certificate, digest, encoded, type Field, messageOf, record, share, u48 } from "./fields.ts";

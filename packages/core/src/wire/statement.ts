@@ -63,6 +63,10 @@ export const Purpose = {
   Export: 24,
   /** A machine's signature over its own public keys and addresses. */
   MemberCard: 25,
+  /** An administrator's signature over the replacement of a trusted subsystem. */
+  SignerApproval: 26,
+  /** An external signer's signatures over its own public keys and address. */
+  SignerCard: 27,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 
@@ -199,6 +203,11 @@ export function handoverStatement(preamble: Preamble, subject: Digest): Uint8Arr
 /** What an administrator signs: the digest of a change. */
 export function approvalStatement(preamble: Preamble, change: Digest): Uint8Array {
   return begin(preamble, Purpose.Approval).digest(change).finish();
+}
+
+/** What an administrator signs to admit a new trusted subsystem: the digest of the replacement. */
+export function signerApprovalStatement(preamble: Preamble, replacement: Digest): Uint8Array {
+  return begin(preamble, Purpose.SignerApproval).digest(replacement).finish();
 }
 
 /** What an administrator signs to get an export over one connection, and what a replica signs to vouch alone for an export. */

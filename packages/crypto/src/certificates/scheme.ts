@@ -1,3 +1,7 @@
+import type { SchemeKind, ShareSigner } from "@destiny/signer/cryptography";
+
+export type { SchemeKind, ShareSigner };
+
 /** A statement and an unverified certificate for that statement. */
 export interface Claim {
   readonly statement: Uint8Array;
@@ -20,12 +24,6 @@ export type Combined =
   | { readonly certificate: Uint8Array; readonly culprits?: readonly number[] }
   | { readonly certificate?: undefined; readonly culprits: readonly number[] };
 
-/**
- * How shares become a certificate: one BLS threshold signature, one BLS multi-signature with a bitmap, or Ed25519
- * signatures side by side.
- */
-export type SchemeKind = "threshold" | "multisig" | "list";
-
 /** Proves that `threshold` of a group of n signers signed a statement (ThreshSign's public half, linear-hybster.md 1). */
 export interface CertificateScheme {
   readonly kind: SchemeKind;
@@ -43,14 +41,6 @@ export interface CertificateScheme {
   combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined>;
   /** Whether this signer's share is over this statement. Never throws for bad bytes. */
   verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean>;
-}
-
-/** Makes shares with one signer's secret key. Deterministic: a statement always gets the same share. */
-export interface ShareSigner {
-  /** A share per statement, off the event loop. */
-  sign(statements: readonly Uint8Array[]): Promise<Uint8Array[]>;
-  /** Signs one statement synchronously. */
-  signSync(statement: Uint8Array): Uint8Array;
 }
 
 /** Length of a BLS share on the wire: an uncompressed point of G1, whose decoding costs 1 us instead of 60. */

@@ -2,9 +2,7 @@ import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
-import { type Binding, isSound, refusalOf, withBinding } from "./binding.ts";
-import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
-import type { KeepFrame, KeptRecord } from "./kept-records.ts";
+import { FRAME_BYTES_MAX, FrameCutter } from "@destiny/signer/connection/frames";
 import {
   decodeAdvanced,
   decodeAttested,
@@ -20,8 +18,7 @@ import {
   KEPT_RECORD_BYTES_MAX,
   REQUEST_BYTES,
   REQUESTS_PER_FRAME,
-} from "./protocol.ts";
-import { type CertifyOutcome, type CertifyRequest, objection } from "./request.ts";
+} from "@destiny/signer/connection/protocol";
 import {
   type Attestation,
   NONCE_BYTES_MAX,
@@ -30,7 +27,10 @@ import {
   type SubsystemDescription,
   type TrustedSubsystem,
   type TrustTier,
-} from "./subsystem.ts";
+} from "@destiny/signer/connection/subsystem";
+import { type Binding, isSound, refusalOf, withBinding } from "@destiny/signer/counters/binding";
+import { type CertifyOutcome, type CertifyRequest, objection } from "@destiny/signer/counters/request";
+import type { KeepFrame, KeptRecord } from "@destiny/signer/journal/kept-records";
 
 /** Bytes of unanswered requests above which a host's further ones are rejected. */
 const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
@@ -110,7 +110,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
     const cutter = new FrameCutter();
     try {
       const hello = await firstPayload(socket, cutter, patience);
-      return new SignerConnection(socket, cutter, decodeHello(hello));
+      return new SignerConnection(socket, cutter, decodeHello(hello).description);
     } catch (cause) {
       socket.destroy();
       throw new SignerUnavailable(`no signer answers on ${path}`, { cause });

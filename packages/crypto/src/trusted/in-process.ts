@@ -1,7 +1,8 @@
-import { attest, type IdentitySigner } from "./attestation.ts";
-import { refusalOf, withBinding } from "./binding.ts";
-import type { SubsystemDescription, TrustedSubsystem } from "./subsystem.ts";
-import type { ThreshSign } from "./threshsign.ts";
+import { attest } from "@destiny/signer/attestation";
+import type { SubsystemDescription, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { refusalOf, withBinding } from "@destiny/signer/counters/binding";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
+import type { IdentitySigner } from "@destiny/signer/cryptography";
 
 /**
  * Tier T0: the state machine in the host's own process, without a journal. For tests and simulations: it forgets its

@@ -1,9 +1,10 @@
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { bearSigner, type SignerBirth } from "@destiny/signer/folder/signer-directory";
+import { openSigner } from "@destiny/signer/signer";
 import { openBls } from "../bls/open.ts";
+import { signerCryptographyOf } from "./cryptography.ts";
 import { SignerServer } from "./server.ts";
-import { openSigner } from "./signer.ts";
-import { bearSigner, type SignerBirth } from "./signer-directory.ts";
 import { prepareSocketPath } from "./socket-path.ts";
 
 /** Written to standard output to tell the parent process that the signer is listening. */
@@ -13,8 +14,10 @@ async function main(): Promise<void> {
   const { directory, socket, parented, birth } = settings();
   // The socket acts as the journal's lock, so wait for any previous signer before opening the journal.
   await prepareSocketPath(socket, log);
-  if (birth !== undefined) await bear(directory, birth);
-  const signer = openSigner(directory, { log, onFailure: die });
+  const cryptography = signerCryptographyOf(openBls(log));
+  if (birth !== undefined && bearSigner(directory, birth, cryptography))
+    log(`${directory} was empty: a new identity, which has to be admitted`);
+  const signer = openSigner(directory, { cryptography, onFailure: die });
   const server = await SignerServer.listen(socket, signer, log);
   let stopping = false;
   const stop = (): void => {
@@ -28,17 +31,6 @@ async function main(): Promise<void> {
   if (parented) process.stdin.on("end", stop).on("close", stop).on("error", stop).resume();
   process.stdout.on("error", () => {}); // The parent need not listen.
   process.stdout.write(READY);
-}
-
-/** Creates a new identity if the directory is empty. The secrets are generated in this process. */
-async function bear(directory: string, birth: SignerBirth): Promise<void> {
-  const backend = openBls(log);
-  try {
-    if (bearSigner(directory, birth, backend))
-      log(`${directory} was empty: a new identity, which has to be admitted`);
-  } finally {
-    await backend.close();
-  }
 }
 
 function settings(): {

@@ -4,12 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Counter } from "@destiny/core/wire/statement";
+import type { ServedSigner } from "@destiny/signer/connection/lane";
+import { encodeHello } from "@destiny/signer/connection/protocol";
+import { SignerUnavailable, type SubsystemDescription } from "@destiny/signer/connection/subsystem";
+import type { CertifyOutcome, CertifyRequest } from "@destiny/signer/counters/request";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { connectSigner } from "./client.ts";
-import { encodeHello } from "./protocol.ts";
-import type { CertifyOutcome, CertifyRequest } from "./request.ts";
-import { type ServedSigner, SignerServer } from "./server.ts";
-import { SignerUnavailable, type SubsystemDescription } from "./subsystem.ts";
+import { SignerServer } from "./server.ts";
 
 const description: SubsystemDescription = {
   tier: "T1",
@@ -120,7 +121,7 @@ test("who breaks the protocol is disconnected, and the server goes on", async ()
   for (const bytes of [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(255, 255, 255, 255),
-    encodeFrame(encodeHello(description)),
+    encodeFrame(encodeHello({ description, hasServed: false })),
   ]) {
     const socket = connect(path);
     socket.on("error", () => {}).resume();

@@ -4,10 +4,14 @@ import { rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import {
+  type RecordKeeper,
+  SignerUnavailable,
+  type TrustedSubsystem,
+} from "@destiny/signer/connection/subsystem";
+import type { SignerBirth } from "@destiny/signer/folder/signer-directory";
 import { Countdown } from "@destiny/system/time/running-time";
 import { connectSigner } from "./client.ts";
-import type { SignerBirth } from "./signer-directory.ts";
-import { type RecordKeeper, SignerUnavailable, type TrustedSubsystem } from "./subsystem.ts";
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 

@@ -17,7 +17,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openBls } from "@destiny/crypto/bls/open";
-import { readSignerKey } from "@destiny/crypto/trusted/signer-directory";
+import { readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { clusterOf } from "../genesis/genesis.ts";

@@ -9,7 +9,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
-import { createSignerDirectory } from "@destiny/crypto/trusted/signer-directory";
+import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { toJsonText, writeNewFile } from "../files/secret-file.ts";
 import { faultsOf, tryParameters } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";

@@ -1,6 +1,6 @@
 import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
-import type { SubsystemDescription } from "@destiny/crypto/trusted/subsystem";
+import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { clusterOf, type Genesis, type GenesisReplica, parametersOf } from "../genesis/genesis.ts";

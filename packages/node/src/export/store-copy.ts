@@ -2,9 +2,9 @@ import { accessSync, constants, cpSync, existsSync, mkdtempSync, readFileSync, r
 import { basename, join } from "node:path";
 import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { decodeHeader } from "@destiny/crypto/trusted/journal-record";
-import { scanJournal } from "@destiny/crypto/trusted/journal-scan";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import { decodeHeader } from "@destiny/signer/journal/journal-record";
+import { scanJournal } from "@destiny/signer/journal/journal-scan";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { DirectoryLock } from "../store/file/directory-lock.ts";
 import { dataPath } from "../store/opening.ts";

@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, openSync, statSync, writeSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { isGroupOurs } from "@destiny/crypto/trusted/own-group";
+import { isGroupOurs } from "@destiny/signer/folder/own-group";
 
 /**
  * Throws {@link ConfigurationError} if a secret file is missing or accessible to other users. Group access is

@@ -33,6 +33,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
   checkAdministrators(genesis);
+  checkExternalSigners(genesis);
   checkFounding(genesis);
   checkAccessRules(genesis);
 }
@@ -192,6 +193,21 @@ function checkAdministrators({ administrators, epoch, identity }: Genesis): void
     throw new ConfigurationError(
       `${threshold} approvals are needed, but there are ${keys.length} administrators`,
     );
+}
+
+/** An external signer protects nothing if a replica holds a key that approves its replacement, or if a dealer has seen its share. */
+function checkExternalSigners({ replicas, administrators, schemes }: Genesis): void {
+  if (!replicas.some(({ signer }) => signer.external)) return;
+  if (schemes.commits.kind === "threshold")
+    throw new ConfigurationError(
+      "external signers cannot have a threshold key for commits, because a dealer knows its shares",
+    );
+  const held = new Set(replicas.flatMap((replica) => ed25519KeysOf(replica).map(([, key]) => key)));
+  for (const scheme of Object.values(schemes)) for (const key of keysOf(scheme)) held.add(key);
+  if (administrators?.keys.every((key) => !held.has(key))) return;
+  throw new ConfigurationError(
+    "external signers need administrators whose keys no replica holds: name such keys first, in a running cluster with destiny admins",
+  );
 }
 
 function checkClientPolicy({ admission, replicas }: Genesis): void {

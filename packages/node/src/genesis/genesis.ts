@@ -35,7 +35,12 @@ export interface GenesisReplica {
   /** Ed25519 public key of the replica itself, 32 bytes. */
   readonly hostKey: string;
   /** The identity of the replica's trusted subsystem: its Ed25519 public key and its boot epoch. */
-  readonly signer: { readonly identityKey: string; readonly bootEpoch: number };
+  readonly signer: {
+    readonly identityKey: string;
+    readonly bootEpoch: number;
+    /** Present if the signer runs under another user or on another machine. The replica then never starts a signer, and a new one needs approval. */
+    readonly external?: true | undefined;
+  };
   /** Ed25519 public key under which the replica's HTTP gateway submits commands as an ordinary client. */
   readonly gatewayKey: string;
 }

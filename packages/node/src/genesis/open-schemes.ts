@@ -5,8 +5,8 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openScheme, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
-import { withBinding } from "@destiny/crypto/trusted/binding";
-import type { SubsystemDescription, TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
+import type { SubsystemDescription, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { withBinding } from "@destiny/signer/counters/binding";
 import { faultsOfGenesis } from "./check-genesis.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "./genesis.ts";
 

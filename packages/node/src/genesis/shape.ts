@@ -3,7 +3,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
-import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
@@ -22,7 +22,8 @@ const HOUR_MICROS = 3_600_000_000;
 const CLIENTS_MAX = 10_000_000;
 const PEM_LENGTH_MAX = 8_192;
 
-function whole(min: number, max: number): z.ZodInt {
+/** The schema of a whole number in a range. */
+export function whole(min: number, max: number): z.ZodInt {
   const says = `must be a whole number from ${min} to ${max}`;
   return z.int(says).min(min, says).max(max, says);
 }
@@ -39,7 +40,7 @@ const hostText: z.ZodType<string> = z
   .regex(/^[A-Za-z0-9_.:-]{1,253}$/, "must be a DNS name or an IP address");
 
 /** An address that others dial. */
-const hostPort: z.ZodType<HostPort> = z.strictObject({ host: hostText, port: whole(1, 65_535) });
+export const hostPort: z.ZodType<HostPort> = z.strictObject({ host: hostText, port: whole(1, 65_535) });
 
 /** An address to listen on; port 0 takes any free one. */
 export const listenAddress: z.ZodType<HostPort> = z.strictObject({ host: hostText, port: whole(0, 65_535) });
@@ -118,7 +119,11 @@ export const replicaShape: { readonly [Field in keyof MachineFields]: z.ZodType<
   status: hostPort.nullable().default(null),
   certificate: z.strictObject({ fingerprint: hexOf(32), pem: z.string().max(PEM_LENGTH_MAX) }),
   hostKey: ed25519Key,
-  signer: z.strictObject({ identityKey: ed25519Key, bootEpoch: whole(0, COUNTER_MAX) }),
+  signer: z.strictObject({
+    identityKey: ed25519Key,
+    bootEpoch: whole(0, COUNTER_MAX),
+    external: z.literal(true, "must be true or absent").optional(),
+  }),
   gatewayKey: ed25519Key,
 };
 

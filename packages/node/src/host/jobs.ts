@@ -12,8 +12,8 @@ import type { Preamble } from "@destiny/core/wire/statement";
 import type { CertificateScheme, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
-import { type CertifyRequest, requestOfClaim } from "@destiny/crypto/trusted/request";
-import type { TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
+import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { KeyTables } from "./key-tables.ts";
 

@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
-import { HEADER_BYTES } from "@destiny/crypto/trusted/journal-record";
+import { HEADER_BYTES } from "@destiny/signer/journal/journal-record";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";

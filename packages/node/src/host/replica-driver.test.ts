@@ -26,7 +26,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
-import { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { afterEach, expect, test } from "vitest";
 import { createMetrics } from "../observability/metrics.ts";
 import { Store } from "../store/store.ts";

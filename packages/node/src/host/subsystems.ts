@@ -8,9 +8,9 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { isAdmissibleKey, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { isSoundPoint, openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { verifyAttestation } from "@destiny/crypto/trusted/attestation";
-import { TIERS } from "@destiny/crypto/trusted/protocol";
-import type { TrustedSubsystem } from "@destiny/crypto/trusted/subsystem";
+import { verifyAttestation } from "@destiny/signer/attestation";
+import { TIERS } from "@destiny/signer/connection/protocol";
+import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
 
@@ -25,6 +25,7 @@ export function membersOf(genesis: Genesis): readonly GenesisMember[] {
     bootEpoch: signer.bootEpoch,
     identityKey: bytes(signer.identityKey),
     shareKey: bytes(shareKeys[id] ?? ""),
+    isExternal: signer.external,
   }));
 }
 
@@ -55,6 +56,9 @@ export function admissionVerifier(
   return async ({ replica, subsystem }) => {
     const { bootEpoch, identityKey, shareKey, shareProof, attestation: signature } = subsystem;
     const tier = TIERS[subsystem.tier];
+    // Released versions know no external tiers, and must come to the same verdict.
+    const isExternal = genesis.replicas[replica]?.signer.external === true;
+    if (isExternal !== (tier === "T2" || tier === "T3")) return false;
     if (tier === undefined || identityKey.length !== 32 || !isSoundPoint(identityKey)) return false;
     const keys = { identityKey, shareKey, shareProof };
     const description = { tier, preamble, replica, bootEpoch, instances: instanceCountOf(genesis), ...keys };

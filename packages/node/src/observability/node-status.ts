@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
-import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
+import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { ClientServerStatistics } from "../clients/options.ts";
 import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store-types.ts";

@@ -5,7 +5,7 @@ import type { TransferProgress } from "@destiny/core/replica/state-transfer/stat
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { hasAddon } from "@destiny/crypto/native-addon";
-import type { TrustTier } from "@destiny/crypto/trusted/subsystem";
+import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 import type { NodeStatus } from "./node-status.ts";

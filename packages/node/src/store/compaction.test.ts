@@ -2,8 +2,8 @@ import fs, { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Compaction, type CompactionOptions, compactStore } from "./compaction.ts";
 import { logKey, retirementKey } from "./file/layout.ts";

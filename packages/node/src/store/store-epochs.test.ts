@@ -1,8 +1,8 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KeptRecords } from "@destiny/crypto/trusted/kept-records";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import { KeptRecords } from "@destiny/signer/journal/kept-records";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { inspectStore } from "./checks/inspection.ts";
 import { compactStore } from "./compaction.ts";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { createSignerDirectory } from "@destiny/crypto/trusted/signer-directory";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
+import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Store } from "./store.ts";
 

@@ -1,5 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { LogKey } from "./file/layout.ts";
 import type { StoreFailure } from "./store-errors.ts";
 

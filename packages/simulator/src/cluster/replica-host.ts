@@ -10,7 +10,7 @@ import { assignCheck, requestChecks } from "@destiny/core/wire/client-checks";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";

@@ -12,7 +12,7 @@ import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import type { Epoch } from "@destiny/core/wire/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { clientOf, SimulatedClient } from "../clients/client.ts";
 import type { Delays } from "../machine/fixed-delays.ts";
 import type { LatencyModel } from "../network/latency.ts";

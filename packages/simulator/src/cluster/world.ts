@@ -4,7 +4,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Random } from "@destiny/core/kernel/random";
 import type { Reply } from "@destiny/core/wire/reply";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import { Engine } from "../engine/engine.ts";
 import { Trace } from "../engine/trace.ts";

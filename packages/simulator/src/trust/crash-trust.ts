@@ -6,7 +6,7 @@ import type { Check } from "@destiny/core/wire/check";
 import { type Claim, schemeOf } from "@destiny/core/wire/claim";
 import type { Message } from "@destiny/core/wire/messages";
 import { type CounterValue, compareCounterValues, type Preamble } from "@destiny/core/wire/statement";
-import { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { ClusterTrust, Signed } from "./trust.ts";
 
 /** How long things that prove something are, in bytes. */

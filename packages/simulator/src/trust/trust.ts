@@ -14,8 +14,8 @@ import { identityStatement, type Preamble } from "@destiny/core/wire/statement";
 import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
 import { ModelScheme, modelShare } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { requestOfClaim } from "@destiny/crypto/trusted/request";
-import { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import { requestOfClaim } from "@destiny/signer/counters/request";
+import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { ModelKeys } from "./model-keys.ts";
 import { type EpochKeys, FIRST_BOOT, type MemberKeys, Signers } from "./signers.ts";
 
@@ -119,6 +119,7 @@ export class Trust {
   #create(replica: ReplicaId, bootEpoch: number): ThreshSign {
     const secret = this.#shareSecret(replica, bootEpoch);
     const subsystem = new ThreshSign({
+      hash: digestOf,
       preamble: this.preamble,
       replica,
       bootEpoch,

@@ -15,7 +15,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { type CounterStep, NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ThreshSign } from "@destiny/crypto/trusted/threshsign";
+import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { AgreementCluster } from "./agreement-cluster.ts";
 

@@ -14,12 +14,12 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
-import { ThreshSign } from "@destiny/crypto/trusted/threshsign";
 import { KeyTables } from "@destiny/node/host/key-tables";
 import { type DriverStore, ReplicaDriver } from "@destiny/node/host/replica-driver";
 import { Verifier } from "@destiny/node/host/verifier";
 import { createMetrics } from "@destiny/node/observability/metrics";
 import { Store } from "@destiny/node/store/store";
+import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { type Departure, type DriverBench, driverSuite } from "./driver-suite.ts";
 import { marked, markOf, stateIn } from "./scripted-replica.ts";
 

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
-import { ADMINISTRATORS_MAX } from "@destiny/core/wire/change";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { readJsonFile } from "../../files/json-file.ts";

@@ -10,7 +10,7 @@ import {
   type MultisigMember,
   type SchemeKeys,
 } from "@destiny/crypto/certificates/keys";
-import { createSignerDirectory, UNBOUND } from "@destiny/crypto/trusted/signer-directory";
+import { createSignerDirectory, UNBOUND } from "@destiny/signer/folder/signer-directory";
 import { writeReplicaKey } from "../../configuration/key-files.ts";
 import { FILES } from "../../configuration/replica-files.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme } from "@destiny/crypto/certificates/keys";
-import { openSigner } from "@destiny/crypto/trusted/signer";
-import { readSignerKey } from "@destiny/crypto/trusted/signer-directory";
+import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
+import { readSignerKey } from "@destiny/signer/folder/signer-directory";
+import { openSigner } from "@destiny/signer/signer";
 import { afterAll, expect, test, vi } from "vitest";
 import { type ClusterPlan, type InitialCluster, initCluster } from "../../configuration/init-cluster.ts";
 import { loadReplicaConfiguration, openReplyShares } from "../../configuration/replica-configuration.ts";
@@ -139,7 +140,10 @@ test("another member's signer is refused before it advances, and a signer of a l
   const identity = (await machineOf(cluster)).card.cluster;
   const inEpoch = (epoch: number): Genesis => ({ ...cluster.genesis, identity, epoch });
   const folder = join(cluster.replicaDirectories[2] as string, "signer");
-  const served = openSigner(folder, { log: () => undefined, onFailure: () => undefined });
+  const served = openSigner(folder, {
+    cryptography: signerCryptographyOf(openBls(() => undefined)),
+    onFailure: () => undefined,
+  });
   const signer: Parameters<typeof bindSubsystem>[2] = {
     get description() {
       return served.description;

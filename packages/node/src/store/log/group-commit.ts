@@ -1,5 +1,5 @@
 import { invariant } from "@destiny/core/kernel/invariant";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { DataFile } from "../file/data-file.ts";
 import { METADATA_KEYS } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { DataFile } from "../file/data-file.ts";
 import { METADATA_KEYS } from "../file/layout.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";

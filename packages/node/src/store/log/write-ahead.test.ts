@@ -1,8 +1,8 @@
 import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type KeepFrame, type KeptRecord, KeptRecords } from "@destiny/crypto/trusted/kept-records";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import { type KeepFrame, type KeptRecord, KeptRecords } from "@destiny/signer/journal/kept-records";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { METADATA_KEYS } from "../file/layout.ts";
 import { openDatabase } from "../opening.ts";

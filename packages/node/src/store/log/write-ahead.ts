@@ -1,6 +1,6 @@
-import type { KeptRecord } from "@destiny/crypto/trusted/kept-records";
-import { KEPT_RECORD_BYTES_MAX } from "@destiny/crypto/trusted/protocol";
-import type { RecordKeeper } from "@destiny/crypto/trusted/subsystem";
+import { KEPT_RECORD_BYTES_MAX } from "@destiny/signer/connection/protocol";
+import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
+import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { encodeUnit, type Unit } from "./unit.ts";
 
 /**

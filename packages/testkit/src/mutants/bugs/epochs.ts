@@ -125,10 +125,10 @@ const TESTED = plant("destiny", 3, {
   "epoch-advance-repeated": {
     title: "resets the trusted counters when the host repeats an advance",
     source: "S9",
-    file: "packages/crypto/src/trusted/threshsign.ts",
+    file: "packages/signer/src/counters/threshsign.ts",
     find: "    if (next.epoch === epoch)\n",
     replace: "    if (next.epoch === epoch && epoch === 0)\n",
-    test: ["packages/crypto/src/trusted/advance.test.ts", "neither a repetition nor a refused advance"],
+    test: ["packages/signer/src/counters/advance.test.ts", "neither a repetition nor a refused advance"],
   },
   "epoch-share-before-durable": {
     title: "sends its share of the handover before the final state is durable",

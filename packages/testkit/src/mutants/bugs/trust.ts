@@ -1,8 +1,8 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const FAULT_MODEL = "packages/core/src/kernel/fault-model.ts";
-const THRESHSIGN = "packages/crypto/src/trusted/threshsign.ts";
-const THRESHSIGN_TEST = "packages/crypto/src/trusted/threshsign.test.ts";
+const THRESHSIGN = "packages/signer/src/counters/threshsign.ts";
+const THRESHSIGN_TEST = "packages/signer/src/counters/threshsign.test.ts";
 
 /** Quorums, trusted counters, and what is signed. */
 export const TRUST_BUGS: readonly PlantedBug[] = plant("destiny", 3, {

@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { DecodeError } from "@destiny/core/wire/reader";
+import type { CounterEntry } from "../counters/request.ts";
 import {
   decodeContent,
   decodeHeader,
@@ -12,7 +13,6 @@ import {
   slotsOfKept,
 } from "./journal-record.ts";
 import type { KeptRecord } from "./kept-records.ts";
-import type { CounterEntry } from "./request.ts";
 import type { JournalMark } from "./rollback-guard.ts";
 
 const ADVICE =

@@ -1,11 +1,21 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Preamble } from "@destiny/core/wire/statement";
-import type { Binding } from "./binding.ts";
-import type { KeepFrame, KeptRecord } from "./kept-records.ts";
-import type { CertifyOutcome, CertifyRequest } from "./request.ts";
+import type { Binding } from "../counters/binding.ts";
+import type { CertifyOutcome, CertifyRequest } from "../counters/request.ts";
+import type { KeepFrame, KeptRecord } from "../journal/kept-records.ts";
 
-/** T0: inside the host's process, for tests and simulation. T1: in a process of its own. */
-export type TrustTier = "T0" | "T1";
+/**
+ * Where a signer runs, by its own word. T0: inside the host's process, for tests and simulation. T1: in a child process of the host.
+ * T2: external, under another user or on another machine. T3: external, in a confidential virtual machine, with keys and counters in memory.
+ */
+export type TrustTier = "T0" | "T1" | "T2" | "T3";
+
+/** What a signer says first on every connection. */
+export interface Hello {
+  readonly description: SubsystemDescription;
+  /** Whether a host was connected before this connection. A child signer always says false, because its host reads the journal's size. */
+  readonly hasServed: boolean;
+}
 
 /** The identity and public keys that a trusted subsystem reports. */
 export interface SubsystemDescription {

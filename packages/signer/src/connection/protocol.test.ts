@@ -3,6 +3,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { Counter } from "@destiny/core/wire/statement";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { type CertifyOutcome, type CertifyRequest, MESSAGE_BYTES_MAX } from "../counters/request.ts";
 import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
 import {
   decodeAttested,
@@ -15,7 +16,6 @@ import {
   encodeCertify,
   encodeHello,
 } from "./protocol.ts";
-import { type CertifyOutcome, type CertifyRequest, MESSAGE_BYTES_MAX } from "./request.ts";
 import type { SubsystemDescription } from "./subsystem.ts";
 
 const description: SubsystemDescription = {
@@ -45,7 +45,10 @@ function request(kind: CertifyRequest["kind"], message: Uint8Array): CertifyRequ
 }
 
 test("every frame is read as it was written", () => {
-  expect(decodeHello(encodeHello(description))).toEqual(description);
+  expect(decodeHello(encodeHello({ description, hasServed: false }))).toEqual({
+    description,
+    hasServed: false,
+  });
   expect(decodeHostFrame(encodeCertify(requests))).toEqual({ kind: "certify", requests });
   expect(decodeHostFrame(encodeAttest(Uint8Array.of(9)))).toEqual({
     kind: "attest",
@@ -58,7 +61,7 @@ test("every frame is read as it was written", () => {
 
 test("whatever bytes come, a decoder answers or throws DecodeError", () => {
   const frames = [
-    encodeHello(description),
+    encodeHello({ description, hasServed: false }),
     encodeCertify(requests),
     encodeAttest(Uint8Array.of(9)),
     encodeCertified(outcomes),
@@ -87,7 +90,7 @@ test("whatever bytes come, a decoder answers or throws DecodeError", () => {
 
 test("what a host may not say is refused", () => {
   const refused = (bytes: Uint8Array): void => expect(() => decodeHostFrame(bytes)).toThrow(DecodeError);
-  refused(encodeHello(description));
+  refused(encodeHello({ description, hasServed: false }));
   refused(Uint8Array.of(...encodeCertify(requests), 0));
   refused(encodeCertify([request("independent", new Uint8Array(MESSAGE_BYTES_MAX + 1))]));
   refused(encodeCertify(Array.from({ length: 257 }, () => request("independent", new Uint8Array(0)))));

@@ -4,15 +4,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { Counter } from "@destiny/core/wire/statement";
+import { openBls } from "@destiny/crypto/bls/open";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { connectSigner } from "@destiny/crypto/trusted/client";
+import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
+import { SignerServer } from "@destiny/crypto/trusted/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { openBls } from "../bls/open.ts";
-import { openEd25519 } from "../signatures/ed25519.ts";
-import { verifyAttestation } from "./attestation.ts";
-import { connectSigner } from "./client.ts";
+import { verifyAttestation } from "../attestation.ts";
+import { NODE_CRYPTOGRAPHY } from "../cryptography.ts";
+import { bearSigner, createSignerDirectory, type SignerKey, UNBOUND } from "../folder/signer-directory.ts";
+import { openSigner } from "../signer.ts";
 import type { CertifyRequest } from "./request.ts";
-import { SignerServer } from "./server.ts";
-import { openSigner } from "./signer.ts";
-import { bearSigner, createSignerDirectory, type SignerKey, UNBOUND } from "./signer-directory.ts";
 
 const KEY: SignerKey = {
   preamble: { cluster: "c".repeat(32), configuration: 0 },
@@ -32,7 +34,7 @@ beforeEach(() => {
 afterEach(() => rmSync(parent, { recursive: true }));
 
 function open(place = directory): ReturnType<typeof openSigner> {
-  return openSigner(place, { log: () => undefined, onFailure: () => undefined });
+  return openSigner(place, { cryptography: NODE_CRYPTOGRAPHY, onFailure: () => undefined });
 }
 
 function create(key: Partial<SignerKey> = {}, place = directory): ReturnType<typeof openSigner> {
@@ -156,7 +158,7 @@ test("a new machine's signer signs nothing until its host advances it, and then 
 
 test("a signer that replaces a lost one is born into the present epoch", async () => {
   const backend = openBls(() => undefined);
-  bearSigner(directory, { cluster: "63".repeat(32), scheme: "list", ...NEXT }, backend);
+  bearSigner(directory, { cluster: "63".repeat(32), scheme: "list", ...NEXT }, signerCryptographyOf(backend));
   const signer = open();
   expect(signer.description.preamble.configuration).toBe(3);
   expect(await signer.advance({ ...NEXT, epoch: 2 })).toBe(false);

@@ -12,10 +12,10 @@ import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { Counter } from "@destiny/core/wire/statement";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import type { CounterEntry } from "../counters/request.ts";
 import { Journal } from "./journal.ts";
 import { HEADER_BYTES, RECORD_BYTES, withChecksum } from "./journal-record.ts";
 import { type KeptRecord, KeptRecords } from "./kept-records.ts";
-import type { CounterEntry } from "./request.ts";
 import { RollbackGuardLost } from "./rollback-guard.ts";
 
 const owner = "o".repeat(32);

@@ -7,10 +7,10 @@ import {
   voteStatement,
 } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
+import { ModelScheme } from "@destiny/crypto/certificates/model";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { ModelScheme } from "../certificates/model.ts";
-import { digestOf } from "../hash/sha256.ts";
-import { openIdentity } from "./attestation.ts";
+import { NODE_CRYPTOGRAPHY } from "../cryptography.ts";
 import { type CertifyKind, type CertifyOutcome, type CertifyRequest, MESSAGE_BYTES_MAX } from "./request.ts";
 import { ThreshSign } from "./threshsign.ts";
 
@@ -19,7 +19,7 @@ const scheme = new ModelScheme({ kind: "threshold", n: 3, threshold: 2, seed: "t
 const INSTANCES = 3;
 
 function signer(replica = 0, historySize = 4): ThreshSign {
-  const identity = openIdentity(`0${replica}`.repeat(32));
+  const identity = NODE_CRYPTOGRAPHY.openIdentity(`0${replica}`.repeat(32));
   return new ThreshSign({
     preamble,
     replica,

@@ -4,9 +4,9 @@ import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Counter } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
-import { BINDING_BYTES, type Binding, readBinding, writeBinding } from "./binding.ts";
+import { BINDING_BYTES, type Binding, readBinding, writeBinding } from "../counters/binding.ts";
+import type { CounterEntry } from "../counters/request.ts";
 import type { KeptRecord } from "./kept-records.ts";
-import type { CounterEntry } from "./request.ts";
 
 /** Bytes of a record. A power of two below a disk sector, so that no record lies in two sectors. */
 export const RECORD_BYTES = 128;

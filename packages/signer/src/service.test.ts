@@ -1,11 +1,11 @@
 import { Counter } from "@destiny/core/wire/statement";
+import { ModelScheme } from "@destiny/crypto/certificates/model";
 import { expect, test } from "vitest";
-import { ModelScheme } from "../certificates/model.ts";
-import { openIdentity } from "./attestation.ts";
-import type { CertifyRequest, CounterEntry } from "./request.ts";
+import { SignerUnavailable } from "./connection/subsystem.ts";
+import type { CertifyRequest, CounterEntry } from "./counters/request.ts";
+import { ThreshSign } from "./counters/threshsign.ts";
+import { NODE_CRYPTOGRAPHY } from "./cryptography.ts";
 import { SigningService } from "./service.ts";
-import { SignerUnavailable } from "./subsystem.ts";
-import { ThreshSign } from "./threshsign.ts";
 
 /** A journal whose disk ends a write when the test says so. */
 class HeldJournal {
@@ -33,7 +33,7 @@ class HeldJournal {
 
 function machine(): ThreshSign {
   const scheme = new ModelScheme({ kind: "threshold", n: 3, threshold: 2, seed: "service" });
-  const keys = { shares: scheme.signer(0), identity: openIdentity("01".repeat(32)) };
+  const keys = { shares: scheme.signer(0), identity: NODE_CRYPTOGRAPHY.openIdentity("01".repeat(32)) };
   return new ThreshSign({
     preamble: { cluster: "c".repeat(32), configuration: 0 },
     replica: 0,

@@ -1,9 +1,9 @@
 import { DecodeError } from "@destiny/core/wire/reader";
-import type { Binding } from "./binding.ts";
-import { KEPT_BYTES_MAX, type KeepFrame, type KeptRecord, KeptRecords } from "./kept-records.ts";
-import type { CertifyOutcome, CertifyRequest, CounterEntry } from "./request.ts";
-import { SignerUnavailable } from "./subsystem.ts";
-import type { Step, ThreshSign } from "./threshsign.ts";
+import { SignerUnavailable } from "./connection/subsystem.ts";
+import type { Binding } from "./counters/binding.ts";
+import type { CertifyOutcome, CertifyRequest, CounterEntry } from "./counters/request.ts";
+import type { Step, ThreshSign } from "./counters/threshsign.ts";
+import { KEPT_BYTES_MAX, type KeepFrame, type KeptRecord, KeptRecords } from "./journal/kept-records.ts";
 
 /** Maximum requests per group commit, unless one call has more. Bounds the latency of a group. */
 const GROUP_MAX = 256;

@@ -2,8 +2,9 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { openInline } from "@destiny/crypto/bls/javascript";
+import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { openInline } from "../bls/javascript.ts";
 import { bearSigner, createSignerDirectory, readSignerKey, type SignerKey } from "./signer-directory.ts";
 
 const key: SignerKey = {
@@ -15,7 +16,7 @@ const key: SignerKey = {
   shareSecret: "0a".repeat(32),
   identitySeed: "0b".repeat(32),
 };
-const backend = openInline();
+const cryptography = signerCryptographyOf(openInline());
 let parent: string;
 let directory: string;
 let path: string;
@@ -72,7 +73,7 @@ test.each(["list", "multisig"] as const)(
   (scheme) => {
     const birth = { cluster: "ab".repeat(32), replica: 2, instances: 4, scheme };
     const [first, second] = ["first", "second"].map((name) => join(parent, name));
-    for (const each of [first, second]) expect(bearSigner(each!, birth, backend)).toBe(true);
+    for (const each of [first, second]) expect(bearSigner(each!, birth, cryptography)).toBe(true);
     const [a, b] = [readSignerKey(first!), readSignerKey(second!)];
     expect(a).toMatchObject({ replica: 2, instances: 4, scheme });
     for (const field of ["bootEpoch", "shareSecret", "identitySeed"] as const)
@@ -82,11 +83,11 @@ test.each(["list", "multisig"] as const)(
 
 test("what is left of another signer is not touched, and a dealer's share cannot be drawn", () => {
   const birth = { cluster: "ab".repeat(32), replica: 1, instances: 4, scheme: "list" } as const;
-  expect(bearSigner(directory, birth, backend)).toBe(false);
+  expect(bearSigner(directory, birth, cryptography)).toBe(false);
   expect(readSignerKey(directory)).toEqual(key);
   rmSync(path);
-  expect(bearSigner(directory, birth, backend)).toBe(false);
-  expect(() => bearSigner(join(parent, "new"), { ...birth, scheme: "threshold" }, backend)).toThrow(
+  expect(bearSigner(directory, birth, cryptography)).toBe(false);
+  expect(() => bearSigner(join(parent, "new"), { ...birth, scheme: "threshold" }, cryptography)).toThrow(
     /dealt anew/,
   );
 });

@@ -1,18 +1,17 @@
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { openBls } from "../bls/open.ts";
-import { openShareSigner, possessionProofOf, shareKeyOf } from "../certificates/keys.ts";
-import { attest, openIdentity } from "./attestation.ts";
-import { withBinding } from "./binding.ts";
-import { Journal } from "./journal.ts";
-import { KeptRecords } from "./kept-records.ts";
-import type { ServedSigner } from "./server.ts";
+import { attest } from "./attestation.ts";
+import type { ServedSigner } from "./connection/lane.ts";
+import type { SubsystemDescription } from "./connection/subsystem.ts";
+import { withBinding } from "./counters/binding.ts";
+import { ThreshSign } from "./counters/threshsign.ts";
+import type { SignerCryptography } from "./cryptography.ts";
+import { journalOwner, readSignerKey } from "./folder/signer-directory.ts";
+import { Journal } from "./journal/journal.ts";
+import { KeptRecords } from "./journal/kept-records.ts";
 import { SigningService } from "./service.ts";
-import { journalOwner, readSignerKey } from "./signer-directory.ts";
-import type { SubsystemDescription } from "./subsystem.ts";
-import { ThreshSign } from "./threshsign.ts";
 
 export interface SignerOptions {
-  readonly log: (line: string) => void;
+  /** Is closed with the signer. */
+  readonly cryptography: SignerCryptography;
   /** The disk or a key failed: nothing will be signed any more, and the process must end. */
   readonly onFailure: (cause: unknown) => void;
 }
@@ -24,20 +23,16 @@ export interface SignerOptions {
  */
 export function openSigner(
   directory: string,
-  { log, onFailure }: SignerOptions,
+  { cryptography, onFailure }: SignerOptions,
 ): ServedSigner & Pick<SigningService, "close"> {
   const key = readSignerKey(directory);
   const { preamble, replica, bootEpoch, instances, scheme, shareSecret } = key;
-  const bls = openBls(log);
-  const identity = openIdentity(key.identitySeed);
-  const machine = new ThreshSign({ ...key, shares: openShareSigner(bls, scheme, shareSecret), identity });
+  const identity = cryptography.openIdentity(key.identitySeed);
+  const share = cryptography.openShareKey(scheme, shareSecret);
+  const machine = new ThreshSign({ ...key, shares: share.signer, identity, hash: cryptography.hash });
   const kept = new KeptRecords();
   const journal = Journal.open({ directory, owner: journalOwner(key) }, machine, kept);
-  const shareKey = shareKeyOf(bls, scheme, shareSecret);
-  if (shareKey === undefined)
-    throw new ConfigurationError("the share secret is out of range: deal keys anew");
-  const shareProof = possessionProofOf(bls, scheme, shareSecret);
-  const keys = { identityKey: identity.publicKey, shareKey, shareProof };
+  const keys = { identityKey: identity.publicKey, shareKey: share.publicKey, shareProof: share.proof };
   const born: SubsystemDescription = { tier: "T1", preamble, replica, bootEpoch, instances, ...keys };
   let description = withBinding(born, machine.binding);
   const service = new SigningService(machine, journal, onFailure, kept);
@@ -56,7 +51,7 @@ export function openSigner(
     attest: (nonce) => attest(description, nonce, identity),
     async close() {
       await service.close();
-      await bls.close();
+      await cryptography.close();
     },
   };
 }

@@ -2,9 +2,7 @@ import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Counter, CounterValue } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
-import { type Binding, readBinding, writeBinding } from "./binding.ts";
-import { FRAME_BYTES_MAX } from "./frames.ts";
-import type { KeepFrame, KeptRecord } from "./kept-records.ts";
+import { type Binding, readBinding, writeBinding } from "../counters/binding.ts";
 import {
   type CertifyOutcome,
   type CertifyRequest,
@@ -12,11 +10,19 @@ import {
   MESSAGE_BYTES_MAX,
   type Refusal,
   SIGNATURE_BYTES_MAX,
-} from "./request.ts";
-import { type Attestation, NONCE_BYTES_MAX, type SubsystemDescription, type TrustTier } from "./subsystem.ts";
+} from "../counters/request.ts";
+import type { KeepFrame, KeptRecord } from "../journal/kept-records.ts";
+import { FRAME_BYTES_MAX } from "./frames.ts";
+import {
+  type Attestation,
+  type Hello,
+  NONCE_BYTES_MAX,
+  type SubsystemDescription,
+  type TrustTier,
+} from "./subsystem.ts";
 
 /** Version of the protocol between host and signer. The signer sends it in its hello. */
-const SIGNER_PROTOCOL = 3;
+const SIGNER_PROTOCOL = 4;
 export const REQUESTS_PER_FRAME = 256;
 /** Maximum size of a kept record, chosen so that the record and its metadata fit into one frame. */
 export const KEPT_RECORD_BYTES_MAX: number = FRAME_BYTES_MAX - 64;
@@ -40,7 +46,7 @@ const REFUSALS: readonly Refusal[] = [
   "valueBehind",
 ];
 /** In the order of their numbers on the wire. */
-export const TIERS: readonly TrustTier[] = ["T0", "T1"];
+export const TIERS: readonly TrustTier[] = ["T0", "T1", "T2", "T3"];
 
 /** Encoded size of a recalled record, excluding its content. */
 const RECALLED_BYTES = 16;
@@ -55,16 +61,16 @@ export type HostFrame =
   | { readonly kind: "attest"; readonly nonce: Uint8Array };
 
 /** The signer's greeting. */
-export function encodeHello(description: SubsystemDescription): Uint8Array {
+export function encodeHello({ description, hasServed }: Hello): Uint8Array {
   const body = new Writer().u8(FrameKind.Hello).u16(SIGNER_PROTOCOL);
-  return body.raw(encodeDescription(description)).finish();
+  return body.raw(encodeDescription(description)).u8(Number(hasServed)).finish();
 }
 
 /** Throws `DecodeError` unless the payload is the hello of this protocol version. */
-export function decodeHello(payload: Uint8Array): SubsystemDescription {
+export function decodeHello(payload: Uint8Array): Hello {
   const input = answer(payload, FrameKind.Hello);
   if (input.u16() !== SIGNER_PROTOCOL) throw new DecodeError("a signer of another version");
-  return ended(input, readDescription(input));
+  return ended(input, { description: readDescription(input), hasServed: input.flag() });
 }
 
 /**

@@ -22,11 +22,8 @@ import type { Preamble } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { readJson } from "@destiny/system/files/read-json";
 import { syncDirectory } from "@destiny/system/files/writing";
-import type { BlsBackend } from "../bls/backend.ts";
-import { drawShareSecret } from "../certificates/keys.ts";
-import type { SchemeKind } from "../certificates/scheme.ts";
-import { digestOf } from "../hash/sha256.ts";
-import { Journal } from "./journal.ts";
+import { type SchemeKind, type SignerCryptography, sha256 } from "../cryptography.ts";
+import { Journal } from "../journal/journal.ts";
 import { isGroupOurs } from "./own-group.ts";
 
 const KEY_FILE = "signer.json";
@@ -77,7 +74,7 @@ export const UNBOUND: Pick<SignerBirth, "replica" | "instances"> = { replica: 0,
  * cluster must then admit the new identity (hybster.md 10.1). A directory with any content is left unchanged,
  * for the operator to move.
  */
-export function bearSigner(directory: string, birth: SignerBirth, backend: BlsBackend): boolean {
+export function bearSigner(directory: string, birth: SignerBirth, cryptography: SignerCryptography): boolean {
   if (existsSync(directory) && readdirSync(directory).length > 0) return false;
   const { cluster, epoch = 0, ...rest } = birth;
   const draft = `${directory}.new`;
@@ -86,7 +83,7 @@ export function bearSigner(directory: string, birth: SignerBirth, backend: BlsBa
     ...rest,
     preamble: { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: epoch },
     bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
-    shareSecret: drawShareSecret(backend, birth.scheme, randomBytes),
+    shareSecret: cryptography.drawShareSecret(birth.scheme),
     identitySeed: randomBytes(SECRET_BYTES).toString("hex"),
   });
   if (existsSync(directory)) rmdirSync(directory);
@@ -109,7 +106,7 @@ export function readSignerKey(directory: string): SignerKey {
 export function journalOwner(key: SignerKey): Digest {
   const out = new Writer().digest(key.preamble.cluster).u16(key.replica).u48(key.bootEpoch);
   for (const secret of [key.shareSecret, key.identitySeed]) out.bytes(Buffer.from(secret, "hex"));
-  return digestOf(out.finish());
+  return sha256(out.finish());
 }
 
 function writeKeyFile(path: string, key: SignerKey): void {

@@ -11,9 +11,7 @@ import {
   trustedMacStatement,
   voteStatement,
 } from "@destiny/core/wire/statement";
-import type { ShareSigner } from "../certificates/scheme.ts";
-import { digestOf } from "../hash/sha256.ts";
-import type { IdentitySigner } from "./attestation.ts";
+import { type IdentitySigner, type ShareSigner, sha256 } from "../cryptography.ts";
 import { type Binding, isSound, withBinding } from "./binding.ts";
 import { CounterHistory } from "./counter-history.ts";
 import {
@@ -39,6 +37,8 @@ export interface ThreshSignOptions {
   readonly historySize?: number;
   readonly shares: ShareSigner;
   readonly identity: IdentitySigner;
+  /** SHA-256; that of `node:crypto` if absent. */
+  readonly hash?: (bytes: Uint8Array) => Digest;
 }
 
 /** The decision on a request: a refusal, or the statements that remain to be signed. */
@@ -105,7 +105,7 @@ export class ThreshSign {
     if (refusal !== undefined) return { ok: false, refusal };
     if (this.#options.instances === 0) return { ok: false, refusal: "unknownInstance" };
 
-    const message = digestOf(request.message);
+    const message = (this.#born.hash ?? sha256)(request.message);
     const { kind, instance } = request;
     if (isCounted(kind)) return this.#count(request, message);
     if (kind === "trustedMac") {

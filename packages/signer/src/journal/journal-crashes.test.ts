@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Counter } from "@destiny/core/wire/statement";
 import { afterEach, expect, test } from "vitest";
+import type { CounterEntry } from "../counters/request.ts";
 import { Journal } from "./journal.ts";
-import type { CounterEntry } from "./request.ts";
 import type { JournalMark, RollbackGuard } from "./rollback-guard.ts";
 
 const owner = "o".repeat(32);

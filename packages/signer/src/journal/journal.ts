@@ -3,7 +3,9 @@ import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { FILL_BYTES, syncDirectory, writeAll } from "@destiny/system/files/writing";
-import type { Binding } from "./binding.ts";
+import type { Binding } from "../counters/binding.ts";
+import type { CounterEntry } from "../counters/request.ts";
+import type { ThreshSignState } from "../counters/threshsign.ts";
 import {
   encodeHeader,
   encodeKept,
@@ -16,10 +18,8 @@ import {
 } from "./journal-record.ts";
 import { scanJournal } from "./journal-scan.ts";
 import { type KeptRecord, KeptRecords } from "./kept-records.ts";
-import type { CounterEntry } from "./request.ts";
 import { FileGuard, type JournalMark, type RollbackGuard } from "./rollback-guard.ts";
 import { SpareFile } from "./spare-file.ts";
-import type { ThreshSignState } from "./threshsign.ts";
 
 /** Default number of slots in a journal file beyond its initial snapshot: 8 MiB. */
 const RECORDS_PER_FILE = 65_536;
