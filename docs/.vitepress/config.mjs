@@ -25,6 +25,8 @@ const MANUAL = [
   }),
   group("Operate", {
     Deployment: "/deployment",
+    "Founding without a dealer": "/founding",
+    "External signers": "/signers",
     "systemd, containers and Kubernetes": "/containers",
     "A gateway behind a proxy": "/proxy",
     Security: "/repository/SECURITY",
