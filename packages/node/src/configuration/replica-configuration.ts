@@ -18,6 +18,7 @@ import { removalOf } from "../epochs/folder/removal.ts";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
+import { type ExternalSigner, externalSignerIn } from "./external-signer.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
 import { listenAfterMoves } from "./moved-listeners.ts";
 import { FILES } from "./replica-files.ts";
@@ -46,6 +47,8 @@ export interface ReplicaConfiguration {
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
   readonly dataDirectory: string;
+  /** Present if the entry of the replica says that its signer is external. The replica then uses neither of the next two paths. */
+  readonly externalSigner?: ExternalSigner | undefined;
   readonly signerDirectory: string;
   /**
    * Path of the trusted signer's Unix socket. The path fits the length limit for sockets, and its folder is
@@ -118,6 +121,7 @@ export function configurationIn(
     origins: settings.origins,
     hostNames: settings.hostNames ?? [],
     dataDirectory: resolve(directory, settings.data),
+    externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),
     signerDirectory,
     signerSocketPath: socketPathFor(signerDirectory),
     logLevel: settings.logLevel,

@@ -3,7 +3,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import { listenAddress } from "../genesis/shape.ts";
+import { hostPort, listenAddress } from "../genesis/shape.ts";
 import { FILES } from "./replica-files.ts";
 
 /** Version of the format of `replica.json`. */
@@ -64,6 +64,8 @@ export interface ReplicaSettings {
   readonly data: string;
   /** Folder of the trusted signer. */
   readonly signer: string;
+  /** Where this machine reaches its external signer, if not at the address in the signer's card. */
+  readonly signerAddress?: HostPort | undefined;
   /** The least severe level that is logged. */
   readonly logLevel: LogLevel;
   /** Resource limits of this replica. */
@@ -147,6 +149,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   hostNames: z.array(hostName).max(HOST_NAMES_MAX).optional(),
   data: path,
   signer: path,
+  signerAddress: hostPort.optional(),
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
   limits: limits.default(DEFAULT_REPLICA_LIMITS),
 });

@@ -22,6 +22,12 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
   return {
     ...{ replica: configuration.id, protocol: epoch.protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds },
     member: configuration.member,
+    externalSigner: configuration.externalSigner !== undefined,
+    signers: epoch.replicas.map(({ id, signer }) => ({
+      bootEpoch: (run.roster.of(id)?.identities.at(-1) ?? signer).bootEpoch,
+      external: signer.external === true,
+    })),
+    awaitedApproval: null,
     epoch: epochReportOf(epoch),
     core: { ...core, commands: commandsBefore + core.commands },
     peers: mesh.statistics().filter(({ peer }) => peer < n),

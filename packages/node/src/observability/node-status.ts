@@ -6,6 +6,13 @@ import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store-types.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 
+/** The signer that is in force for a member, as far as the reporting replica has executed. */
+export interface SignerInForce {
+  readonly bootEpoch: number;
+  /** Whether the configuration calls the signer external, so that a new one needs the administrators' approval. */
+  readonly external: boolean;
+}
+
 /** The status of a running replica, for operators, metrics and tests. */
 export interface NodeStatus {
   /** The position in the epoch. */
@@ -18,10 +25,16 @@ export interface NodeStatus {
   readonly f: number;
   /** Number of replicas that a decision takes. */
   readonly quorum: number;
-  /** How well the trusted subsystem is separated from its host. */
+  /** How well the trusted subsystem is separated from its host, by its own word. */
   readonly tier: TrustTier;
   /** The boot epoch of the trusted subsystem (hybster.md 10.1). */
   readonly bootEpoch: number;
+  /** Whether this replica's signer is external. */
+  readonly externalSigner: boolean;
+  /** By position. */
+  readonly signers: readonly SignerInForce[];
+  /** What this replica's new external signer lacks to be admitted, as a sentence for operators; null if it lacks no approval. */
+  readonly awaitedApproval: string | null;
   readonly uptimeSeconds: number;
   /** Its slots of the global order count from the genesis. */
   readonly core: ReplicaStatus;

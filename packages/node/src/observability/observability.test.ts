@@ -21,6 +21,9 @@ function status(executed: number): NodeStatus & { ready: boolean } {
     f: 1,
     quorum: 2,
     tier: "T1",
+    externalSigner: false,
+    signers: [],
+    awaitedApproval: null,
     bootEpoch: 7,
     uptimeSeconds: 1.5,
     core: {

@@ -8,7 +8,7 @@ import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { EpochReport } from "./epoch-facts.ts";
-import type { NodeStatus } from "./node-status.ts";
+import type { NodeStatus, SignerInForce } from "./node-status.ts";
 
 /** Where a running replica listens. */
 export interface NodeAddresses {
@@ -69,10 +69,16 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly f: number;
   /** Number of replicas that a decision needs. */
   readonly quorum: number;
-  /** The isolation tier of the trusted signer. */
+  /** The isolation tier of the trusted signer, by its own word. */
   readonly trust: TrustTier;
   /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
+  /** Whether this replica's signer is external. Versions without external signers lack this field and the next two. */
+  readonly externalSigner?: boolean;
+  /** The signer in force for each position. */
+  readonly signers?: readonly SignerInForce[];
+  /** What this replica's new external signer lacks to be admitted; null if it lacks no approval. */
+  readonly awaitedApproval?: string | null;
   /** How many signers were admitted again in this epoch, as far as this replica has executed. */
   readonly configuration: number;
   /**
@@ -139,10 +145,12 @@ export function statusReport(
 ): StatusReport {
   const { replica, protocol, n, f, quorum, tier, bootEpoch, uptimeSeconds, core, peers, misbehaviour } =
     status;
+  const { externalSigner, signers, awaitedApproval } = status;
   const { executed, commands, stable, checkpoint, lag, transfer, clients, queuedBytes, instances } = core;
   return {
     ...{ replica, ...epochFieldsOf(status, machine), cluster: hex(cluster) },
     ...{ protocol, n, f, quorum, trust: tier, bootEpoch },
+    ...{ externalSigner, signers, awaitedApproval },
     configuration: core.configuration,
     admittedWith: core.admittedWith,
     keyValue,

@@ -1,0 +1,28 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { SIGNER_CARD_FILE } from "@destiny/signer/card";
+import type { HostPort } from "../genesis/genesis.ts";
+import { APPROVALS_FILE } from "../signers/approval-file.ts";
+
+/** Where a replica finds its external signer. The files may be absent, and are read when the replica connects. */
+export interface ExternalSigner {
+  readonly cardPath: string;
+  readonly approvalsPath: string;
+  /** Takes the place of the card's address. */
+  readonly address: HostPort | undefined;
+}
+
+/** The external signer of the keys in the folder `keys`, which is the replica's folder or its `next/`. `address` is from `replica.json`. */
+export function externalSignerIn(
+  directory: string,
+  keys: string,
+  address: HostPort | undefined,
+): ExternalSigner {
+  // During a rotation two signers run, and the setting names the present one.
+  const isOthers = keys !== directory && existsSync(join(directory, SIGNER_CARD_FILE));
+  return {
+    cardPath: join(keys, SIGNER_CARD_FILE),
+    approvalsPath: join(keys, APPROVALS_FILE),
+    address: isOthers ? undefined : address,
+  };
+}
