@@ -14,6 +14,7 @@ import { Log } from "./log.tsx";
 import { Replicas } from "./replicas.tsx";
 import { seriesOf } from "./series.ts";
 import { key, type OrderPosition } from "./server.ts";
+import { Survival } from "./survival.tsx";
 import { useLive } from "./use-live.ts";
 import { useService } from "./use-service.ts";
 
@@ -45,6 +46,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
+        <Survival report={report} />
         <OwnService service={service} mayCall={hasAccess} follow={follow} />
         <Charts report={report} series={series} members={view.replicas.map(({ member }) => member)} />
         <Replicas

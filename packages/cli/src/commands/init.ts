@@ -5,6 +5,8 @@ import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
 import { Command, Option } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { initFrom } from "../export/init-from.ts";
@@ -43,7 +45,13 @@ where the program is; on a machine that has it elsewhere, name it once with dest
 
 Copy each replica-N folder, and nothing else, to its machine, and run it there with destiny start. Clients need
 client.json; client.key is a key that the genesis admits. admin.key approves changes of members, keys and versions: keep
-it safe, and off the replicas' machines.`;
+it safe, and off the replicas' machines.
+
+The default protocol needs 2f + 1 replicas and, as init makes the cluster, survives no intruder. --protocol dqpbft needs
+3f + 1 replicas and survives intruders on f of them. destiny assemble founds a cluster in which nobody sees all keys.`;
+
+const DEALER =
+  "This machine has seen the keys of all replicas, so whoever controls it can forge anything. Founding from cards avoids that: see destiny assemble --help.";
 
 const MIB = 1_048_576;
 const { eventsKept, eventBytesKept } = DEFAULT_RETENTION;
@@ -146,8 +154,27 @@ async function init(options: InitOptions, command: Command): Promise<void> {
           { ...plan, admission: clients === undefined ? undefined : readClientsFile(clients) },
           { ...options, from },
         );
-  if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more });
-  printLine(`A cluster of ${genesis.replicas.length} replicas running ${protocol} is in ${directory}.`);
-  printLine(`Run all on this machine:  destiny up --dir ${shellWord(dir)}`);
-  printLine(`Run one:                  destiny start --config ${shellWord(join(dir, "replica-0"))}`);
+  if (hostTemplate !== undefined) warnOfIntruders(genesis);
+  const survives = survivalOf(genesis);
+  if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
+  printCluster(genesis, directory, dir);
+}
+
+/** A cluster on several machines is meant for real use, where a compromised machine matters. */
+function warnOfIntruders(genesis: Genesis): void {
+  if (intruderAdviceOf(genesis) === null) return;
+  note(
+    "warning: an intruder on one machine of this cluster can read that replica's signer keys and break agreement. " +
+      "If a machine may be compromised, use --protocol dqpbft, or found the cluster from cards with external signers (destiny assemble --help).",
+  );
+}
+
+function printCluster(genesis: Genesis, directory: string, typed: string): void {
+  printLine(
+    `A cluster of ${genesis.replicas.length} replicas running ${genesis.protocol} is in ${directory}.`,
+  );
+  printLine(`Run all on this machine:  destiny up --dir ${shellWord(typed)}`);
+  printLine(`Run one:                  destiny start --config ${shellWord(join(typed, "replica-0"))}`);
+  const lines = [survivalOf(genesis), intruderAdviceOf(genesis), DEALER];
+  printLine(`\n${lines.filter((line) => line !== null).join("\n")}`);
 }

@@ -15,6 +15,7 @@ import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { survivalOf } from "@destiny/node/genesis/survival";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, type Option } from "commander";
@@ -29,6 +30,7 @@ import { Progress } from "../output/progress.ts";
 import { admittedKey } from "../up/admitted-key.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { followEpochs } from "../up/follow-epochs.ts";
+import { localAdviceOf } from "../up/local-advice.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import {
@@ -271,7 +273,13 @@ function describe({ directory, genesis, processes, description }: LocalCluster):
       pid: processes.get(id)?.pid ?? null,
     };
   });
-  return { directory, protocol: genesis.protocol, f: description.faults.f, replicas };
+  return {
+    directory,
+    protocol: genesis.protocol,
+    f: description.faults.f,
+    replicas,
+    survives: survivalOf(genesis),
+  };
 }
 
 /** The protocol, and the service if it is one of the user's own. */
@@ -288,7 +296,8 @@ function membersOf({ directory, genesis, processes, description }: LocalCluster)
   ]);
   const { n, f } = description.faults;
   const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
-  return `${heading}\n\n${formatTable(["id", "clients", "HTTP", "pid"], rows)}`;
+  const table = formatTable(["id", "clients", "HTTP", "pid"], rows);
+  return `${heading}\n\n${table}\n\n${survivalOf(genesis)}\n${localAdviceOf(genesis)}`;
 }
 
 function tableOf(cluster: LocalCluster, page: string): string {

@@ -9,10 +9,12 @@ import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
 import { pageFile } from "@destiny/node/gateway/page-files";
 import { readBody } from "@destiny/node/gateway/read-body";
 import { memberOf } from "@destiny/node/genesis/epoch";
+import { survivalOf } from "@destiny/node/genesis/survival";
 import type { LiveReport, ProcessReport } from "@destiny/node/live/live-report";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
 import { guard } from "./guard.ts";
+import { localAdviceOf } from "./local-advice.ts";
 import { type MemberChange, MemberChanges } from "./member-changes.ts";
 import { PageClients } from "./page-clients.ts";
 import { ACTIONS, type Action, type ReplicaSwitches } from "./replica-switches.ts";
@@ -150,7 +152,15 @@ export class PageServer {
     });
     return {
       at: Date.now(),
-      cluster: { protocol: genesis.protocol, n, f, quorum, keyValue },
+      cluster: {
+        protocol: genesis.protocol,
+        n,
+        f,
+        quorum,
+        keyValue,
+        survives: survivalOf(genesis),
+        advice: localAdviceOf(genesis),
+      },
       replicas,
       local: {
         change: this.#changes.report,

@@ -12,9 +12,10 @@ export function survivalOf(genesis: Genesis): string {
   const exposed = exposedMembersOf(genesis);
   if (exposed.length > 0)
     return `This cluster survives crashes and faults of ${some}, but no intruder, because ${sharedUsers(exposed, n)}.`;
-  const signers = kind === "hybrid" ? "no signer is compromised and " : "";
   const intruders = f === 1 ? "an intruder" : "intruders";
-  return `This cluster survives crashes, faults and ${intruders} on ${some}, as long as ${signers}all other keys stay secret.`;
+  if (kind === "hybrid")
+    return `This cluster survives crashes, faults and ${intruders} on ${some}, as long as no signer is compromised and all other keys stay secret.`;
+  return `This cluster survives any behaviour of ${some}, even with ${intruders} there, as long as all other keys stay secret.`;
 }
 
 /** One sentence on how to get a cluster that survives an intruder; null if this cluster survives one. */

@@ -1,4 +1,5 @@
 import type { ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { EpochReport } from "../observability/epoch-facts.ts";
 import type { StatusReport } from "../observability/status-report.ts";
 
 /**
@@ -86,7 +87,8 @@ export interface LocalReport {
 
 /** The properties of a cluster that are constant within an epoch. */
 export interface ClusterFacts
-  extends Pick<StatusReport, "protocol" | "n" | "f" | "quorum" | "keyValue" | "epoch"> {}
+  extends Pick<StatusReport, "protocol" | "n" | "f" | "quorum" | "keyValue" | "epoch">,
+    Pick<EpochReport, "survives" | "advice"> {}
 
 /**
  * The response of `GET /live`. A gateway reports its own replica; `destiny up` reports all replicas that

@@ -102,7 +102,16 @@ export class LiveView {
       const { protocol, n, f, quorum, keyValue, epoch } = own;
       const report: LiveReport = {
         at,
-        cluster: { protocol, n, f, quorum, keyValue, epoch },
+        cluster: {
+          protocol,
+          n,
+          f,
+          quorum,
+          keyValue,
+          epoch,
+          survives: epoch?.survives,
+          advice: epoch?.advice,
+        },
         replicas: [{ status: own, samples: this.#samples, batches }],
         local: null,
       };

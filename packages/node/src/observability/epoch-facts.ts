@@ -2,6 +2,7 @@ import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import type { ServiceId } from "@destiny/core/service/service";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import { intruderAdviceOf, survivalOf } from "../genesis/survival.ts";
 
 /** The epoch that a replica is in. */
 export interface EpochReport {
@@ -13,6 +14,10 @@ export interface EpochReport {
   readonly service: ServiceId | null;
   /** The member numbers, by position. */
   readonly members: readonly number[];
+  /** One sentence on what the cluster survives. This field and the next are absent before version 0.3.0. */
+  readonly survives?: string | undefined;
+  /** How to get a cluster that survives an intruder; null if this cluster survives one. */
+  readonly advice?: string | null | undefined;
 }
 
 /** What operators are told of an epoch. */
@@ -23,6 +28,8 @@ export function epochReportOf(genesis: Genesis): EpochReport {
     featureLevel: parametersOf(genesis).featureLevel,
     service: genesis.service ?? null,
     members: genesis.replicas.map(memberOf),
+    survives: survivalOf(genesis),
+    advice: intruderAdviceOf(genesis),
   };
 }
 
