@@ -47,7 +47,8 @@ export function isThere(path: string): boolean {
   }
 }
 
-function readBytes(path: string, remedy: string, bytesMax: number): Uint8Array | null {
+/** The bytes of a file, or null if the file has more than `bytesMax`. Throws as {@link readText}. */
+export function readBytes(path: string, remedy: string, bytesMax: number): Uint8Array | null {
   try {
     return readUpTo(path, bytesMax);
   } catch (error) {
