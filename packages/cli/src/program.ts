@@ -14,6 +14,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   key: async () => (await import("./commands/key.ts")).keyCommand(),
   keys: async () => (await import("./commands/keys.ts")).keysCommand(),
   start: async () => (await import("./commands/start.ts")).startCommand(),
+  signer: async () => (await import("./commands/signer.ts")).signerCommand(),
   "roll-back": async () => (await import("./commands/roll-back.ts")).rollBackCommand(),
   export: async () => (await import("./commands/export.ts")).exportCommand(),
   replace: async () => (await import("./commands/members.ts")).replaceCommand(),

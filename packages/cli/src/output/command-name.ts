@@ -3,7 +3,18 @@ import { delimiter, dirname, join, relative } from "node:path";
 
 /** Headings of the help, and which commands stand under each. */
 export const COMMAND_GROUPS = {
-  "Run a cluster:": ["up", "demo", "init", "key", "keys", "start", "roll-back", "compact", "build-native"],
+  "Run a cluster:": [
+    "up",
+    "demo",
+    "init",
+    "key",
+    "keys",
+    "start",
+    "signer",
+    "roll-back",
+    "compact",
+    "build-native",
+  ],
   "Back it up:": ["export"],
   "Change its members and versions:": [
     "replace",

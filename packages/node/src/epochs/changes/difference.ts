@@ -72,7 +72,8 @@ function seatLines(old: Seat | undefined, seat: Seat, cluster: string): string[]
   return [...moves, `gets a new ${changed.map((field) => KEY_NAMES[field]).join(" and a new ")}`];
 }
 
-function spell({ host, port }: HostPort): string {
+/** An address as operators type it. */
+export function spell({ host, port }: HostPort): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 

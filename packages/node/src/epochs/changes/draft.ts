@@ -14,7 +14,7 @@ import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
-import { type Seat, seatsOf, withSeats } from "./seats.ts";
+import { type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
 import { needsUpgrade, upgraded } from "./upgraded.ts";
 
 /** The room in an operation for all that a change has beside the description: a key and an approval for each member or administrator. */
@@ -89,12 +89,6 @@ function withoutSeat({ protocol, parameters }: Genesis, seats: readonly Seat[], 
   throw new ConfigurationError(
     `${rest.length} replicas cannot run ${protocol}, because none of them could fail: add a member first, or use destiny replace`,
   );
-}
-
-function withSigner(seat: Seat, signer: ReadmittedSigner | null): Seat {
-  if (signer === null) return seat;
-  const { identityKey, bootEpoch, shareKey: publicKey, shareProof: proof } = signer;
-  return { ...seat, signer: { identityKey, bootEpoch }, commitKey: { publicKey, proof } };
 }
 
 /** Only a dealer can give a new member a share of a threshold key. For replies, the members that stay take their standby keys. */

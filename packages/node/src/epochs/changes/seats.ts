@@ -1,3 +1,4 @@
+import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -29,6 +30,13 @@ export function seatsOf({ replicas, schemes }: Genesis): Seat[] {
       fastKey: schemes.fast === undefined ? null : keyAt(schemes.fast, id),
     };
   });
+}
+
+/** The member with the signer that was readmitted, if there is one. The successor of an external signer is external. */
+export function withSigner(seat: Seat, signer: ReadmittedSigner | null): Seat {
+  if (signer === null) return seat;
+  const { identityKey, bootEpoch, shareKey: publicKey, shareProof: proof } = signer;
+  return { ...seat, signer: { ...seat.signer, identityKey, bootEpoch }, commitKey: { publicKey, proof } };
 }
 
 /** The public keys of a member. */

@@ -1,0 +1,23 @@
+import { Command } from "commander";
+import { bindCommand } from "../signer/bind.ts";
+import { newCommand } from "../signer/new.ts";
+import { startCommand } from "../signer/start.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny signer new --dir signer --address signer-0.example.org:7400     as the signer's user
+  destiny signer bind --dir signer --genesis genesis.json
+  destiny signer start --dir signer
+
+An external signer runs under another user or on another machine than its replica, so that an intruder on the replica cannot read its
+keys. A lost signer is replaced with new, bind and start in an empty folder, approve by the administrators, and use on the replica.`;
+
+/** `destiny signer`: makes, runs and replaces external signers. */
+export function signerCommand(): Command {
+  return new Command("signer")
+    .description("make, run or replace a signer that its replica's user cannot reach")
+    .addCommand(newCommand())
+    .addCommand(bindCommand())
+    .addCommand(startCommand())
+    .addHelpText("after", EXAMPLES);
+}

@@ -1,0 +1,64 @@
+import { join } from "node:path";
+import { spell } from "@destiny/node/epochs/changes/difference";
+import { runSignerProgram } from "@destiny/node/signers/signer-program";
+import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { Command, Option } from "commander";
+import { jsonOption } from "../commands/options.ts";
+import { shellWord } from "../output/command-name.ts";
+import { EXIT } from "../output/failure.ts";
+import { formatPairs, printJson, printLine } from "../output/print.ts";
+import { addressOption, argumentsOf, cardIn, listenOption } from "./signer-folder.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny signer new --dir signer --address signer-0.example.org:7400
+  destiny signer new --dir signer --address 10.0.0.7 --listen 0.0.0.0:7400 --certificates multisig
+
+Run it as the signer's user, on the signer's machine. Only signer-card.json leaves the folder: it is public, and the commands that take
+it print the same fingerprint. Never copy the folder or restore it from a backup.`;
+
+interface NewOptions {
+  readonly dir: string;
+  readonly address: string;
+  readonly listen?: string;
+  readonly certificates: SignerCard["scheme"];
+  readonly json?: true;
+}
+
+/** `destiny signer new`: has a signer draw its keys. */
+export function newCommand(): Command {
+  return new Command("new")
+    .description("draw a signer's keys, and write its public card")
+    .requiredOption("--dir <folder>", "a new or empty folder")
+    .addOption(addressOption().makeOptionMandatory())
+    .addOption(listenOption())
+    .addOption(
+      new Option("--certificates <kind>", "the kind of the cluster's certificates for commits")
+        .choices(["list", "multisig"])
+        .default("list"),
+    )
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(draw);
+}
+
+async function draw({ dir, address, listen, certificates, json }: NewOptions): Promise<void> {
+  const args = ["new", ...argumentsOf(dir, { address, listen, certificates })];
+  process.exitCode = await runSignerProgram(certificates, args, "ignore");
+  if (process.exitCode !== EXIT.done) return;
+
+  const [card, path] = [cardIn(dir), join(dir, SIGNER_CARD_FILE)];
+  const fingerprint = fingerprintOfSigner(card);
+  if (json) return printJson({ card: path, fingerprint, bootEpoch: card.bootEpoch, address: card.address });
+  printLine(`A new signer is in ${dir}, for the address ${spell(card.address)}. Its public card is ${path}.`);
+  printLine(
+    formatPairs([
+      ["Fingerprint:", fingerprint],
+      ["For new keys, on the replica:", `destiny keys ... --signer ${SIGNER_CARD_FILE}`],
+      [
+        "Or for a lost signer, here:",
+        `destiny signer bind --dir ${shellWord(dir)} --cluster client.json --replica N`,
+      ],
+    ]),
+  );
+}

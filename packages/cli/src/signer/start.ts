@@ -1,0 +1,43 @@
+import { runSignerProgram } from "@destiny/node/signers/signer-program";
+import { Command } from "commander";
+import { UsageError } from "../output/failure.ts";
+import { addressOption, argumentsOf, cardIn, listenOption } from "./signer-folder.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny signer start --dir signer
+  destiny signer start --attested --dir /run/signer --address signer-0.example.org     experimental
+
+The exit status is that of the signer's program. An attested signer draws new keys at every start, writes its card and evidence.json
+into the folder, and waits until destiny signer bind has run.`;
+
+interface StartOptions {
+  readonly dir: string;
+  readonly listen?: string;
+  readonly attested?: true;
+  readonly address?: string;
+}
+
+/** `destiny signer start`: one signer in the foreground. */
+export function startCommand(): Command {
+  return new Command("start")
+    .description("run a signer in the foreground, until Ctrl-C")
+    .requiredOption("--dir <folder>", "the signer's folder")
+    .addOption(listenOption())
+    .option(
+      "--attested",
+      "experimental: keep keys and counters in the memory of an AMD SEV-SNP virtual machine",
+    )
+    .addOption(addressOption("with --attested: "))
+    .addHelpText("after", EXAMPLES)
+    .action(start);
+}
+
+async function start({ dir, listen, attested, address }: StartOptions): Promise<void> {
+  if (attested && address === undefined)
+    throw new UsageError("an attested signer writes a new card at every start: give --address HOST:PORT");
+  if (!attested && address !== undefined)
+    throw new UsageError("--address is for --attested: to listen elsewhere, give --listen HOST:PORT");
+  const args = ["start", ...(attested ? ["--attested"] : []), ...argumentsOf(dir, { address, listen })];
+  process.exitCode = await runSignerProgram(attested ? "list" : cardIn(dir).scheme, args, "inherit");
+}
