@@ -169,6 +169,31 @@ test.each([
   expect(stderr).toMatch(status === 0 ? /^$/ : /^destiny: Node .* lacks what is needed: install Node .*\n$/);
 });
 
+test("init says what the cluster survives, and warns if a cluster for several machines survives no intruder", async () => {
+  const init = (protocol: string): ReturnType<typeof destiny> =>
+    destiny(
+      "init",
+      "-n",
+      "4",
+      "-p",
+      protocol,
+      "--dir",
+      join(folder, protocol),
+      "--host-template",
+      "db{i}.test",
+    );
+  const [hybrid, byzantine] = await Promise.all([init("destiny"), init("dqpbft")]);
+  expect(hybrid).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/^warning: .*dqpbft.*from cards.*\n$/),
+  });
+  expect(hybrid.stdout).toMatch(/^A cluster of 4 .*but no intruder.*has seen the keys of all replicas/s);
+  expect(byzantine).toMatchObject({ code: 0, stderr: "" });
+  expect(byzantine.stdout).toMatch(
+    /any behaviour of 1 of its 4 replicas.*has seen the keys of all replicas/s,
+  );
+});
+
 test("a cluster that is down is a failure, not wrong usage, and the JSON says so too", async () => {
   const status = await destiny("status", "--dir", cluster, "--json");
   expect(status.code).toBe(1);

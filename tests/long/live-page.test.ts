@@ -13,6 +13,8 @@ interface Up {
 /** For a hang only: the machine may be slow. */
 const PATIENCE = { timeout: 60_000 };
 
+const SURVIVES = /survives crashes and faults of 1 of its 3 replicas, but no intruder.*dqpbft/;
+
 let browser: Browser;
 let command: Command;
 let cluster: Up;
@@ -77,6 +79,7 @@ async function answered(page: Page): Promise<number> {
 test("a command is followed to its proof, and the cluster survives a kill that the page orders", async () => {
   const { page, complaints } = await open(cluster.page);
   await says(page, "All 3 replicas work.");
+  expect(await page.getByText(SURVIVES).count()).toBe(1);
   expect(page.url()).not.toContain("key");
   await put(page, "one");
   await page.getByText("Proven").waitFor(PATIENCE);
@@ -135,6 +138,7 @@ test("a gateway serves the page to browsers, and its help to programs as ever", 
   expect(await (await fetch(gateway)).text()).toMatch(/^Destiny: a replicated key-value store/);
   const { page, complaints } = await open(gateway);
   await says(page, "All 3 replicas work.");
+  expect(await page.getByText(SURVIVES).count()).toBe(1);
   await put(page, "three");
   await page.getByText("Proven").waitFor(PATIENCE);
   expect(await page.getByRole("button", { name: /^Kill/ }).count()).toBe(0);

@@ -15,6 +15,7 @@ import { Command, Option } from "commander";
 import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
 import { presentEpoch } from "../cluster/present-epoch.ts";
+import { trustFactsOf, trustText } from "../cluster/signer-facts.ts";
 import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -27,6 +28,7 @@ Example: destiny status --dir cluster
 The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer
               lost its memory: it votes again once the others have admitted it;
+              "awaiting approval" if its new external signer lacks approvals;
               "not answering" if its peers have a link to it and it is silent
   executed    the last slot of the common order that it has executed
   stable      the newest checkpoint that enough replicas have confirmed
@@ -47,8 +49,13 @@ The second table has a line for each instance, or one for each opinion on it:
               disseminated
   decided     the slot up to which everything in it is decided
 
-Below them stand the epoch, a pending change with who is not ready and why, and the
-machines that join or leave.
+With external signers, a third table has a line for each signer:
+  boot epoch  that of the admitted signer, for destiny signer approve --replaces
+  tier        T1 is a child process, T2 is external, T3 has its keys in memory
+              only. The signer says this of itself, which proves nothing
+
+Below them stand what the cluster survives, who approves a new signer, the epoch, a
+pending change with who is not ready and why, and the machines that join or leave.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
@@ -74,6 +81,7 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   const view = viewOf(genesis, statuses);
   const failures = failuresOf(view);
   const answering = statuses.filter((each) => each !== null).length;
+  const trust = trustFactsOf(genesis, statuses);
   if (json) {
     const epoch = epochReportOf(genesis);
     const replicas = statuses.map((report, replica) =>
@@ -81,10 +89,12 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
         ? { replica, member: epoch.members[replica], answers: false }
         : { answers: true, ...report },
     );
-    printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests });
+    printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests, ...trust });
   } else {
     const verdict = failures.length === 0 ? `\n${view.remarks[0]?.text}` : "";
-    printLine(`${tableOf(genesis, statuses)}\n\n${epochText(found)}${verdict}`);
+    printLine(
+      `${tableOf(genesis, statuses)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`,
+    );
   }
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(

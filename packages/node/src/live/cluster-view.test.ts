@@ -49,6 +49,13 @@ function processes(states: Readonly<Record<number, ProcessReport["state"]>>): Pr
   return [0, 1, 2].map((replica) => ({ replica, state: states[replica] ?? "running", since: at - 4_000 }));
 }
 
+test("a replica whose new external signer lacks approvals says so", () => {
+  const waiting = status(1, { admittedWith: null, awaitedApproval: "one more approval" });
+  expect(view({ statuses: [status(0), waiting, status(2)] }).says).toContain(
+    "Replica 1 is awaiting approval.",
+  );
+});
+
 test("a cluster that is well says how many may fail", () => {
   const { remarks, replicas } = view({});
   expect(remarks).toEqual([{ level: "good", text: "All 3 replicas work. Any one of them may fail." }]);

@@ -63,8 +63,12 @@ function transfer(status: StatusReport): Obstacle | null {
   return { kind: "transfer", state, reason: `it fetches the state of slot ${seq} from its peers` };
 }
 
-function admission({ admittedWith }: StatusReport): Obstacle | null {
+function admission({ admittedWith, awaitedApproval }: StatusReport): Obstacle | null {
   if (admittedWith !== null) return null;
+  if (awaitedApproval) {
+    const reason = "its new signer awaits the administrators' approval";
+    return { kind: "admission", state: "awaiting approval", reason };
+  }
   return { kind: "admission", state: "awaiting admission", reason: "its trusted signer awaits admission" };
 }
 
