@@ -3,10 +3,18 @@ import { SignerUnavailable } from "./connection/subsystem.ts";
 import type { Binding } from "./counters/binding.ts";
 import type { CertifyOutcome, CertifyRequest, CounterEntry } from "./counters/request.ts";
 import type { Step, ThreshSign } from "./counters/threshsign.ts";
-import { KEPT_BYTES_MAX, type KeepFrame, type KeptRecord, KeptRecords } from "./journal/kept-records.ts";
+import {
+  KEPT_BYTES_MAX,
+  type KeepFrame,
+  type KeptRecord,
+  KeptRecords,
+  weightOf,
+} from "./journal/kept-records.ts";
 
 /** Maximum requests per group commit, unless one call has more. Bounds the latency of a group. */
 const GROUP_MAX = 256;
+/** More records than fit into the answer to one recall. */
+const RECALLED_MAX = 8_192;
 
 /** The part of `Journal` that the service uses. */
 export interface DurableEntries {
@@ -37,6 +45,8 @@ export class SigningService {
   readonly #journal: DurableEntries;
   readonly #kept: KeptRecords;
   readonly #waiting: Call[] = [];
+  /** The weight of the records in waiting calls. */
+  #waitingWeight = 0;
   #running: Promise<void> | undefined;
   #failure: SignerUnavailable | undefined;
   readonly #onFailure: (cause: unknown) => void;
@@ -61,11 +71,14 @@ export class SigningService {
 
   /**
    * Makes the host's records durable no later than the counter entries of any later call. Rejects with
-   * `DecodeError` if the host's unreleased records exceed {@link KEPT_BYTES_MAX}.
+   * `DecodeError` if the host's unreleased records would exceed {@link KEPT_BYTES_MAX}.
    */
   async keep({ run, released, records }: KeepFrame): Promise<void> {
     this.#kept.release(run, released);
-    if (this.#kept.bytes > KEPT_BYTES_MAX) throw new DecodeError("more records than are kept for a host");
+    const waiting = this.#waitingWeight + weightOf(records);
+    if (this.#kept.weight + waiting > KEPT_BYTES_MAX)
+      throw new DecodeError("more records than are kept for a host");
+    this.#waitingWeight = waiting;
     await this.#call([], records);
   }
 
@@ -83,9 +96,9 @@ export class SigningService {
     return isAccepted;
   }
 
-  /** Returns the kept records, starting at index `first`. */
+  /** Returns the kept records from index `first` on, or at least as many as fill a frame. */
   recall(first: number): readonly KeptRecord[] {
-    return this.#kept.all.slice(first);
+    return this.#kept.all.slice(first, first + RECALLED_MAX);
   }
 
   #call(
@@ -141,6 +154,7 @@ export class SigningService {
       for (const record of call.kept) kept.push(record);
     }
     for (const record of kept) this.#kept.add(record);
+    this.#waitingWeight -= weightOf(kept);
     // Start signing first, so that worker threads compute shares while the journal syncs.
     const signing = this.#machine.signAll(steps);
     const [outcomes] = await Promise.all([signing, this.#journal.commit(movedBy(steps), kept)]);

@@ -1,39 +1,48 @@
 import { attest } from "./attestation.ts";
 import type { ServedSigner } from "./connection/lane.ts";
-import type { SubsystemDescription } from "./connection/subsystem.ts";
+import type { SubsystemDescription, TrustTier } from "./connection/subsystem.ts";
 import { withBinding } from "./counters/binding.ts";
 import { ThreshSign } from "./counters/threshsign.ts";
 import type { SignerCryptography } from "./cryptography.ts";
-import { journalOwner, readSignerKey } from "./folder/signer-directory.ts";
+import { journalOwner, readSignerKey, type SignerKey } from "./folder/signer-directory.ts";
 import { Journal } from "./journal/journal.ts";
 import { KeptRecords } from "./journal/kept-records.ts";
-import { SigningService } from "./service.ts";
+import { type DurableEntries, SigningService } from "./service.ts";
 
+/** How a signer signs, and what it says of itself. */
 export interface SignerOptions {
+  /** T1 if absent. */
+  readonly tier?: TrustTier;
   /** Is closed with the signer. */
   readonly cryptography: SignerCryptography;
   /** The disk or a key failed: nothing will be signed any more, and the process must end. */
   readonly onFailure: (cause: unknown) => void;
 }
 
-/**
- * Opens a signer with the keys and the journal in `directory`: all of tier T1 except the socket. `close`
- * finishes pending calls and closes the journal. Throws `ConfigurationError` if the key file or the journal
- * is invalid.
- */
-export function openSigner(
-  directory: string,
-  { cryptography, onFailure }: SignerOptions,
-): ServedSigner & Pick<SigningService, "close"> {
+/** A signer without its connection. `close` finishes pending calls and closes the journal. */
+export type OpenSigner = ServedSigner & Pick<SigningService, "close">;
+
+/** Opens a signer with the keys and the journal in `directory`. Throws `ConfigurationError` if the key file or the journal is invalid. */
+export function openSigner(directory: string, options: SignerOptions): OpenSigner {
   const key = readSignerKey(directory);
+  const owner = journalOwner(key);
+  return signerOf(key, options, (machine, kept) => Journal.open({ directory, owner }, machine, kept));
+}
+
+/** The signer with these keys. `openJournal` restores the counters and the host's records, and returns what makes them durable. */
+export function signerOf(
+  key: SignerKey,
+  { tier = "T1", cryptography, onFailure }: SignerOptions,
+  openJournal: (machine: ThreshSign, kept: KeptRecords) => DurableEntries,
+): OpenSigner {
   const { preamble, replica, bootEpoch, instances, scheme, shareSecret } = key;
   const identity = cryptography.openIdentity(key.identitySeed);
   const share = cryptography.openShareKey(scheme, shareSecret);
   const machine = new ThreshSign({ ...key, shares: share.signer, identity, hash: cryptography.hash });
   const kept = new KeptRecords();
-  const journal = Journal.open({ directory, owner: journalOwner(key) }, machine, kept);
+  const journal = openJournal(machine, kept);
   const keys = { identityKey: identity.publicKey, shareKey: share.publicKey, shareProof: share.proof };
-  const born: SubsystemDescription = { tier: "T1", preamble, replica, bootEpoch, instances, ...keys };
+  const born: SubsystemDescription = { tier, preamble, replica, bootEpoch, instances, ...keys };
   let description = withBinding(born, machine.binding);
   const service = new SigningService(machine, journal, onFailure, kept);
   return {

@@ -1,6 +1,5 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
-import { DecodeError } from "@destiny/core/wire/reader";
 import { Lane, type ServedSigner } from "@destiny/signer/connection/lane";
 import { prepareSocketPath } from "./socket-path.ts";
 
@@ -55,15 +54,6 @@ export class SignerServer {
     socket.once("close", () => {
       this.#host = undefined;
     });
-    const lane = new Lane(socket, this.#signer);
-    socket.on("data", (chunk: Buffer) => {
-      try {
-        lane.take(chunk);
-      } catch (error) {
-        if (!(error instanceof DecodeError)) throw error;
-        this.#log(`a malformed frame: ${error.message}`);
-        socket.destroy();
-      }
-    });
+    new Lane(socket, this.#signer, { hasServed: false, log: this.#log });
   }
 }

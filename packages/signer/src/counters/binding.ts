@@ -1,10 +1,12 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { REPLICAS_MAX, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
 import type { Reader } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Writer } from "@destiny/core/wire/writer";
 
 const EPOCH_MAX = 0xffff_ffff;
+/** The instances of the largest cluster. Each instance has counters, which take memory and disk. */
+export const INSTANCES_MAX: number = REPLICAS_MAX + 1;
 
 /** The epoch of the cluster for which a signer signs, and the signer's position in that epoch. */
 export interface Binding {
@@ -35,7 +37,9 @@ export function withBinding<T extends Bound>(bound: T, { epoch, replica, instanc
 export function isSound({ epoch, replica, instances }: Binding): boolean {
   const within = (value: number, least: number, most: number): boolean =>
     Number.isInteger(value) && value >= least && value <= most;
-  return within(epoch, 0, EPOCH_MAX) && within(replica, 0, REPLICAS_MAX - 1) && within(instances, 1, ROOT);
+  return (
+    within(epoch, 0, EPOCH_MAX) && within(replica, 0, REPLICAS_MAX - 1) && within(instances, 1, INSTANCES_MAX)
+  );
 }
 
 /** The error for a binding that a signer has refused. */

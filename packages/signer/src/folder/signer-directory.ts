@@ -1,33 +1,18 @@
 import { randomBytes } from "node:crypto";
-import {
-  chmodSync,
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { COUNTER_MAX, DIGEST_BYTES, type Digest, REPLICAS_MAX, ROOT } from "@destiny/core/kernel/ids";
-import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
+import type { Shape } from "@destiny/core/kernel/json-shape";
 import { fromDigest, toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
-import { readJson } from "@destiny/system/files/read-json";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { type SchemeKind, type SignerCryptography, sha256 } from "../cryptography.ts";
 import { Journal } from "../journal/journal.ts";
-import { isGroupOurs } from "./own-group.ts";
+import { readKeyFile, writeKeyFile } from "./key-file.ts";
 
-const KEY_FILE = "signer.json";
-const FORMAT = 1;
+/** The key file of a signer that has a cluster. */
+export const KEY_FILE = "signer.json";
 const REMEDY = "restore it as destiny init wrote it";
 const SECRET_BYTES = 32;
 const EPOCH_BYTES = 6;
@@ -47,6 +32,9 @@ export interface SignerKey {
   readonly identitySeed: string;
 }
 
+/** The part of a key that is drawn, and does not depend on a cluster. */
+export type SignerSecrets = Pick<SignerKey, "bootEpoch" | "scheme" | "shareSecret" | "identitySeed">;
+
 /**
  * Makes the directory of a new signer, for its own process only: key file, empty journal, guard. Throws
  * `ConfigurationError` if there is one already: its counters must not start again under the same keys.
@@ -54,7 +42,9 @@ export interface SignerKey {
 export function createSignerDirectory(directory: string, key: SignerKey): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   chmodSync(directory, 0o700);
-  writeKeyFile(join(directory, KEY_FILE), key);
+  const { preamble, ...rest } = key;
+  const cluster = Buffer.from(fromDigest(preamble.cluster)).toString("hex");
+  writeKeyFile(join(directory, KEY_FILE), { cluster, configuration: preamble.configuration, ...rest });
   Journal.create(directory, journalOwner(key));
 }
 
@@ -82,9 +72,7 @@ export function bearSigner(directory: string, birth: SignerBirth, cryptography: 
   createSignerDirectory(draft, {
     ...rest,
     preamble: { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: epoch },
-    bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
-    shareSecret: cryptography.drawShareSecret(birth.scheme),
-    identitySeed: randomBytes(SECRET_BYTES).toString("hex"),
+    ...drawSecrets(birth.scheme, cryptography),
   });
   if (existsSync(directory)) rmdirSync(directory);
   renameSync(draft, directory);
@@ -94,12 +82,35 @@ export function bearSigner(directory: string, birth: SignerBirth, cryptography: 
 
 /** Throws `ConfigurationError` if the key file is missing, readable by others, or not as written. */
 export function readSignerKey(directory: string): SignerKey {
-  const path = join(directory, KEY_FILE);
-  const found = statSync(path, { throwIfNoEntry: false });
-  if (found === undefined) throw new ConfigurationError(`${path} is missing: ${REMEDY}`);
-  const isOurs = (found.mode & 0o077) === 0 || ((found.mode & 0o007) === 0 && isGroupOurs(found.gid));
-  if (!isOurs) throw new ConfigurationError(`${path} is open to others: chmod 600 it`);
-  return parseKey(path, readJson(path, REMEDY));
+  return readKeyFile(join(directory, KEY_FILE), REMEDY, (fields) => ({
+    preamble: {
+      cluster: toDigest(Buffer.from(fields.hex("cluster", DIGEST_BYTES), "hex")),
+      configuration: fields.integer("configuration", 0, 0xffff_ffff),
+    },
+    replica: fields.integer("replica", 0, REPLICAS_MAX - 1),
+    instances: fields.integer("instances", 0, ROOT),
+    ...secretsIn(fields),
+  }));
+}
+
+/** The secrets in a key file. Throws `ShapeError`. */
+export function secretsIn(fields: Shape): SignerSecrets {
+  return {
+    bootEpoch: fields.integer("bootEpoch", 0, COUNTER_MAX),
+    scheme: fields.choice("scheme", ["threshold", "multisig", "list"]),
+    shareSecret: fields.hex("shareSecret", SECRET_BYTES),
+    identitySeed: fields.hex("identitySeed", SECRET_BYTES),
+  };
+}
+
+/** Draws the secrets of a new identity. Throws `ConfigurationError` if the scheme needs a dealer. */
+export function drawSecrets(scheme: SchemeKind, cryptography: SignerCryptography): SignerSecrets {
+  return {
+    bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
+    scheme,
+    shareSecret: cryptography.drawShareSecret(scheme),
+    identitySeed: randomBytes(SECRET_BYTES).toString("hex"),
+  };
 }
 
 /** Ties a journal to the identity whose counters it keeps, without giving its keys away. */
@@ -107,48 +118,4 @@ export function journalOwner(key: SignerKey): Digest {
   const out = new Writer().digest(key.preamble.cluster).u16(key.replica).u48(key.bootEpoch);
   for (const secret of [key.shareSecret, key.identitySeed]) out.bytes(Buffer.from(secret, "hex"));
   return sha256(out.finish());
-}
-
-function writeKeyFile(path: string, key: SignerKey): void {
-  const { preamble, ...rest } = key;
-  const cluster = Buffer.from(fromDigest(preamble.cluster)).toString("hex");
-  const json = { format: FORMAT, cluster, configuration: preamble.configuration, ...rest };
-  const file = openNew(path);
-  writeSync(file, `${JSON.stringify(json, undefined, 2)}\n`);
-  fsyncSync(file);
-  closeSync(file);
-}
-
-function openNew(path: string): number {
-  try {
-    return openSync(path, "wx", 0o600);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-    throw new ConfigurationError(
-      `${path} exists: take another directory, a signer's keys are never used twice`,
-    );
-  }
-}
-
-function parseKey(path: string, json: unknown): SignerKey {
-  try {
-    const fields = new Shape(path, json);
-    fields.integer("format", FORMAT, FORMAT);
-    return {
-      preamble: {
-        cluster: toDigest(Buffer.from(fields.hex("cluster", DIGEST_BYTES), "hex")),
-        configuration: fields.integer("configuration", 0, 0xffff_ffff),
-      },
-      replica: fields.integer("replica", 0, REPLICAS_MAX - 1),
-      bootEpoch: fields.integer("bootEpoch", 0, COUNTER_MAX),
-      instances: fields.integer("instances", 0, ROOT),
-      scheme: fields.choice("scheme", ["threshold", "multisig", "list"]),
-      shareSecret: fields.hex("shareSecret", SECRET_BYTES),
-      identitySeed: fields.hex("identitySeed", SECRET_BYTES),
-    };
-  } catch (error) {
-    // A `ShapeError` names the field but never its value, which may be a secret.
-    if (error instanceof ShapeError) throw new ConfigurationError(`${error.message}: ${REMEDY}`);
-    throw error;
-  }
 }

@@ -26,9 +26,11 @@ const RECORDS_PER_FILE = 65_536;
 /** The same for the file that a rewrite begins: 1 MiB. */
 const RECORDS_AFTER_REWRITE = 8_192;
 
-const JOURNAL_FILE = "journal";
+/** The journal, in a signer's folder. */
+export const JOURNAL_FILE = "journal";
 const SPARE_FILE = "journal.spare";
-const GUARD_FILE = "anchor";
+/** The rollback guard, in a signer's folder. */
+export const GUARD_FILE = "anchor";
 
 /** The journaled state. The journal replays entries into it at start, and exports it for each new file. */
 export interface Journaled {
@@ -104,7 +106,7 @@ export class Journal {
     const { header, entries } = found;
     if (header.binding !== undefined) counters.advance?.(header.binding);
     for (const entry of entries) counters.replay(entry);
-    for (const record of found.kept) kept.add(record);
+    kept.restore(found.kept);
     journal.#confirmFile(header);
     journal.#startFile();
     return journal;

@@ -19,25 +19,45 @@ export interface KeepFrame {
   readonly released: number;
 }
 
-/** Bytes of kept records above which a host that releases nothing is disconnected: 32 MiB. */
+/** The {@link weightOf} kept records above which a host that releases nothing is disconnected: 32 MiB. */
 export const KEPT_BYTES_MAX: number = 32 * 1024 * 1024;
+
+/** What a record weighs beyond its bytes: the slot of its head in the journal. */
+export const KEPT_OVERHEAD_BYTES = 128;
+
+/** The bytes that records count against {@link KEPT_BYTES_MAX}. Empty records take memory and disk too. */
+export function weightOf(records: readonly KeptRecord[]): number {
+  return records.reduce((sum, { bytes }) => sum + KEPT_OVERHEAD_BYTES + bytes.length, 0);
+}
 
 /** The records that the host's own disk does not have yet, as far as the signer was told. Oldest first. */
 export class KeptRecords {
   readonly #records: KeptRecord[] = [];
-  #bytes = 0;
+  #weight = 0;
 
   get all(): readonly KeptRecord[] {
     return this.#records;
   }
 
-  get bytes(): number {
-    return this.#bytes;
+  get weight(): number {
+    return this.#weight;
   }
 
   add(record: KeptRecord): void {
     this.#records.push(record);
-    this.#bytes += record.bytes.length;
+    this.#weight += KEPT_OVERHEAD_BYTES + record.bytes.length;
+  }
+
+  /**
+   * Takes the records of a journal. A journal does not say which records were released, so they would add up with every restart. The
+   * unreleased records are the newest and are within the limit, so older records beyond the limit are dropped.
+   */
+  restore(records: readonly KeptRecord[]): void {
+    let excess = weightOf(records) - KEPT_BYTES_MAX;
+    for (const record of records) {
+      if (excess > 0) excess -= weightOf([record]);
+      else this.add(record);
+    }
   }
 
   /**
@@ -49,6 +69,6 @@ export class KeptRecords {
     const isNeeded = (record: KeptRecord): boolean => record.run === run && record.position > position;
     const first = this.#records.findIndex(isNeeded);
     const released = this.#records.splice(0, first < 0 ? Math.max(0, this.#records.length - 1) : first);
-    for (const { bytes } of released) this.#bytes -= bytes.length;
+    this.#weight -= weightOf(released);
   }
 }
