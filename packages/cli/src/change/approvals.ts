@@ -69,7 +69,9 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   const [name, where] = [shellWord(file), clusterWords(options)];
   const how = survey.current.administrators === undefined ? "--config REPLICA" : `--key FILE ${where}`;
   output.line(`the change is in ${file}, and is not submitted`);
-  if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}`);
+  const signer = options.signer === undefined ? "" : " --signer CARD";
+  const child = options.allowChildSigner ? " --allow-child-signer" : "";
+  if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}${signer}${child}`);
   output.line(`Submit it:   destiny change ${name} ${where}`);
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
 }

@@ -3,11 +3,12 @@ import { type Command, Option } from "commander";
 import { withClusterOptions } from "../cluster/find-cluster.ts";
 import { jsonOption, whole } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
+import type { SignerOptions } from "./signer-options.ts";
 
 const MEMBER_MAX = 65_535;
 
 /** The options of the commands that draft, approve or submit a change. */
-export interface ChangeOptions extends Choices {
+export interface ChangeOptions extends Omit<Choices, "signerCard">, SignerOptions {
   readonly dir?: string;
   readonly connect?: string;
   readonly key?: readonly string[];

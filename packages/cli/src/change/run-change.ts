@@ -19,6 +19,7 @@ import { printable } from "../output/user-text.ts";
 import { describeApprovals, leaveForApproval, readSeeds, withSavedApprovals } from "./approvals.ts";
 import { type ChangeOptions, clusterWords } from "./change-options.ts";
 import { ChangeOutput } from "./change-output.ts";
+import { signerChoicesOf } from "./signer-options.ts";
 
 /** What the steps of one command share. */
 export interface ChangeRun {
@@ -38,6 +39,7 @@ export async function runChange(
   options: ChangeOptions,
   intentOf: (survey: Survey) => Intent | Promise<Intent>,
 ): Promise<void> {
+  const choices = { ...options, ...signerChoicesOf(options) };
   const run = await beginRun(options);
   const { survey, output } = run;
   const intent = await intentOf(survey);
@@ -48,7 +50,7 @@ export async function runChange(
   const first =
     hasNone && intent.type !== "admins" ? firstAdministrator(survey, options.key?.[0]) : undefined;
   const seeds = hasNone || options.key === undefined ? seedsAtHand(survey) : readSeeds(survey, options.key);
-  const proposal = propose(survey, draftNext(survey, intent, first?.administrators), options);
+  const proposal = propose(survey, draftNext(survey, intent, first?.administrators), choices);
   await checkNextMembers(survey, proposal, interruption());
   showDifference(run, proposal);
   if (first !== undefined) {

@@ -4,6 +4,7 @@ import { readChangeFile } from "@destiny/node/epochs/changes/change-file";
 import { hostSeedOf, seedsAtHand } from "@destiny/node/epochs/changes/cluster-folder";
 import { checkProposal } from "@destiny/node/epochs/changes/plan";
 import { approve } from "@destiny/node/epochs/changes/proposal";
+import { checkNewSigners } from "@destiny/node/epochs/changes/signer-rules";
 import { type Survey, surveyCluster } from "@destiny/node/epochs/changes/survey";
 import { readEpochs } from "@destiny/node/epochs/folder/chain-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
@@ -12,6 +13,7 @@ import { describeApprovals, readSeeds, saveProposal } from "../change/approvals.
 import { type ChangeOptions, withApprovalOptions } from "../change/change-options.ts";
 import { ChangeOutput } from "../change/change-output.ts";
 import { beginRun, type ChangeRun, showDifference } from "../change/run-change.ts";
+import { signerChoicesOf, withSignerOptions } from "../change/signer-options.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 
@@ -19,6 +21,7 @@ const EXAMPLES = `
 Examples:
   destiny approve change.json --connect client.json --dry-run
   destiny approve change.json --connect client.json --key ada.key
+  destiny approve change.json --connect client.json --key ada.key --signer signer-card.json
   destiny approve change.json --config replica-2        in a cluster that has no administrators yet
 
 The difference is computed from the running cluster, and the approval is added to the file.`;
@@ -36,7 +39,7 @@ export function approveCommand(): Command {
       "--config <folder>",
       "sign with the host key of this replica, if the cluster has no administrators",
     );
-  return withApprovalOptions(command).addHelpText("after", EXAMPLES).action(approveFile);
+  return withSignerOptions(withApprovalOptions(command)).addHelpText("after", EXAMPLES).action(approveFile);
 }
 
 async function approveFile(file: string, options: ApproveOptions): Promise<void> {
@@ -45,7 +48,10 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   const { survey, output } = run;
   checkProposal(survey, proposal);
   const seeds = options.dryRun ? [] : seedsOf(survey, options);
+  const choices = signerChoicesOf(options);
+  // The difference comes first, because it has the fingerprint that a refusal may be about.
   showDifference(run, proposal);
+  if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
   const approved = approve(proposal, survey.current, seeds);
   output.line(describeApprovals(survey, approved));
   if (options.dryRun) output.end("dry-run", survey.epochs.length - 1);

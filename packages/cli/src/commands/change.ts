@@ -4,6 +4,7 @@ import { readChangeFile } from "@destiny/node/epochs/changes/change-file";
 import { seedsAtHand } from "@destiny/node/epochs/changes/cluster-folder";
 import { checkProposal, proposeCancellation } from "@destiny/node/epochs/changes/plan";
 import { approve, missingApprovals } from "@destiny/node/epochs/changes/proposal";
+import { checkNewSigners } from "@destiny/node/epochs/changes/signer-rules";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, withSavedApprovals } from "../change/approvals.ts";
 import { type ChangeOptions, withSubmitOptions } from "../change/change-options.ts";
@@ -15,6 +16,7 @@ import {
   settleRun,
   showDifference,
 } from "../change/run-change.ts";
+import { signerChoicesOf, withSignerOptions } from "../change/signer-options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
@@ -37,7 +39,7 @@ export function changeCommand(): Command {
     .description("submit a change.json, or watch or cancel the pending change")
     .argument("[file]", "a change.json")
     .option("--cancel", "cancel the pending change");
-  return withSubmitOptions(command).addHelpText("after", EXAMPLES).action(change);
+  return withSignerOptions(withSubmitOptions(command)).addHelpText("after", EXAMPLES).action(change);
 }
 
 async function change(file: string | undefined, options: Options): Promise<void> {
@@ -63,6 +65,9 @@ async function submitFile(file: string, options: Options): Promise<void> {
   const { start: _, ...begun } = survey.epochs[read.epoch] ?? { start: undefined };
   if (isDeepStrictEqual(begun, read.next)) return confirmInForce(run);
   checkProposal(survey, read);
+  const choices = signerChoicesOf(options);
+  if (options.key !== undefined || choices.signerCard !== undefined)
+    checkNewSigners(survey, read.next, choices);
   const proposal = approve(read, survey.current, readSeeds(survey, options.key ?? []));
   if (missingApprovals(proposal, survey.current) > 0)
     throw new Failure(

@@ -9,6 +9,7 @@ import { Command } from "commander";
 import { type ChangeOptions, memberNumber, withDraftOptions } from "../change/change-options.ts";
 import { movedAddresses, type NewAddress, parseAddress } from "../change/moved-addresses.ts";
 import { runChange } from "../change/run-change.ts";
+import { withSignerOptions } from "../change/signer-options.ts";
 
 const MEMBER = ["<member>", "the replica's number", memberNumber] as const;
 const CARD = ["<file>", "the member.json that destiny keys wrote"] as const;
@@ -18,7 +19,7 @@ const NEW_MACHINE = `  destiny keys --dir db7 --host db7.example.org --cluster c
 
 /** `destiny replace`: another machine takes a member's number. */
 export function replaceCommand(): Command {
-  return drafting("replace", "put a new machine in the place of a member, also of one that is dead")
+  return admitting("replace", "put a new machine in the place of a member, also of one that is dead")
     .argument(...MEMBER)
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny replace 2 member.json --dir cluster`)
@@ -33,8 +34,9 @@ export function rotateCommand(): Command {
   const examples = `
 Examples:
   destiny keys --dir replica-2                                  on the member's machine, while it runs
-  destiny rotate 2 replica-2/next/member.json --dir cluster`;
-  return drafting("rotate", "give a member new keys")
+  destiny rotate 2 replica-2/next/member.json --dir cluster
+  destiny rotate 2 member.json --signer signer-card.json --dir cluster     with an external signer`;
+  return admitting("rotate", "give a member new keys")
     .argument(...MEMBER)
     .argument(...CARD)
     .addHelpText("after", examples)
@@ -46,7 +48,7 @@ Examples:
 
 /** `destiny add`: a new machine becomes a further member. */
 export function addCommand(): Command {
-  return drafting("add", "make a new machine a further member")
+  return admitting("add", "make a new machine a further member")
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny add member.json --dir cluster`)
     .action((file: string, options: ChangeOptions) => {
@@ -91,6 +93,11 @@ The port is the one for other replicas. The replica's other ports move by the sa
 
 function drafting(name: string, description: string): Command {
   return withDraftOptions(new Command(name).description(description));
+}
+
+/** A command that brings in the keys of a member.json. */
+function admitting(name: string, description: string): Command {
+  return withSignerOptions(drafting(name, description));
 }
 
 /** Reads a card, also where the folder of its machine is named. */

@@ -1,7 +1,9 @@
 import { Command } from "commander";
+import { approveCommand } from "../signer/approve.ts";
 import { bindCommand } from "../signer/bind.ts";
 import { newCommand } from "../signer/new.ts";
 import { startCommand } from "../signer/start.ts";
+import { useCommand } from "../signer/use.ts";
 
 const EXAMPLES = `
 Examples:
@@ -19,5 +21,7 @@ export function signerCommand(): Command {
     .addCommand(newCommand())
     .addCommand(bindCommand())
     .addCommand(startCommand())
+    .addCommand(approveCommand())
+    .addCommand(useCommand())
     .addHelpText("after", EXAMPLES);
 }

@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
+import { fingerprintOfNamed } from "../../signers/known-signers.ts";
 import { fingerprintOfSeat } from "./card-seat.ts";
 import { nameReplicas } from "./change-error.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { addressesOf } from "./intent.ts";
 import type { Proposal } from "./proposal.ts";
 import { type Seat, seatsOf } from "./seats.ts";
+import { hasExternalSigners } from "./signer-rules.ts";
 
 const KEY_NAMES = {
   certificate: "TLS certificate",
@@ -27,6 +29,7 @@ export function describeDifference(current: Genesis, { cluster, epoch, next, req
   const [before, after] = [faultsOfGenesis(current), faultsOfGenesis(next)];
   const omitted = seatsOf(next).filter(({ hostKey }) => !required.includes(hostKey));
   const lines = [
+    ...signerWarnings(current, next),
     ...memberLines(seatsOf(current), seatsOf(next), cluster),
     ...administratorLines(current, next),
     ...settingLines(current, next),
@@ -48,7 +51,9 @@ function memberLines(before: readonly Seat[], after: readonly Seat[], cluster: s
     ...leavers.map((seat) => `replica ${seat.member} at ${spell(seat.mesh)} leaves`),
     ...after.flatMap((seat) => {
       const old = before.find(({ member }) => member === seat.member);
-      return seatLines(old, seat, cluster).map((line) => `replica ${seat.member} ${line}`);
+      return [...seatLines(old, seat, cluster), ...signerLines(old, seat)].map(
+        (line) => `replica ${seat.member} ${line}`,
+      );
     }),
   ];
 }
@@ -70,6 +75,23 @@ function seatLines(old: Seat | undefined, seat: Seat, cluster: string): string[]
   const changed = fields.filter((field) => !isDeepStrictEqual(old[field], seat[field]));
   if (changed.length === 0) return moves;
   return [...moves, `gets a new ${changed.map((field) => KEY_NAMES[field]).join(" and a new ")}`];
+}
+
+function signerLines(old: Seat | undefined, seat: Seat): string[] {
+  const isSame = isDeepStrictEqual([old?.signer, old?.commitKey], [seat.signer, seat.commitKey]);
+  return isSame || !seat.signer.external ? [] : [`has the external signer ${fingerprintOfNamed(seat)}`];
+}
+
+function signerWarnings(current: Genesis, next: Genesis): string[] {
+  if (!hasExternalSigners(current)) return [];
+  const hadChild = ({ hostKey }: Seat): boolean =>
+    current.replicas.some((old) => old.hostKey === hostKey && !old.signer.external);
+  return seatsOf(next)
+    .filter((seat) => !seat.signer.external && !hadChild(seat))
+    .map(
+      ({ member }) =>
+        `WARNING: replica ${member} has NO EXTERNAL SIGNER, so an intruder on its machine can break agreement`,
+    );
 }
 
 /** An address as operators type it. */

@@ -8,11 +8,12 @@ import { ChangeError, nameReplicas } from "./change-error.ts";
 import { positionOf } from "./draft.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 import { seatsOf, withSeats } from "./seats.ts";
+import { checkKeptSigners, checkNewSigners, type SignerChoices } from "./signer-rules.ts";
 import type { Survey } from "./survey.ts";
 import { needsUpgrade } from "./upgraded.ts";
 
 /** What an operator allows on purpose. */
-export interface Choices {
+export interface Choices extends SignerChoices {
   /** The member numbers of next members that need not be ready. */
   readonly without?: readonly number[] | undefined;
   /** Whether the next epoch may tolerate fewer faults. */
@@ -46,6 +47,7 @@ export function propose(survey: Survey, next: Genesis, choices: Choices): Propos
   }
   const proposal = { cluster, epoch: epochAfter(current), serial: serial + 1, next, required, approvals: [] };
   checkProposal(survey, proposal);
+  checkNewSigners(survey, next, choices);
   return proposal;
 }
 
@@ -75,6 +77,7 @@ export function checkProposal(survey: Survey, proposal: Proposal): void {
   const members = next.replicas.filter(({ hostKey }) => required.includes(hostKey));
   if (!isFitting || members.length !== required.length)
     throw new ConfigurationError("the change contradicts the description in it: draft it again");
+  if (!isPending(survey, proposal)) checkKeptSigners(survey, next);
   const { available, n } = faultsOfGenesis(next);
   if (required.length >= available) return;
   throw new ConfigurationError(

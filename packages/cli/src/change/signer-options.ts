@@ -1,0 +1,34 @@
+import type { SignerChoices } from "@destiny/node/epochs/changes/signer-rules";
+import { requiredEvidenceOf } from "@destiny/node/signers/required-evidence";
+import { readSignerCard } from "@destiny/node/signers/signer-card";
+import type { Command } from "commander";
+import { UsageError } from "../output/failure.ts";
+import { type EvidenceOptions, evidenceFilesOf, withEvidenceOptions } from "../signer/evidence-options.ts";
+
+/** The options by which an administrator vouches for the signer that a change brings in. */
+export interface SignerOptions extends EvidenceOptions {
+  readonly signer?: string;
+  readonly allowChildSigner?: boolean | undefined;
+}
+
+/** Adds the options of a command that may sign a change with a new signer. */
+export function withSignerOptions(command: Command): Command {
+  command.option("--signer <file>", "the card of the new external signer, from the signer's machine");
+  return withEvidenceOptions(command).option(
+    "--allow-child-signer",
+    "accept a member without an external signer in a cluster that has them",
+  );
+}
+
+/** Reads the card that the options name, and verifies its evidence. */
+export function signerChoicesOf(options: SignerOptions): SignerChoices {
+  const { signer, allowChildSigner } = options;
+  if (signer === undefined) {
+    if ((options.evidence ?? options.policy ?? options.certificate) === undefined)
+      return { allowChildSigner };
+    throw new UsageError("evidence and policy are for an attested signer: name its card with --signer");
+  }
+  const signerCard = readSignerCard(signer);
+  requiredEvidenceOf(signerCard, evidenceFilesOf(options));
+  return { signerCard, allowChildSigner };
+}

@@ -1,0 +1,26 @@
+import type { EvidenceFiles } from "@destiny/node/signers/required-evidence";
+import type { Command } from "commander";
+
+/** The options with which an administrator checks an attested signer. */
+export interface EvidenceOptions {
+  readonly evidence?: string;
+  readonly policy?: string;
+  readonly certificate?: readonly string[];
+}
+
+/** Adds `--evidence`, `--policy` and `--certificate`. */
+export function withEvidenceOptions(command: Command): Command {
+  return command
+    .option("--evidence <file>", "the evidence.json of an attested signer")
+    .option("--policy <file>", "what a hardware report must say; a signer without evidence is then refused")
+    .option(
+      "--certificate <file>",
+      "AMD's certificates, if the evidence lacks them; may be repeated",
+      (file: string, others: readonly string[] = []) => [...others, file],
+    );
+}
+
+/** The files that the options name. */
+export function evidenceFilesOf({ evidence, policy, certificate }: EvidenceOptions): EvidenceFiles {
+  return { evidencePath: evidence, policyPath: policy, certificatePaths: certificate };
+}
