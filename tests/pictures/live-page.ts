@@ -7,7 +7,7 @@ import { Command } from "../support/command.ts";
 import { pause, until } from "../support/until.ts";
 
 const OUT = fileURLToPath(new URL("../../docs/images/live-page.png", import.meta.url));
-const VIEW = { width: 1200, height: 708 };
+const VIEW = { width: 1200, height: 764 };
 /** How long it is watched before and after. */
 const BEFORE_MILLIS = 16_000;
 const AFTER_MILLIS = 10_000;
