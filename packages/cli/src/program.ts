@@ -13,6 +13,8 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   init: async () => (await import("./commands/init.ts")).initCommand(),
   key: async () => (await import("./commands/key.ts")).keyCommand(),
   keys: async () => (await import("./commands/keys.ts")).keysCommand(),
+  assemble: async () => (await import("./commands/assemble.ts")).assembleCommand(),
+  accept: async () => (await import("./commands/accept.ts")).acceptCommand(),
   start: async () => (await import("./commands/start.ts")).startCommand(),
   signer: async () => (await import("./commands/signer.ts")).signerCommand(),
   "roll-back": async () => (await import("./commands/roll-back.ts")).rollBackCommand(),

@@ -29,7 +29,8 @@ export function readAdministrators(
   return { keys, threshold: threshold ?? 1 };
 }
 
-function idsOf(word: string): string[] {
+/** The ids that a word names: itself, or those in the file of this name. */
+export function idsOf(word: string): string[] {
   const ids = word.split(",").map((id) => id.trim().toLowerCase());
   if (ids.every((id) => /^[0-9a-f]{64}$/.test(id))) return ids;
   if (isThere(word)) return readClientsFile(word);

@@ -21,10 +21,10 @@ export function withOption(): Option {
 }
 
 /** `--clients`: who may submit. */
-export function clientsOption(): Option {
+export function clientsOption(beside = "client.key and the gateways"): Option {
   return new Option(
     "--clients <file>",
-    "ids of the clients that may submit beside client.key and the gateways, one on each line or as JSON (default: anyone)",
+    `ids of the clients that may submit beside ${beside}, one on each line or as JSON (default: anyone)`,
   );
 }
 

@@ -1,21 +1,16 @@
 import { join } from "node:path";
-import { DEFAULT_RETENTION } from "@destiny/core/parameters";
-import type { ReplyStyle } from "@destiny/core/replica/executor";
-import { readAccessFile } from "@destiny/node/configuration/access-file";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
-import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { initFrom } from "../export/init-from.ts";
 import { shellWord } from "../output/command-name.ts";
-import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
-import { clientsOption, type FoundingOptions, foundingPlan, withOption } from "./founding-options.ts";
+import { clientsOption, withOption } from "./founding-options.ts";
 import {
   accessOption,
   type Certificates,
@@ -29,8 +24,16 @@ import {
   repliesOption,
   schemesOf,
   slowOption,
-  whole,
 } from "./options.ts";
+import {
+  fromOption,
+  keepEventsMibOption,
+  keepEventsOption,
+  nameOption,
+  originClusterOption,
+  type TermsOptions,
+  termsOf,
+} from "./terms-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -53,21 +56,10 @@ The default protocol needs 2f + 1 replicas and, as init makes the cluster, survi
 const DEALER =
   "This machine has seen the keys of all replicas, so whoever controls it can forge anything. Founding from cards avoids that: see destiny assemble --help.";
 
-const MIB = 1_048_576;
-const { eventsKept, eventBytesKept } = DEFAULT_RETENTION;
-
-interface InitOptions extends FoundingOptions {
+interface InitOptions extends TermsOptions {
   readonly replicas: number;
   readonly protocol: string;
-  readonly slow: number;
-  readonly keepEvents: number;
-  readonly keepEventsMib: number;
-  readonly replies?: ReplyStyle;
   readonly dir: string;
-  readonly name: string;
-  readonly from?: string;
-  readonly cluster?: string;
-  readonly access?: string;
   readonly admins?: readonly string[];
   readonly threshold?: number;
   readonly hostTemplate?: string;
@@ -88,14 +80,9 @@ export function initCommand(): Command {
     .addOption(slowOption())
     .addOption(repliesOption())
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
-    .option("--name <name>", "name of the cluster, for people", "destiny")
-    .addOption(
-      new Option(
-        "--from <file>",
-        "begin with the state, service, clients and access rules of this export",
-      ).conflicts(["with", "keepEvents", "keepEventsMib"]),
-    )
-    .option("--cluster <file>", "with --from: the client.json of the cluster that the export must be of")
+    .addOption(nameOption())
+    .addOption(fromOption())
+    .addOption(originClusterOption())
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())
@@ -105,13 +92,8 @@ export function initCommand(): Command {
       "administrators' ids, or files that list them (default: a new key, admin.key)",
     )
     .addOption(thresholdOption())
-    .option("--keep-events <count>", "how many of the newest events are kept", whole(1, 2 ** 40), eventsKept)
-    .option(
-      "--keep-events-mib <size>",
-      "and how many MiB of them at most",
-      whole(1, MIB),
-      eventBytesKept / MIB,
-    )
+    .addOption(keepEventsOption())
+    .addOption(keepEventsMibOption())
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
     .addOption(portOption("--base-port <port>", "first port on each host: mesh, clients and HTTP in a row"))
     .addOption(httpOption())
@@ -124,21 +106,13 @@ export function initCommand(): Command {
 }
 
 async function init(options: InitOptions, command: Command): Promise<void> {
-  const { replicas, protocol, slow, dir, name, program, hostTemplate, basePort } = options;
-  const { http, status, origin, certificates, json, from, clients } = options;
-  if (from === undefined && options.cluster !== undefined)
-    throw new UsageError("--cluster names the origin of an export: give the export with --from FILE");
+  const { replicas, protocol, dir, hostTemplate, basePort } = options;
+  const { http, status, origin, certificates, json, from } = options;
   const schemes = schemesOf(certificates);
-  const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };
-  const parameters = { slowReplicas: slow, replies: options.replies, ...(from === undefined && retention) };
   const plan = {
     replicas,
     protocol,
-    parameters,
     directory: dir,
-    name: from === undefined || command.getOptionValueSource("name") === "cli" ? name : undefined,
-    program,
-    access: options.access === undefined ? undefined : readAccessFile(options.access),
     administrators: readAdministrators(options.admins ?? [], options.threshold),
     hostTemplate,
     basePort,
@@ -147,13 +121,11 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     origins: origin,
     schemes,
   };
+  const complete = { ...plan, ...(await termsOf(options, command)) };
   const { directory, genesis, replicaDirectories, ...more } =
     from === undefined
-      ? await initCluster({ ...plan, ...(await foundingPlan(options)) }, note, interruption())
-      : await initFrom(
-          { ...plan, admission: clients === undefined ? undefined : readClientsFile(clients) },
-          { ...options, from },
-        );
+      ? await initCluster(complete, note, interruption())
+      : await initFrom(complete, { ...options, from });
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = survivalOf(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });

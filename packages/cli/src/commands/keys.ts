@@ -8,24 +8,33 @@ import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { createMachine, type DrawnKeys, drawNextKeys } from "@destiny/node/epochs/folder/create-machine";
 import { fetchCluster } from "@destiny/node/epochs/folder/fetch-cluster";
-import { fingerprintOfCard } from "@destiny/node/epochs/folder/member-card";
+import { fingerprintOfCard, type MemberCard } from "@destiny/node/epochs/folder/member-card";
+import { createFounder } from "@destiny/node/founding/create-founder";
+import type { FoundingScheme } from "@destiny/node/founding/founding-cards";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeService } from "@destiny/node/service/program";
-import { Command } from "commander";
+import { readSignerCard } from "@destiny/node/signers/signer-card";
+import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { Command, Option } from "commander";
+import { idsOf } from "../change/administrators.ts";
 import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
-import { printJson, printLine } from "../output/print.ts";
+import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
-import { jsonOption, originOption, portOption, programOption } from "./options.ts";
+import { jsonOption, originOption, portOption, programOption, protocolOption } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny keys --dir db7 --host db7.example.org --cluster client.json     a new machine, for add or replace
   destiny keys --dir cluster/replica-2                                    the next keys of a member, for rotate
+  destiny keys --dir replica --host a.example.org --founding --admin ID   a founder's machine, for assemble
 
 Run it on the machine that will use the keys. Only member.json leaves that machine: it is public, and the commands that take it
-print the same fingerprint. For a new machine the cluster must be running.`;
+print the same fingerprint. For a new machine the cluster must be running.
+
+With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
+same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of sbft.`;
 
 interface KeysOptions {
   readonly dir: string;
@@ -36,16 +45,41 @@ interface KeysOptions {
   readonly status?: HttpExposure;
   readonly origin?: readonly string[];
   readonly program?: string;
+  readonly signer?: string;
+  readonly founding?: true;
+  readonly protocol?: string;
+  readonly certificates?: FoundingScheme;
+  readonly admin?: string;
   readonly json?: true;
 }
 
 /** `destiny keys`: draws the keys of a new machine, or the next keys of a member. */
 export function keysCommand(): Command {
   return new Command("keys")
-    .description("draw the keys of a new machine, or the next keys of a member, and write their member.json")
+    .description(
+      "draw the keys of a founder or a new machine, or a member's next keys, and write their member.json",
+    )
     .requiredOption("--dir <folder>", "a new or empty folder, or the folder of a member")
     .option("--host <host>", "name or IP address under which the others reach a new machine")
     .option("--cluster <file>", "the cluster's client.json, for a new machine")
+    .option("--signer <file>", "the signer-card.json of an external signer (default: a child process signs)")
+    .addOption(
+      new Option("--founding", "for a cluster that destiny assemble is yet to found").conflicts([
+        "cluster",
+        "program",
+      ]),
+    )
+    .addOption(protocolOption().default(undefined, "destiny; only with --founding"))
+    .addOption(
+      new Option(
+        "--certificates <kind>",
+        "with --founding: Ed25519 signatures side by side, or BLS multi-signatures (default: as the signer, else list)",
+      ).choices(["list", "multisig"]),
+    )
+    .option(
+      "--admin <id>",
+      "with --founding: the id of this organisation's administrator, or a file that has it",
+    )
     .addOption(portOption("--base-port <port>", "first port: mesh, clients, HTTP and status in a row"))
     .addOption(httpOption())
     .addOption(statusOption())
@@ -53,31 +87,77 @@ export function keysCommand(): Command {
     .addOption(programOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
-    .action((options: KeysOptions, command: Command) =>
-      existsSync(join(options.dir, FILES.settings)) ? nextKeys(options, command) : newMachine(options),
-    );
+    .action(keys);
+}
+
+function keys(options: KeysOptions, command: Command): Promise<void> {
+  if (options.founding) return founder(options);
+  const stray = (["protocol", "certificates", "admin"] as const).find((name) => options[name] !== undefined);
+  if (stray !== undefined)
+    throw new UsageError(`--${stray} is for the keys of a founder: add --founding, or leave it out`);
+  return existsSync(join(options.dir, FILES.settings)) ? nextKeys(options, command) : newMachine(options);
+}
+
+async function founder(options: KeysOptions): Promise<void> {
+  const { dir: directory, host, basePort, http, status, origin: origins, protocol, certificates } = options;
+  if (host === undefined)
+    throw new UsageError("say with --host under which name the others reach this machine");
+  const [administrator, ...more] = options.admin === undefined ? [] : idsOf(options.admin);
+  if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
+  const place = { directory, host, basePort, http, status, origins, signer: signerOf(options) };
+  const drawn = await createFounder({ ...place, protocol, certificates, administrator });
+  if (options.json) return printJson(jsonOf(drawn, null));
+  const { card } = drawn;
+  printLine(
+    `A founder's keys for ${card.protocol} are in ${directory}: ${host}, ports ${card.mesh.port} for replicas and ${card.client.port} for clients.`,
+  );
+  printLine(
+    formatPairs([
+      ["Fingerprint:", fingerprintOfCard(card)],
+      ["Signer:", card.signer.external ? signerFingerprint(card) : "a child process"],
+      ["Administrator:", administrator ?? "none"],
+      ["Give everybody:", `${pathOf(drawn)}, and tell them the fingerprint in another way`],
+      ["Then anybody runs:", "destiny assemble CARD... --dir cluster"],
+      ["Then, here:", `destiny accept genesis.json --config ${shellWord(directory)}`],
+    ]),
+  );
 }
 
 async function newMachine(options: KeysOptions): Promise<void> {
   const { dir: directory, host, basePort, http, status, origin: origins, program, json } = options;
   if (host === undefined || options.cluster === undefined) {
     throw new UsageError(
-      `${directory} is no replica's folder: for a new machine, also give --host HOST and --cluster client.json`,
+      `${directory} is no replica's folder: for a new machine, also give --host HOST and either --cluster client.json or --founding`,
     );
   }
   const description = readClusterFile(options.cluster, "copy the cluster's client.json to this machine");
+  const signer = signerOf(options);
   const cluster = await fetchCluster(description, interruption());
   if (program !== undefined) checkService(cluster.genesis, await describeLaterProgram(program));
-  const drawn = await createMachine({ directory, cluster, host, basePort, http, status, origins, program });
+  const drawn = await createMachine({
+    directory,
+    cluster,
+    host,
+    basePort,
+    http,
+    status,
+    origins,
+    program,
+    signer,
+  });
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;
-  const connect = `--connect ${shellWord(options.cluster)}`;
+  const connect = `${signerFlag(options)}--connect ${shellWord(options.cluster)}`;
   const { name } = cluster.genesis.service ?? KEY_VALUE;
   const needsProgram = program === undefined && name !== KEY_VALUE.name;
   printLine(
     `A new machine is in ${directory}: ${host}, ports ${mesh.port} for replicas and ${client.port} for clients.`,
   );
   printLine(`Fingerprint:             ${fingerprintOfCard(drawn.card)}`);
+  if (signer !== undefined) {
+    printLine(`Signer:                  ${signerFingerprint(drawn.card)}`);
+    printLine(`At the signer:           ${bindingOf(drawn)}`);
+  }
   printLine(
     `Start it here:           destiny start --config ${shellWord(directory)}${needsProgram ? " --program FILE" : ""}`,
   );
@@ -85,23 +165,46 @@ async function newMachine(options: KeysOptions): Promise<void> {
   printLine(`or in place of member N: destiny replace N ${pathOf(drawn)} ${connect}`);
 }
 
-async function nextKeys({ dir, json }: KeysOptions, command: Command): Promise<void> {
+async function nextKeys(options: KeysOptions, command: Command): Promise<void> {
+  const { dir, json } = options;
   const stray = command.options.find(
     (option) =>
       command.getOptionValueSource(option.attributeName()) === "cli" &&
-      !["dir", "json"].includes(option.name()),
+      !["dir", "json", "signer"].includes(option.name()),
   );
   if (stray !== undefined) {
     throw new UsageError(
       `${dir} is already a replica's folder, and ${stray.long} is for a new machine: take a new --dir, or give only --dir for a member's next keys`,
     );
   }
-  const drawn = await drawNextKeys(dir);
+  const drawn = await drawNextKeys(dir, signerOf(options));
   if (json) return printJson(jsonOf(drawn, drawn.member));
   const where = join(dir, "next");
   printLine(`The next keys of replica ${drawn.member} ${drawn.isNew ? "are" : "were already"} in ${where}.`);
   printLine(`Fingerprint:       ${fingerprintOfCard(drawn.card)}`);
-  printLine(`As administrator:  destiny rotate ${drawn.member} ${pathOf(drawn)} --dir CLUSTER`);
+  const { external } = drawn.card.signer;
+  if (external) {
+    printLine(`Signer:            ${signerFingerprint(drawn.card)}`);
+    printLine(`At the signer:     ${bindingOf(drawn)}`);
+  }
+  const flag = signerFlag(external ? { signer: join(where, SIGNER_CARD_FILE) } : {});
+  printLine(`As administrator:  destiny rotate ${drawn.member} ${pathOf(drawn)} ${flag}--dir CLUSTER`);
+}
+
+function signerOf({ signer }: KeysOptions): SignerCard | undefined {
+  return signer === undefined ? undefined : readSignerCard(signer);
+}
+
+function signerFlag({ signer }: Pick<KeysOptions, "signer">): string {
+  return signer === undefined ? "" : `--signer ${shellWord(signer)} `;
+}
+
+function signerFingerprint({ signer, commitKey }: MemberCard): string {
+  return fingerprintOfSigner({ ...signer, shareKey: commitKey.publicKey });
+}
+
+function bindingOf(drawn: DrawnKeys): string {
+  return `destiny signer bind --dir SIGNER --member ${pathOf(drawn)}, then destiny signer start --dir SIGNER`;
 }
 
 /** The version is not compared, because a program may hold two. The replica compares it when it starts. */

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ClusterPlan, InitialCluster } from "@destiny/node/configuration/init-cluster";
@@ -6,7 +7,7 @@ import { type RestoredCluster, restoreCluster } from "@destiny/node/export/resto
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
-import { formatPairs, printLine } from "../output/print.ts";
+import { formatPairs, note, printLine } from "../output/print.ts";
 import { factsOfExport, rowsOfExport, withProgress } from "./describe-export.ts";
 
 /** The options of `init` for a cluster that begins with an export. */
@@ -23,24 +24,35 @@ export async function initFrom(
   plan: ClusterPlan,
   options: FromOptions,
 ): Promise<InitialCluster & { readonly restored: object }> {
-  const remedy = "name the client.json of the cluster that was exported";
-  const cluster =
-    options.cluster === undefined ? undefined : readClusterFile(resolve(options.cluster), remedy);
+  const cluster = readExportedCluster(options.cluster);
   const made = await withProgress("restoring", (told) =>
     restoreCluster({ file: options.from, cluster, plan, signal: interruption(), ...told }),
   );
   if (options.json === undefined) describe(made, options);
+  if (made.from.genesis.replicas.some(({ signer }) => signer.external))
+    note(
+      "warning: the exported cluster had external signers, and the new one has none. To have them again, found it with destiny assemble --from.",
+    );
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);
   return { ...initial, restored: { ...factsOfExport(from), checked: cluster !== undefined, featureLevel } };
 }
 
+/** Reads the file of `--cluster`. */
+export function readExportedCluster(path: string | undefined): ClusterDescription | undefined {
+  if (path === undefined) return undefined;
+  return readClusterFile(resolve(path), "name the client.json of the cluster that was exported");
+}
+
+/** Says whether the export is known to be of the cluster that the user means. */
+export function describeOrigin({ from, cluster }: FromOptions): string {
+  if (cluster !== undefined) return `the cluster that ${cluster} describes`;
+  const check = `destiny verify ${shellWord(from)} --connect OLD/client.json`;
+  return `NOT checked: anybody can write such a file. Compare the identity above with "cluster" in the old client.json, or run ${check}`;
+}
+
 function describe({ from, genesis }: RestoredCluster, options: FromOptions): void {
-  const check = `destiny verify ${shellWord(options.from)} --connect OLD/client.json`;
-  const origin =
-    options.cluster === undefined
-      ? `NOT checked: anybody can write such a file. Compare the identity above with "cluster" in the old client.json, or run ${check}`
-      : `the cluster that ${options.cluster} describes`;
+  const origin = describeOrigin(options);
   const level = describeLevel(parametersOf(from.genesis).featureLevel, parametersOf(genesis).featureLevel);
   printLine(`Restored from ${options.from}:`);
   printLine(

@@ -15,6 +15,7 @@ export const COMMAND_GROUPS = {
     "compact",
     "build-native",
   ],
+  "Found a cluster without a dealer:": ["assemble", "accept"],
   "Back it up:": ["export"],
   "Change its members and versions:": [
     "replace",

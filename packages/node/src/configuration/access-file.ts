@@ -37,7 +37,7 @@ export function withAccessRules(
   const { genesis, clientSeed } = cluster;
   return {
     ...cluster,
-    genesis: { ...genesis, access: resolved(rules, genesis, () => Buffer.from(clientSeed, "hex")) },
+    genesis: { ...genesis, access: resolveAccessRules(rules, genesis, () => Buffer.from(clientSeed, "hex")) },
   };
 }
 
@@ -48,11 +48,11 @@ export function hasAccessRules(
   rules: readonly GenesisAccessRule[],
 ): boolean {
   const clientSeed = (): Uint8Array => readClientKey(join(directory, CLUSTER_FILES.clientKey));
-  return isDeepStrictEqual(resolved(rules, genesis, clientSeed), genesis.access);
+  return isDeepStrictEqual(resolveAccessRules(rules, genesis, clientSeed), genesis.access);
 }
 
 /** The rules with the keys of the gateways and of the default client in place of their names. */
-function resolved(
+export function resolveAccessRules(
   rules: readonly GenesisAccessRule[],
   { replicas }: Genesis,
   clientSeed: () => Uint8Array,

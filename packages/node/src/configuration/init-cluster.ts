@@ -82,6 +82,12 @@ export interface ClusterPlan {
     | undefined;
 }
 
+/** What a new cluster runs, with which data and for whom, wherever its keys come from. */
+export type ClusterTerms = Pick<
+  ClusterPlan,
+  "name" | "service" | "program" | "founding" | "admission" | "access" | "parameters"
+>;
+
 /** A cluster that was made. */
 export interface InitialCluster {
   readonly directory: string;
@@ -127,9 +133,7 @@ interface Dealt {
 
 async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dealt> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
-  const parameters = withReplies({ ...defaultParameters(n), ...plan.parameters });
-  faultsOf(protocol, n, parameters.slowReplicas);
-  tryParameters(parameters);
+  const parameters = newParameters(protocol, n, plan.parameters);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
   const addresses = await planAddresses({
     hosts,
@@ -154,6 +158,14 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   // Validate the genesis now, as every replica will at startup.
   parseGenesis(genesis);
   return { cluster: { ...cluster, genesis }, addresses };
+}
+
+/** The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws `ConfigurationError` if these do not go together. */
+export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
+  const parameters = withReplies({ ...defaultParameters(n), ...chosen });
+  faultsOf(protocol, n, parameters.slowReplicas);
+  tryParameters(parameters);
+  return parameters;
 }
 
 /** New clusters prove their replies under every protocol. A genesis for an earlier version must not have the setting. */
@@ -188,9 +200,7 @@ async function writeCluster(
 ): Promise<void> {
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
   const genesisText = toJsonText(genesis);
-  writeNewFile(join(directory, CLUSTER_FILES.genesis), genesisText, 0o644);
-  const description = clusterDescriptionToJson(describeCluster(genesis));
-  writeNewFile(join(directory, CLUSTER_FILES.client), toJsonText(description), 0o644);
+  writePublicFiles(directory, genesis);
   writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
   if (adminSeed !== undefined) writeClientKey(join(directory, CLUSTER_FILES.adminKey), adminSeed);
   for (const [id, replica] of replicas.entries()) {
@@ -209,6 +219,13 @@ async function writeCluster(
       writeServiceMemory(folder, { service: service ?? null, program: resolve(program) });
     writeSecrets(folder, genesis, id, replica);
   }
+}
+
+/** Writes `genesis.json` and `client.json` into a cluster's folder. */
+export function writePublicFiles(directory: string, genesis: Genesis): void {
+  writeNewFile(join(directory, CLUSTER_FILES.genesis), toJsonText(genesis), 0o644);
+  const description = clusterDescriptionToJson(describeCluster(genesis));
+  writeNewFile(join(directory, CLUSTER_FILES.client), toJsonText(description), 0o644);
 }
 
 function writeSecrets(folder: string, genesis: Genesis, id: number, replica: DealtReplica): void {

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { syncDirectory } from "@destiny/system/files/writing";
 
 /** Entries that operating systems create in an otherwise empty volume or folder. */
 const OF_SYSTEM: readonly string[] = ["lost+found", ".DS_Store"];
@@ -29,6 +30,30 @@ export function moveContent(from: string, to: string, last: string): void {
   const names = readdirSync(from).filter((name) => name !== last);
   for (const name of [...names, last]) renameSync(join(from, name), join(to, name));
   rmSync(from, { recursive: true });
+}
+
+/**
+ * Fills a new or empty folder, given by its absolute path, with what `write` puts into a draft. The file `last` marks the folder as
+ * complete. Leaves nothing if `write` throws.
+ */
+export async function writeNewFolder<T>(
+  directory: string,
+  last: string,
+  write: (draft: string) => T | Promise<T>,
+): Promise<T> {
+  checkEmpty(directory);
+  const isNew = !existsSync(directory);
+  const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
+  try {
+    const written = await write(draft);
+    syncDirectory(draft);
+    if (isNew) renameSync(draft, directory);
+    else moveContent(draft, directory, last);
+    syncDirectory(isNew ? dirname(directory) : directory);
+    return written;
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
 }
 
 /** Throws {@link ConfigurationError} if the folder exists and has content. */

@@ -6,4 +6,8 @@ export const FILES = {
   tlsKey: "tls.key",
   data: "data",
   signer: "signer",
+  /** The keys of a founder's child signer, until `destiny accept` binds them to a cluster. */
+  unboundSigner: "signer.unbound",
+  /** What `destiny accept` has written and not yet moved into place. */
+  accepted: "accepted",
 } as const;

@@ -22,19 +22,24 @@ export async function writeFirstStores(
   source: TreeSource,
 ): Promise<void> {
   if (first === undefined) return;
-  await writeStore(first, cluster, source);
+  await writeFirstStore(first, { cluster, replica: 0 }, source);
   const copies = await Promise.allSettled(
     others.map((dir, index) => copyStore(first, dir, opening.identityOf(cluster, index + 1))),
   );
   for (const copy of copies) if (copy.status === "rejected") throw copy.reason;
 }
 
-async function writeStore(dir: string, cluster: Digest, source: TreeSource): Promise<void> {
+/** Makes one replica's store of a new cluster, with a tree as the checkpoint of slot 0. */
+export async function writeFirstStore(
+  dir: string,
+  owner: { readonly cluster: Digest; readonly replica: number },
+  source: TreeSource,
+): Promise<void> {
   let failure: Error | undefined;
   const failed = (error: Error): void => {
     failure = error;
   };
-  const store = await Store.open({ dir, cluster, replica: 0, historyBytesMax: 0, failed });
+  const store = await Store.open({ dir, ...owner, historyBytesMax: 0, failed });
   const until = async (condition: () => boolean): Promise<void> => {
     store.nodes.hurry?.();
     while (failure === undefined && !condition()) await setTimeout(1);

@@ -4,12 +4,23 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { GATEWAYS } from "../configuration/access-file.ts";
-import { type ClusterPlan, type InitialCluster, initCluster } from "../configuration/init-cluster.ts";
-import { clusterOf, type Genesis, type GenesisAccessRule, parametersOf } from "../genesis/genesis.ts";
+import {
+  type ClusterPlan,
+  type ClusterTerms,
+  type InitialCluster,
+  initCluster,
+} from "../configuration/init-cluster.ts";
+import {
+  clusterOf,
+  type EpochStart,
+  type Genesis,
+  type GenesisAccessRule,
+  parametersOf,
+} from "../genesis/genesis.ts";
 import { describeService, isSameService } from "../service/program.ts";
 import { readExportFile } from "./export-file.ts";
 import type { OnProgress } from "./export-reader.ts";
-import { writeFirstStores } from "./first-stores.ts";
+import { type TreeSource, writeFirstStores } from "./first-stores.ts";
 import { ExportError } from "./format.ts";
 import { type ExportHead, hexOf } from "./header-check.ts";
 import { openService } from "./open-service.ts";
@@ -36,26 +47,51 @@ export interface RestoredCluster extends InitialCluster {
 
 /** Makes a cluster with new keys whose state is that of an export. Throws {@link ExportError} or `ConfigurationError`, and then leaves nothing. */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
-  const { file, cluster, log, onProgress, signal } = options;
+  const { from, at, source } = await openExport(options);
+  const start: ClusterPlan["start"] = {
+    at,
+    write: (directories, genesis) => writeFirstStores(directories, clusterOf(genesis), source),
+  };
+  const terms = await termsAfter(from.genesis, options.plan, options.log);
+  const plan = { ...options.plan, ...terms, start };
+  return { ...(await initCluster(plan, options.log, options.signal)), from };
+}
+
+/** An export whose header is verified. */
+export interface OpenedExport {
+  readonly from: ExportHead;
+  /** What the genesis of a cluster that begins with this export says. */
+  readonly at: EpochStart;
+  /** Reads and verifies the whole state. */
+  readonly source: TreeSource;
+}
+
+/** Verifies the header of an export. Throws {@link ExportError} or `ConfigurationError`. */
+export async function openExport(options: Omit<RestoreOptions, "plan" | "log">): Promise<OpenedExport> {
+  const { file, cluster, onProgress, signal } = options;
   const from = await readExportFile(file, { cluster, signal, isPreview: true });
   const onHead = ({ state }: ExportHead): void => {
     if (state !== from.state) throw new ExportError("it was replaced while it was being read");
   };
-  const start: ClusterPlan["start"] = {
+  return {
+    from,
     at: { slot: from.slot, state: hexOf(from.state), exportedFrom: from.cluster },
-    write: (directories, genesis) =>
-      writeFirstStores(directories, clusterOf(genesis), (sink, pace) =>
-        readExportFile(file, { onHead, sink, pace, onProgress, signal }),
-      ),
+    source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
   };
-  const service = await serviceFor(options.plan, from.genesis, log);
-  const plan = { ...carriedOver(options.plan, from.genesis), service, start };
-  return { ...(await initCluster(plan, log, signal)), from };
+}
+
+/** The terms of a cluster that continues the exported one. Throws `ConfigurationError` unless the chosen program can run the service. */
+export async function termsAfter(
+  old: Genesis,
+  chosen: ClusterTerms,
+  log: RestoreOptions["log"],
+): Promise<ClusterTerms> {
+  return { ...carriedOver(chosen, old), service: await serviceFor(chosen, old, log) };
 }
 
 /** The service of the new cluster. Throws `ConfigurationError` unless the plan's program can run it. */
 async function serviceFor(
-  { program }: ClusterPlan,
+  { program }: ClusterTerms,
   old: Genesis,
   log: RestoreOptions["log"],
 ): Promise<ClusterPlan["service"]> {
@@ -72,7 +108,7 @@ async function serviceFor(
   return (await openService(old, { program, log })).service.id;
 }
 
-function carriedOver(plan: ClusterPlan, old: Genesis): ClusterPlan {
+function carriedOver(plan: ClusterTerms, old: Genesis): ClusterTerms {
   const access = plan.access ?? accessOf(old);
   return {
     ...{ ...plan, access, founding: old.founding },
@@ -86,7 +122,7 @@ function carriedOver(plan: ClusterPlan, old: Genesis): ClusterPlan {
  * The parameters that the state's content depends on. A higher level runs a user's service under stricter rules, which its code may break,
  * so only the built-in store gets the newest level.
  */
-function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
+export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
   const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance } =
     parametersOf(old);
   const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance });

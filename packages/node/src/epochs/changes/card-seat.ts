@@ -6,8 +6,13 @@ import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";
 
 /** The seat of a new member. Throws {@link ConfigurationError} if the card is for another cluster, or one of these epochs has one of its keys. */
 export function seatOfCard(card: MemberCard, member: number, epochs: readonly Genesis[]): Seat {
-  const { format: _f, signature: _s, cluster, ...fields } = card;
-  const seat = { ...fields, member };
+  const { cluster } = card;
+  if (cluster === null) {
+    throw new ConfigurationError(
+      "the keys in this member.json were drawn for founding a cluster: run destiny keys with this cluster's client.json, without --founding",
+    );
+  }
+  const seat = seatOf(card, member);
   const keys = new Set(keysOfSeat(seat));
   for (const genesis of epochs.toReversed()) {
     if (toHex(clusterOf(genesis)) !== cluster) {
@@ -23,6 +28,12 @@ export function seatOfCard(card: MemberCard, member: number, epochs: readonly Ge
     );
   }
   return seat;
+}
+
+/** What a description says of the member that has this card. */
+export function seatOf(card: MemberCard, member: number): Seat {
+  const { format: _f, signature: _s, cluster: _c, protocol: _p, administrator: _a, ...fields } = card;
+  return { ...fields, member };
 }
 
 /** The fingerprint that `destiny keys` has printed for a member's keys and addresses, computed from the description. */

@@ -70,6 +70,11 @@ export function withSeats(genesis: Genesis, seats: readonly Seat[]): Genesis {
   };
 }
 
+/** Whether a certificate can hold a list of `threshold` signatures out of n. */
+export function fitsList(n: number, threshold: number): boolean {
+  return n <= LIST_SIGNERS_MAX && bitmapBytes(n) + threshold * SIGNATURE_BYTES <= LIMITS.certificateBytesMax;
+}
+
 function keyAt(scheme: SchemeKeys, position: number): MultisigMember {
   const publicKey = present(shareKeysOf(scheme)[position], "a key for each replica");
   return { publicKey, proof: (scheme.kind === "multisig" && scheme.members[position]?.proof) || "" };
@@ -79,9 +84,7 @@ function schemeOf(before: SchemeKeys, members: readonly MultisigMember[], thresh
   const keys = members.map(({ publicKey }) => publicKey);
   if (before.kind === "threshold" && keys.join() === before.shareKeys.join()) return before;
   if (before.kind !== "list") return { kind: "multisig", threshold, members };
-  const bytes = bitmapBytes(keys.length) + threshold * SIGNATURE_BYTES;
-  if (keys.length <= LIST_SIGNERS_MAX && bytes <= LIMITS.certificateBytesMax)
-    return { kind: "list", threshold, keys };
+  if (fitsList(keys.length, threshold)) return { kind: "list", threshold, keys };
   throw new ConfigurationError(
     `this cluster's certificates are lists of signatures, which are too long with ${keys.length} replicas: ` +
       "make a larger cluster with destiny export and destiny init --from",

@@ -7,6 +7,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { readSettings } from "../../configuration/replica-settings.ts";
 import { replaceFile } from "../../files/replace-file.ts";
+import { checkAccepted } from "../../founding/unaccepted.ts";
 import { genesisAfter } from "../../genesis/description.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { readGenesis } from "../../genesis/read-genesis.ts";
@@ -39,6 +40,7 @@ export function readHandover(directory: string, epoch: number): Uint8Array | "mi
 /** The configuration of every epoch that a replica's folder knows, from the genesis on. Throws {@link ConfigurationError}. */
 export function readEpochs(directory: string): Genesis[] {
   const settings = readSettings(join(directory, "replica.json"));
+  checkAccepted(directory, settings);
   const genesis = readGenesis(resolve(directory, settings.genesis));
   const later = readHandovers(directory).map((bytes, ended) => {
     const handover = unlessMalformed(() => decodeHandover(bytes, digestOf));

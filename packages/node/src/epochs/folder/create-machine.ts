@@ -1,11 +1,11 @@
-import { existsSync, renameSync, rmSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
+import type { MemberAddresses } from "@destiny/client/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { syncDirectory } from "@destiny/system/files/writing";
+import type { SignerCard } from "@destiny/signer/card";
 import { planAddresses } from "../../configuration/addresses.ts";
 import type { ClusterPlan } from "../../configuration/init-cluster.ts";
-import { checkEmpty, makeDraft, moveContent } from "../../configuration/new-folder.ts";
+import { writeNewFolder } from "../../configuration/new-folder.ts";
 import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { FILES } from "../../configuration/replica-files.ts";
 import { newSettings } from "../../configuration/replica-settings.ts";
@@ -25,15 +25,18 @@ export interface KnownCluster {
   readonly handovers: readonly Uint8Array[];
 }
 
-/** The specification of a new machine. The optional fields mean what they mean for a new cluster. */
-export interface MachinePlan
-  extends Pick<
-    ClusterPlan,
-    "directory" | "basePort" | "http" | "status" | "origins" | "program" | "logLevel"
-  > {
-  readonly cluster: KnownCluster;
+/** Where a new machine and its signer are. The optional fields mean what they mean for a new cluster. */
+export interface MachinePlace
+  extends Pick<ClusterPlan, "directory" | "basePort" | "http" | "status" | "origins" | "logLevel"> {
   /** The name or IP address under which the others reach the machine. */
   readonly host: string;
+  /** The card of the machine's external signer. Without one, the machine gets a child signer. */
+  readonly signer?: SignerCard | undefined;
+}
+
+/** The specification of a new machine of a running cluster. */
+export interface MachinePlan extends MachinePlace, Pick<ClusterPlan, "program"> {
+  readonly cluster: KnownCluster;
 }
 
 /** Keys that were drawn. */
@@ -49,42 +52,28 @@ export interface DrawnKeys {
  */
 export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
   const directory = resolve(plan.directory);
-  checkEmpty(directory);
-  const isNew = !existsSync(directory);
-  const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
-  try {
-    const card = await writeMachine(draft, plan);
-    if (isNew) renameSync(draft, directory);
-    else moveContent(draft, directory, FILES.settings);
-    syncDirectory(isNew ? dirname(directory) : directory);
-    return { card, cardPath: join(directory, CARD_FILE) };
-  } finally {
-    rmSync(draft, { recursive: true, force: true });
-  }
+  const card = await writeNewFolder(directory, FILES.settings, (draft) => writeMachine(draft, plan));
+  return { card, cardPath: join(directory, CARD_FILE) };
 }
 
-async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCard> {
-  const {
-    cluster,
-    host,
-    basePort,
-    http = "loopback",
-    status,
-    origins = [],
-    logLevel = "info",
-    program,
-  } = plan;
+/** Writes the `replica.json` of a machine that has no number yet, and returns the addresses under which others reach the machine. */
+export async function writeSettings(folder: string, plan: MachinePlace): Promise<MemberAddresses> {
+  const { host, basePort, http = "loopback", status, origins = [], logLevel = "info" } = plan;
   const planned = await planAddresses({ hosts: [host], basePort, http, status });
   const { listen, reached } = present(planned[0], "the addresses of one host");
   writeNewFile(join(folder, FILES.settings), toJsonText(newSettings({ listen, logLevel, origins })), 0o644);
+  return reached;
+}
+
+async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCard> {
+  const { cluster, program, signer } = plan;
+  const reached = await writeSettings(folder, plan);
   writeNewFile(join(folder, FILES.genesis), toJsonText(cluster.genesis), 0o644);
   for (const [ended, handover] of cluster.handovers.entries()) saveHandover(folder, ended + 1, handover);
   const current = present(readEpochs(folder).at(-1), "a cluster has an epoch");
   if (program !== undefined)
     writeServiceMemory(folder, { service: current.service ?? null, program: resolve(program) });
-  const card = await drawKeys(folder, current, reached);
-  syncDirectory(folder);
-  return card;
+  return drawKeys(folder, current, reached, signer);
 }
 
 /**
@@ -93,6 +82,7 @@ async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCa
  */
 export async function drawNextKeys(
   folder: string,
+  signer?: SignerCard,
 ): Promise<DrawnKeys & { readonly member: number; readonly isNew: boolean }> {
   const { directory, genesis, epochs, self, member } = loadReplicaConfiguration(folder);
   if (genesis !== epochs.at(-1)) {
@@ -101,6 +91,16 @@ export async function drawNextKeys(
     );
   }
   const found = readNextKeys(directory)?.card;
-  const card = found ?? (await writeNextFolder(directory, (draft) => drawKeys(draft, genesis, self)));
+  if (found === undefined && signer === undefined && self.signer.external) {
+    throw new ConfigurationError(
+      `replica ${member} has an external signer, so its next keys need a new one: make it with destiny signer new, and name its card with --signer`,
+    );
+  }
+  if (found !== undefined && signer !== undefined && found.signer.identityKey !== signer.identityKey) {
+    throw new ConfigurationError(
+      `${join(directory, NEXT_FOLDER)} has next keys with another signer: use those, or delete that folder if no pending change names them`,
+    );
+  }
+  const card = found ?? (await writeNextFolder(directory, (draft) => drawKeys(draft, genesis, self, signer)));
   return { card, cardPath: join(directory, NEXT_FOLDER, CARD_FILE), member, isNew: found === undefined };
 }

@@ -1,29 +1,50 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import { fromHex, toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import {
   generateListKey,
   generateMultisigKey,
+  isAdmissibleKey,
   type MultisigMember,
   type SchemeKeys,
 } from "@destiny/crypto/certificates/keys";
+import { SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { createSignerDirectory, UNBOUND } from "@destiny/signer/folder/signer-directory";
 import { writeReplicaKey } from "../../configuration/key-files.ts";
 import { FILES } from "../../configuration/replica-files.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
+import { digestOfHex, memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { createReplicaCertificate } from "../../identity/certificates.ts";
+import { entryOfSigner } from "../../signers/signer-card.ts";
 import { CARD_FILE, type MemberCard, signCard } from "./member-card.ts";
 
 const BOOT_EPOCH_BYTES = 6;
+const NO_CLUSTER = "00".repeat(32);
 
 interface ShareKey {
   readonly secret: string;
   readonly member: MultisigMember;
 }
+
+/** What keys are drawn for. */
+export interface KeyOrder {
+  readonly purpose: Pick<MemberCard, "cluster" | "protocol" | "administrator">;
+  /** The cluster's name in the TLS certificate. */
+  readonly name: string;
+  readonly kinds: { readonly commits: Kind; readonly replies: Kind; readonly fast: Kind | undefined };
+  readonly addresses: MemberAddresses;
+  /** The card of an external signer. Without one, the keys of a child signer are drawn. */
+  readonly signer?: SignerCard | undefined;
+}
+
+type Kind = SchemeKeys["kind"];
+type SignerEntry = Pick<MemberCard, "signer" | "commitKey">;
 
 /**
  * Draws all keys of one member of the cluster that `genesis` describes, and writes them and their card into an existing folder. Throws
@@ -32,13 +53,33 @@ interface ShareKey {
 export async function drawKeys(
   folder: string,
   genesis: Genesis,
-  { mesh, client, http, status }: MemberAddresses,
+  addresses: MemberAddresses,
+  signer?: SignerCard,
 ): Promise<MemberCard> {
-  const { commit, reply, fast } = await drawShareKeys(genesis);
-  const tls = await createReplicaCertificate({ cluster: genesis.name, hosts: [client.host] });
-  const [host, gateway, identity] = [drawPair(), drawPair(), drawPair()];
-  const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
-  const cluster = clusterOf(genesis);
+  const { commits, replies, fast } = genesis.schemes;
+  if (commits.kind === "threshold") {
+    throw new ConfigurationError(
+      "this cluster's commits have a threshold key, so its members and their keys cannot change: " +
+        "make a new cluster with destiny export and destiny init --from",
+    );
+  }
+  const owner = genesis.replicas.find((replica) => replica.signer.identityKey === signer?.identityKey);
+  if (owner !== undefined) {
+    throw new ConfigurationError(
+      `this signer already serves replica ${memberOf(owner)}, and no key is used twice: make another with destiny signer new`,
+    );
+  }
+  const kinds = { commits: commits.kind, replies: replies.kind, fast: fast?.kind };
+  const purpose = { cluster: toHex(clusterOf(genesis)) };
+  return drawCard(folder, { purpose, name: genesis.name, kinds, addresses, signer });
+}
+
+/** Draws the keys of one machine, and writes them and their card into an existing folder. Throws {@link ConfigurationError}. */
+export async function drawCard(folder: string, order: KeyOrder): Promise<MemberCard> {
+  const { mesh, client, http, status } = order.addresses;
+  const tls = await createReplicaCertificate({ cluster: order.name, hosts: [client.host] });
+  const { reply, fast, entry } = await drawShareKeys(folder, order);
+  const [host, gateway] = [drawPair(), drawPair()];
   writeReplicaKey(join(folder, FILES.key), {
     hostSeed: host.secret,
     replyShareSecret: reply.secret,
@@ -46,24 +87,16 @@ export async function drawKeys(
     gatewaySeed: gateway.secret,
   });
   writeNewFile(join(folder, FILES.tlsKey), tls.keyPem, 0o600);
-  createSignerDirectory(join(folder, FILES.signer), {
-    preamble: { cluster, configuration: 0 },
-    ...UNBOUND,
-    bootEpoch,
-    scheme: genesis.schemes.commits.kind,
-    shareSecret: commit.secret,
-    identitySeed: identity.secret,
-  });
   const card = signCard(
     {
       format: 1,
-      cluster: Buffer.from(cluster, "latin1").toString("hex"),
+      ...order.purpose,
       ...{ mesh, client, http, status },
       certificate: { fingerprint: tls.fingerprint, pem: tls.certPem },
       hostKey: host.publicKey,
-      signer: { identityKey: identity.publicKey, bootEpoch },
+      signer: entry.signer,
       gatewayKey: gateway.publicKey,
-      ...{ commitKey: commit.member, replyKey: reply.member, fastKey: fast?.member ?? null },
+      ...{ commitKey: entry.commitKey, replyKey: reply.member, fastKey: fast?.member ?? null },
     },
     host.secret,
   );
@@ -71,36 +104,66 @@ export async function drawKeys(
   return card;
 }
 
-async function drawShareKeys({ schemes }: Genesis): Promise<{
-  readonly commit: ShareKey;
-  readonly reply: ShareKey;
-  readonly fast: ShareKey | undefined;
-}> {
-  if (schemes.commits.kind === "threshold") {
-    throw new ConfigurationError(
-      "this cluster's commits have a threshold key, so its members and their keys cannot change: " +
-        "make a new cluster with destiny export and destiny init --from",
-    );
-  }
+async function drawShareKeys(
+  folder: string,
+  order: KeyOrder,
+): Promise<{ readonly entry: SignerEntry; readonly reply: ShareKey; readonly fast: ShareKey | undefined }> {
+  const { kinds, signer } = order;
   let backend: BlsBackend | undefined;
+  const bls = (): BlsBackend => (backend ??= openBls(() => undefined));
   // A threshold key gives way to a multi-signature when the members change.
-  const draw = ({ kind }: SchemeKeys): ShareKey => {
-    if (kind === "list") {
-      const { secret, publicKey } = drawPair();
-      return { secret, member: { publicKey, proof: "" } };
-    }
-    backend ??= openBls(() => undefined);
-    return generateMultisigKey(backend, randomBytes);
+  const draw = (kind: Kind): ShareKey => {
+    if (kind !== "list") return generateMultisigKey(bls(), randomBytes);
+    const { secret, publicKey } = drawPair();
+    return { secret, member: { publicKey, proof: "" } };
   };
   try {
-    return {
-      commit: draw(schemes.commits),
-      reply: draw(schemes.replies),
-      fast: schemes.fast && draw(schemes.fast),
-    };
+    const entry =
+      signer === undefined
+        ? writeChildSigner(folder, order, draw(kinds.commits))
+        : await copySignerCard(folder, signer, kinds.commits, bls);
+    return { entry, reply: draw(kinds.replies), fast: kinds.fast && draw(kinds.fast) };
   } finally {
     await backend?.close();
   }
+}
+
+/** A founder's signer has no cluster yet, so its keys lie where no replica looks for a signer. */
+function writeChildSigner(folder: string, { purpose, kinds }: KeyOrder, commit: ShareKey): SignerEntry {
+  const identity = drawPair();
+  const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
+  createSignerDirectory(join(folder, purpose.cluster === null ? FILES.unboundSigner : FILES.signer), {
+    preamble: { cluster: digestOfHex(purpose.cluster ?? NO_CLUSTER), configuration: 0 },
+    ...UNBOUND,
+    bootEpoch,
+    scheme: kinds.commits,
+    shareSecret: commit.secret,
+    identitySeed: identity.secret,
+  });
+  return { signer: { identityKey: identity.publicKey, bootEpoch }, commitKey: commit.member };
+}
+
+async function copySignerCard(
+  folder: string,
+  card: SignerCard,
+  kind: Kind,
+  bls: () => BlsBackend,
+): Promise<SignerEntry> {
+  if (card.scheme !== kind) {
+    throw new ConfigurationError(
+      `the signer has a key for ${card.scheme} certificates, and the cluster's are ${kind}: ` +
+        `make a signer with destiny signer new --certificates ${kind}`,
+    );
+  }
+  if (kind === "multisig") {
+    const key = { shareKey: fromHex(card.shareKey), shareProof: fromHex(card.shareProof) };
+    if (!(await isAdmissibleKey({ backend: bls(), queue: new CheckQueue(bls()) }, kind, key)))
+      throw new ConfigurationError(
+        "the proof of possession in the signer's card is false: copy the card again",
+      );
+  }
+  writeNewFile(join(folder, SIGNER_CARD_FILE), toJsonText(card), 0o644);
+  return entryOfSigner(card);
 }
 
 /** An Ed25519 seed and its public key. */

@@ -26,8 +26,12 @@ export interface MemberCard
   extends MemberAddresses,
     Pick<GenesisReplica, "certificate" | "hostKey" | "gatewayKey" | "signer"> {
   readonly format: 1;
-  /** The identity of the cluster that the keys were drawn for, in hex. */
-  readonly cluster: string;
+  /** The identity of the cluster that the keys were drawn for, in hex; null in a founding card. */
+  readonly cluster: string | null;
+  /** Only in a founding card: the protocol of the cluster that is to be founded. */
+  readonly protocol?: string | undefined;
+  /** Only in a founding card, and optional there: the public key of the organisation's administrator. */
+  readonly administrator?: string | undefined;
   readonly commitKey: MultisigMember;
   readonly replyKey: MultisigMember;
   /** Null if the protocol has no fast path. */
@@ -48,7 +52,12 @@ const shareKey = z.union(
 
 const cardShape: z.ZodType<MemberCard> = z.strictObject({
   format: z.literal(1, "must be 1: this is no member.json, or a later program made it"),
-  cluster: hexOf(32),
+  cluster: hexOf(32).nullable(),
+  protocol: z
+    .string()
+    .regex(/^[\w-]{1,64}$/, "must be the name of a protocol")
+    .optional(),
+  administrator: hexOf(PUBLIC_KEY_BYTES).optional(),
   ...replicaShape,
   commitKey: shareKey,
   replyKey: shareKey,
@@ -72,9 +81,16 @@ export function readMemberCard(path: string): MemberCard {
   );
 }
 
-/** 96 bits of the card's digest, for operators to compare: `destiny keys` prints the same text on the machine. */
+/**
+ * 96 bits of the card's digest, for operators to compare: `destiny keys` prints the same text on the machine. The digest omits the
+ * administrator, because a genesis does not say which card named which administrator.
+ */
 export function fingerprintOfCard(card: MemberCard): string {
-  const digest = Buffer.from(sha256(statementOf(card))).toString("hex", 0, FINGERPRINT_BYTES);
+  const digest = Buffer.from(sha256(statementOf({ ...card, administrator: undefined }))).toString(
+    "hex",
+    0,
+    FINGERPRINT_BYTES,
+  );
   return digest.replaceAll(/.{4}(?!$)/g, "$&-");
 }
 

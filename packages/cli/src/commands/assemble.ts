@@ -1,0 +1,90 @@
+import { join } from "node:path";
+import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { assembleCluster } from "@destiny/node/founding/assemble";
+import { Command, Option } from "commander";
+import { withProgress } from "../export/describe-export.ts";
+import { factsOfGenesis, printGenesis, printWarnings } from "../founding/describe-genesis.ts";
+import { exportChoiceOf } from "../founding/export-choice.ts";
+import { shellWord } from "../output/command-name.ts";
+import { formatPairs, printJson, printLine } from "../output/print.ts";
+import { clientsOption, withOption } from "./founding-options.ts";
+import { accessOption, jsonOption, programOption, repliesOption, slowOption, whole } from "./options.ts";
+import {
+  fromOption,
+  keepEventsMibOption,
+  keepEventsOption,
+  nameOption,
+  originClusterOption,
+  type TermsOptions,
+  termsOf,
+} from "./terms-options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny assemble a.json b.json c.json --dir cluster
+  destiny assemble a.json b.json c.json --dir cluster --program ledger.js --with founders.json --clients clients.txt
+  destiny assemble a.json b.json c.json --dir cluster --from backup.destiny --cluster old/client.json
+
+Each organisation makes its card with destiny keys --founding. The cards say who the replicas and administrators are, and which protocol
+they run. Anybody may assemble them: the command needs no secret and makes no key, and the same cards in the same order with the same
+options give the same files. Each organisation then checks the genesis with destiny accept.`;
+
+interface AssembleOptions extends TermsOptions {
+  readonly dir: string;
+  readonly threshold?: number;
+  readonly json?: true;
+}
+
+/** `destiny assemble`: the genesis of a cluster, from its founders' cards. */
+export function assembleCommand(): Command {
+  return new Command("assemble")
+    .description("make the genesis of a cluster from the cards of its founders, without any secret")
+    .argument("<cards...>", "the member.json of each replica, replica 0 first")
+    .requiredOption("--dir <folder>", "where to write genesis.json and client.json; must be new or empty")
+    .addOption(nameOption())
+    .addOption(
+      new Option(
+        "--threshold <k>",
+        "how many administrators must approve a change (default: n - f, or all if there are fewer)",
+      ).argParser(whole(1, ADMINISTRATORS_MAX)),
+    )
+    .addOption(fromOption())
+    .addOption(originClusterOption())
+    .addOption(programOption())
+    .addOption(withOption())
+    .addOption(clientsOption("the gateways"))
+    .addOption(accessOption())
+    .addOption(slowOption())
+    .addOption(repliesOption())
+    .addOption(keepEventsOption())
+    .addOption(keepEventsMibOption())
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(assemble);
+}
+
+async function assemble(cards: string[], options: AssembleOptions, command: Command): Promise<void> {
+  const { dir, threshold } = options;
+  const plan = { ...(await termsOf(options, command)), cards, directory: dir, threshold };
+  const { directory, genesis, from } = await withProgress("verifying", ({ onProgress, log }) =>
+    assembleCluster({ ...plan, from: exportChoiceOf(options, onProgress) }, log),
+  );
+  if (options.json) printJson({ directory, ...factsOfGenesis(genesis, from) });
+  else {
+    printGenesis(genesis, { ...options, head: from });
+    const path = shellWord(join(dir, CLUSTER_FILES.genesis));
+    const more = `${options.program === undefined ? "" : " --program FILE"}${from === undefined ? "" : " --from EXPORT"}`;
+    const steps: [string, string][] = [];
+    if (genesis.administrators !== undefined)
+      steps.push(["Each administrator:", `destiny accept ${path} --key admin.key --cards CARD...`]);
+    if (genesis.replicas.some(({ signer }) => signer.external))
+      steps.push(["Each external signer:", `destiny signer bind --dir signer --genesis ${path}`]);
+    steps.push(["Each replica:", `destiny accept ${path} --config replica${more} --cards CARD...`]);
+    printLine(
+      `\nGive ${path} to every organisation, and ${shellWord(join(dir, CLUSTER_FILES.client))} to the clients.`,
+    );
+    printLine(formatPairs(steps));
+  }
+  printWarnings(genesis, from);
+}

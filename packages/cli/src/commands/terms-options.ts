@@ -1,0 +1,87 @@
+import { DEFAULT_RETENTION } from "@destiny/core/parameters";
+import type { ReplyStyle } from "@destiny/core/replica/executor";
+import { readAccessFile } from "@destiny/node/configuration/access-file";
+import { readClientsFile } from "@destiny/node/configuration/clients-file";
+import type { ClusterTerms } from "@destiny/node/configuration/init-cluster";
+import { type Command, Option } from "commander";
+import { UsageError } from "../output/failure.ts";
+import { type FoundingOptions, foundingPlan } from "./founding-options.ts";
+import { whole } from "./options.ts";
+
+const MIB = 1_048_576;
+
+/** The options that `init` and `assemble` share. */
+export interface TermsOptions extends FoundingOptions {
+  readonly name: string;
+  readonly slow: number;
+  readonly keepEvents: number;
+  readonly keepEventsMib: number;
+  readonly replies?: ReplyStyle;
+  readonly access?: string;
+  readonly from?: string;
+  readonly cluster?: string;
+}
+
+/** `--name`: the cluster's name. */
+export function nameOption(): Option {
+  return new Option("--name <name>", "name of the cluster, for people").default("destiny");
+}
+
+/** `--from`: the export that a new cluster begins with. */
+export function fromOption(): Option {
+  return new Option(
+    "--from <file>",
+    "begin with the state, service, clients and access rules of this export",
+  ).conflicts(["with", "keepEvents", "keepEventsMib"]);
+}
+
+/** `--cluster`: the origin of that export. */
+export function originClusterOption(): Option {
+  return new Option(
+    "--cluster <file>",
+    "with --from: the client.json of the cluster that the export must be of",
+  );
+}
+
+/** `--keep-events`: the length of the event log. */
+export function keepEventsOption(): Option {
+  return new Option("--keep-events <count>", "how many of the newest events are kept")
+    .argParser(whole(1, 2 ** 40))
+    .default(DEFAULT_RETENTION.eventsKept);
+}
+
+/** `--keep-events-mib`: the size of the event log. */
+export function keepEventsMibOption(): Option {
+  return new Option("--keep-events-mib <size>", "and how many MiB of them at most")
+    .argParser(whole(1, MIB))
+    .default(DEFAULT_RETENTION.eventBytesKept / MIB);
+}
+
+/** Throws if `--cluster` is given without `--from`. */
+export function checkOrigin({ from, cluster }: Pick<TermsOptions, "from" | "cluster">): void {
+  if (from === undefined && cluster !== undefined)
+    throw new UsageError("--cluster names the origin of an export: give the export with --from FILE");
+}
+
+/** Reads the files that the options name. With `--from`, what the options leave open stays undefined, for the export to fill. */
+export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
+  const { name, program, clients, from } = options;
+  checkOrigin(options);
+  const parameters = { slowReplicas: options.slow, replies: options.replies };
+  const access = options.access === undefined ? undefined : readAccessFile(options.access);
+  if (from === undefined) {
+    const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };
+    return {
+      name,
+      program,
+      access,
+      parameters: { ...parameters, ...retention },
+      ...(await foundingPlan(options)),
+    };
+  }
+  return {
+    ...{ program, access, parameters },
+    name: command.getOptionValueSource("name") === "cli" ? name : undefined,
+    admission: clients === undefined ? undefined : readClientsFile(clients),
+  };
+}

@@ -1,0 +1,200 @@
+import { hash } from "node:crypto";
+import { toHex } from "@destiny/client/hex";
+import { DEFAULT_RETENTION, defaultParameters } from "@destiny/core/parameters";
+import { encodeJson } from "@destiny/core/service/canonical-json";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { seatsOf } from "@destiny/node/epochs/changes/seats";
+import type { ExportHead } from "@destiny/node/export/header-check";
+import { fingerprintOfFounder } from "@destiny/node/founding/founding-cards";
+import { warningsOf } from "@destiny/node/founding/warnings";
+import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
+import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
+import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
+import { describeService, isSameService } from "@destiny/node/service/program";
+import { fingerprintOfSigner } from "@destiny/signer/card";
+import { factsOfExport, rowsOfExport } from "../export/describe-export.ts";
+import { describeOrigin } from "../export/init-from.ts";
+import { formatPairs, formatTable, note, printLine } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
+
+/** Clients that are printed in one list. */
+const CLIENTS_SHOWN_MAX = 20;
+
+type Row = readonly [string, string];
+
+/** The export that the user has named, and its verified header. */
+interface NamedExport {
+  readonly head: ExportHead | undefined;
+  readonly from?: string;
+  readonly cluster?: string;
+}
+
+/** Everything that founders agree to, for `--json`. */
+export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): object {
+  const {
+    name,
+    protocol,
+    admission,
+    administrators = null,
+    service = null,
+    access = null,
+    start = null,
+  } = genesis;
+  return {
+    ...{ identity: toHex(clusterOf(genesis)), name, protocol, certificates: genesis.schemes.commits.kind },
+    ...{ members: membersOf(genesis), administrators, service, admission, access, start },
+    foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
+    parameters: unusualParameters(genesis),
+    export: from === undefined ? null : factsOfExport(from),
+    survives: survivalOf(genesis),
+    warnings: allWarnings(genesis, from),
+  };
+}
+
+/** Prints everything that founders agree to. */
+export function printGenesis(genesis: Genesis, named: NamedExport): void {
+  const { name, protocol, schemes, service = KEY_VALUE, founding } = genesis;
+  const { n, f } = faultsOfGenesis(genesis);
+  const members = membersOf(genesis).map(({ replica, mesh, client, http, status, fingerprint, signer }) => [
+    replica,
+    spell(mesh),
+    ...[client, http, status].map((other) => (other === null ? "-" : spell(other, mesh.host))),
+    fingerprint,
+    signer.external ? `${signer.fingerprint} external` : "child process",
+  ]);
+  printLine(formatTable(["replica", "address", "clients", "HTTP", "status", "card", "signer"], members));
+  const kinds = [...new Set(Object.values(schemes).flatMap((scheme) => scheme?.kind ?? []))].join(" and ");
+  const parameters = Object.entries(unusualParameters(genesis)).map(([key, value]) => `${key} = ${value}`);
+  const rows: Row[] = [
+    ["name", name],
+    ["protocol", `${protocol} with ${n} replicas, f = ${f}, ${kinds} certificates`],
+    ...under("administrators", administratorLines(genesis)),
+    ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
+    [
+      "founding data",
+      founding === undefined ? "none" : `SHA-256 of its canonical JSON: ${digestOf(founding)}`,
+    ],
+    ...under("clients", clientLines(genesis)),
+    ...under("access rules", accessLines(genesis)),
+    ...under("parameters", parameters.length === 0 ? ["the defaults"] : parameters),
+    ...under("first state", stateLines(genesis, named)),
+    ["identity", toHex(clusterOf(genesis))],
+  ];
+  printLine(`\n${formatPairs(rows.map(([label, text]) => [label, printable(text)]))}`);
+  const sentences = [survivalOf(genesis), intruderAdviceOf(genesis)];
+  printLine(`\n${sentences.filter((sentence) => sentence !== null).join("\n")}`);
+}
+
+/** Writes the warnings to standard error. */
+export function printWarnings(genesis: Genesis, from: ExportHead | undefined): void {
+  for (const warning of allWarnings(genesis, from)) note(`warning: ${warning}`);
+}
+
+function allWarnings(genesis: Genesis, from: ExportHead | undefined): string[] {
+  const hasExternal = ({ replicas }: Genesis): boolean => replicas.some(({ signer }) => signer.external);
+  const hasLost = from !== undefined && hasExternal(from.genesis) && !hasExternal(genesis);
+  return [
+    ...warningsOf(genesis),
+    ...(hasLost ? ["The exported cluster had external signers, and this one has none."] : []),
+  ];
+}
+
+function membersOf(genesis: Genesis) {
+  return seatsOf(genesis).map((seat) => {
+    const { member, mesh, client, http, status, signer, commitKey } = seat;
+    return {
+      ...{ replica: member, mesh, client, http, status },
+      fingerprint: fingerprintOfFounder(seat, genesis.protocol),
+      signer: {
+        external: signer.external === true,
+        fingerprint: fingerprintOfSigner({ ...signer, shareKey: commitKey.publicKey }),
+      },
+    };
+  });
+}
+
+function administratorLines(genesis: Genesis): string[] {
+  const { administrators } = genesis;
+  if (administrators === undefined)
+    return [
+      `none: ${faultsOfGenesis(genesis).available} replicas approve the first change, which names administrators`,
+    ];
+  return [
+    `${administrators.threshold} of these ${administrators.keys.length} must approve a change`,
+    ...administrators.keys,
+  ];
+}
+
+function clientLines(genesis: Genesis): string[] {
+  if (genesis.admission.type === "anyone") return ["anyone"];
+  return nameClients(genesis, genesis.admission.clients);
+}
+
+function accessLines(genesis: Genesis): string[] {
+  if (genesis.access === undefined) return ["none"];
+  return genesis.access.flatMap(({ clients, read, write }) => [
+    `read ${JSON.stringify(read)}, write ${JSON.stringify(write)}:`,
+    ...nameClients(genesis, clients).map((client) => `  ${client}`),
+  ]);
+}
+
+function nameClients({ replicas }: Genesis, clients: readonly string[]): string[] {
+  const gateways = new Map(
+    replicas.map(({ id, gatewayKey }) => [gatewayKey, `the gateway of replica ${id}`]),
+  );
+  const named = [...gateways].filter(([key]) => clients.includes(key)).map(([, words]) => words);
+  const others = clients.filter((key) => !gateways.has(key));
+  const hidden = others.length - CLIENTS_SHOWN_MAX;
+  return [
+    ...(named.length === replicas.length ? ["all gateways"] : named),
+    ...others.slice(0, CLIENTS_SHOWN_MAX),
+    ...(hidden > 0 ? [`and ${hidden} more, which --json lists`] : []),
+  ];
+}
+
+function stateLines({ start }: Genesis, { head, from, cluster }: NamedExport): string[] {
+  if (start === undefined) return ["empty"];
+  const digest = `digest: ${start.state}`;
+  if (head === undefined || from === undefined)
+    return [
+      `an export of cluster ${start.exportedFrom ?? "unknown"}, up to slot ${start.slot}`,
+      digest,
+      "NOT verified: give the export with --from",
+    ];
+  const rows = rowsOfExport(head).filter(([label]) => label !== "service");
+  return [
+    `the export ${from}`,
+    ...rows.map(([label, text]) => `${label}: ${text}`),
+    digest,
+    `origin: ${describeOrigin({ from, cluster })}`,
+  ];
+}
+
+/** The parameters that differ from those of a new cluster of this size, as the replicas will run with them. */
+function unusualParameters(genesis: Genesis): Record<string, unknown> {
+  const usual: Record<string, unknown> = {
+    ...DEFAULT_RETENTION,
+    ...defaultParameters(genesis.replicas.length),
+    replies: "proven",
+  };
+  const found: Record<string, unknown> = {
+    ...DEFAULT_RETENTION,
+    ...parametersOf(genesis),
+    replies: provesReplies(genesis) ? "proven" : "plain",
+  };
+  const names = Object.keys({ ...usual, ...found }).filter((name) => found[name] !== usual[name]);
+  return Object.fromEntries(names.map((name) => [name, found[name] ?? null]));
+}
+
+function under(label: string, lines: readonly string[]): Row[] {
+  return lines.map((line, index) => [index === 0 ? label : "", line]);
+}
+
+function spell({ host, port }: HostPort, known?: string): string {
+  if (host === known) return String(port);
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+function digestOf(value: NonNullable<Genesis["founding"]> | null): string {
+  return hash("sha256", encodeJson(value), "hex");
+}

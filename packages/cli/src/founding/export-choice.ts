@@ -1,0 +1,13 @@
+import type { OnProgress } from "@destiny/node/export/export-reader";
+import type { ExportChoice } from "@destiny/node/founding/first-state";
+import { readExportedCluster } from "../export/init-from.ts";
+import { interruption } from "../output/interruption.ts";
+
+/** The export that `--from` and `--cluster` name; undefined without `--from`. */
+export function exportChoiceOf(
+  { from, cluster }: { readonly from?: string; readonly cluster?: string },
+  onProgress: OnProgress,
+): ExportChoice | undefined {
+  if (from === undefined) return undefined;
+  return { file: from, cluster: readExportedCluster(cluster), onProgress, signal: interruption() };
+}
