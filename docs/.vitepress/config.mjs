@@ -27,6 +27,7 @@ const MANUAL = [
     Deployment: "/deployment",
     "Founding without a dealer": "/founding",
     "External signers": "/signers",
+    "Attested signers": "/attested-signers",
     "systemd, containers and Kubernetes": "/containers",
     "A gateway behind a proxy": "/proxy",
     Security: "/repository/SECURITY",

@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { approveCommand } from "../signer/approve.ts";
 import { bindCommand } from "../signer/bind.ts";
+import { checkCommand } from "../signer/check.ts";
 import { newCommand } from "../signer/new.ts";
 import { startCommand } from "../signer/start.ts";
 import { useCommand } from "../signer/use.ts";
@@ -23,5 +24,6 @@ export function signerCommand(): Command {
     .addCommand(startCommand())
     .addCommand(approveCommand())
     .addCommand(useCommand())
+    .addCommand(checkCommand())
     .addHelpText("after", EXAMPLES);
 }

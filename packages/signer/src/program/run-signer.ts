@@ -1,5 +1,7 @@
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { bindAttestedFolder, isAttestedFolder } from "../attested/attested-folder.ts";
+import { startAttested } from "../attested/start-attested.ts";
 import { fingerprintOfSigner, SIGNER_CARD_FILE } from "../card.ts";
 import { defaultListen, parseAddress } from "../connection/address.ts";
 import type { SignerCryptography } from "../cryptography.ts";
@@ -22,7 +24,9 @@ const USAGE = `The external signer of a Destiny replica.
   bind   --dir FOLDER --cluster HEX --host-certificate HEX [--replica N --instances N]
          Fixes the cluster and the host, once. "destiny signer bind" finds these values in a genesis.
   start  --dir FOLDER [--listen HOST:PORT]
-         Serves the host until SIGTERM.`;
+         Serves the host until SIGTERM.
+  start  --attested --dir FOLDER --address HOST:PORT [--listen HOST:PORT] [--certificates list|multisig]
+         Experimental, for AMD SEV-SNP. Draws keys that stay in memory, writes their card and evidence, waits for bind, and serves.`;
 
 /** Runs the signer's program, and ends the process: with status 2 if the operator must correct something, and 1 after another failure. */
 export function runSigner(argv: readonly string[], cryptography: SignerCryptography): void {
@@ -37,6 +41,8 @@ async function run([command, ...args]: readonly string[], cryptography: SignerCr
   if ([command, ...args].includes("--help")) return say(USAGE);
   if (command === "new") return create(args, cryptography);
   if (command === "bind") return bind(args);
+  const others = args.filter((arg) => arg !== "--attested");
+  if (command === "start" && others.length < args.length) return await startAttested(others, cryptography);
   if (command === "start") return await start(args, cryptography);
   throw new ConfigurationError(`the command must be new, bind or start\n\n${USAGE}`);
 }
@@ -61,12 +67,16 @@ function bind(args: readonly string[]): void {
     "replica",
     "instances",
   ]);
-  const isNew = bindExternalFolder(directory, binding);
+  const isNew = (isAttestedFolder(directory) ? bindAttestedFolder : bindExternalFolder)(directory, binding);
   say(`The signer is ${isNew ? "now" : "already"} bound to cluster ${binding.cluster}.`);
 }
 
 async function start(args: readonly string[], cryptography: SignerCryptography): Promise<void> {
   const { directory, listen } = new Options(args, ["dir", "listen"]);
+  if (isAttestedFolder(directory))
+    throw new ConfigurationError(
+      `${directory} is the folder of an attested signer: give --attested and --address`,
+    );
   const folder = readBoundFolder(directory);
   // Opening the journal would stop a signer that runs in this folder, so the lock comes first.
   const unlock = await lockFolder(directory);
