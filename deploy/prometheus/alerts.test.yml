@@ -43,6 +43,26 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinySignerAwaitsApproval fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_signer_awaits_approval{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinySignerAwaitsApproval",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinySignerAwaitsApproval stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_signer_awaits_approval{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinySignerAwaitsApproval",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyClusterUnavailable fires
     interval: 1m
     input_series:

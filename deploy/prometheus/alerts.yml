@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: A replica is not ready
           description: GET /readyz of the replica gives the reasons.
+      - alert: DestinySignerAwaitsApproval
+        expr: destiny_signer_awaits_approval == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A new signer awaits the administrators' approval
+          description: The replica does not vote. GET /readyz of the replica says what is missing.
       - alert: DestinyClusterUnavailable
         expr: max by (job) (up{job=~"destiny.*"} == 0 or destiny_ready) == 0
         for: 1m

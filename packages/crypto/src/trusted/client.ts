@@ -21,6 +21,7 @@ import {
 } from "@destiny/signer/connection/protocol";
 import {
   type Attestation,
+  type Hello,
   NONCE_BYTES_MAX,
   type RecordKeeper,
   SignerUnavailable,
@@ -73,7 +74,7 @@ export async function connectSigner(
   const patience = options.patience ?? AbortSignal.timeout(PATIENCE_MILLIS);
   for (;;) {
     try {
-      return await SignerConnection.open(path, patience);
+      return await open(path, patience);
     } catch (error) {
       if (patience.aborted) throw error;
     }
@@ -84,7 +85,25 @@ export async function connectSigner(
 const RETRY_MILLIS = 20;
 const PATIENCE_MILLIS = 5_000;
 
-class SignerConnection implements TrustedSubsystem, RecordKeeper {
+async function open(path: string, patience: AbortSignal): Promise<SignerConnection> {
+  const socket = connect(path);
+  try {
+    return await SignerConnection.greet(socket, patience, "the signer");
+  } catch (cause) {
+    socket.destroy();
+    throw new SignerUnavailable(`no signer answers on ${path}`, { cause });
+  }
+}
+
+/** The host's side of the protocol with a signer, over any socket. */
+export class SignerConnection implements TrustedSubsystem, RecordKeeper {
+  /** As in the signer's hello. */
+  readonly hasServed: boolean;
+  /** Resolves when the connection ends for any other cause than {@link close}. */
+  readonly lost: Promise<SignerUnavailable>;
+  #onLost: (failure: SignerUnavailable) => void = () => {};
+  /** How messages call the signer. */
+  readonly #name: string;
   readonly #socket: Socket;
   readonly #cutter: FrameCutter;
   description: SubsystemDescription;
@@ -96,25 +115,42 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
   #unansweredBytes = 0;
   #failure: SignerUnavailable | undefined;
 
-  private constructor(socket: Socket, cutter: FrameCutter, description: SubsystemDescription) {
+  private constructor(socket: Socket, cutter: FrameCutter, hello: Hello, name: string) {
     this.#socket = socket;
     this.#cutter = cutter;
-    this.description = description;
+    this.#name = name;
+    this.description = hello.description;
+    this.hasServed = hello.hasServed;
+    this.lost = new Promise((resolve) => {
+      this.#onLost = resolve;
+    });
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("error", (cause) => this.#fail(new SignerUnavailable("the connection failed", { cause })));
-    socket.on("close", () => this.#fail(new SignerUnavailable("the signer closed the connection")));
+    socket.on("error", (cause) => this.giveUp(`has lost the connection (${cause.message})`, cause));
+    socket.on("close", () => this.giveUp("closed the connection"));
   }
 
-  static async open(path: string, patience: AbortSignal): Promise<SignerConnection> {
-    const socket = connect(path);
+  /** Waits for the signer's hello. If this rejects, the caller destroys the socket. */
+  static async greet(socket: Socket, patience: AbortSignal, name: string): Promise<SignerConnection> {
     const cutter = new FrameCutter();
-    try {
-      const hello = await firstPayload(socket, cutter, patience);
-      return new SignerConnection(socket, cutter, decodeHello(hello).description);
-    } catch (cause) {
-      socket.destroy();
-      throw new SignerUnavailable(`no signer answers on ${path}`, { cause });
-    }
+    const hello = decodeHello(await firstPayload(socket, cutter, patience));
+    return new SignerConnection(socket, cutter, hello, name);
+  }
+
+  get isOver(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Identifies the frame that is answered next; undefined if none awaits an answer. */
+  get oldestUnanswered(): object | undefined {
+    return this.#sent[0];
+  }
+
+  /** Ends the connection as lost. `what` says what the signer did, after its name. */
+  giveUp(what: string, cause?: unknown): void {
+    if (this.isOver) return;
+    const failure = new SignerUnavailable(`${this.#name} ${what}`, cause === undefined ? {} : { cause });
+    this.#onLost(failure);
+    this.#fail(failure);
   }
 
   get tier(): TrustTier {
@@ -245,7 +281,7 @@ class SignerConnection implements TrustedSubsystem, RecordKeeper {
         this.#sent.shift();
       }
     } catch (cause) {
-      this.#fail(new SignerUnavailable("the signer sent what is not an answer", { cause }));
+      this.giveUp("sent what is not an answer", cause);
     }
   }
 

@@ -24,6 +24,11 @@ export async function unreachability(next: GenesisReplica, present: Genesis): Pr
   return null;
 }
 
+/** Whether a machine with this replica's certificate answers at the replica's address for clients. */
+export async function isListening({ client, certificate }: GenesisReplica): Promise<boolean> {
+  return (await certificateAt(client).catch(() => null)) === certificate.fingerprint;
+}
+
 function certificateAt(address: HostPort): Promise<string> {
   const tls = { secureContext: clientContext(), ALPNProtocols: [PROBE_PROTOCOL], rejectUnauthorized: false };
   return new Promise((resolve, reject) => {

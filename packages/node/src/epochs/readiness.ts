@@ -14,9 +14,11 @@ import {
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
+import { unfitnessOfSigner } from "../host/external-signer.ts";
 import type { Listener } from "../mesh/listener.ts";
 import { type DescribedChange, nextOf } from "./change-finder.ts";
 import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
+import { readNextKeys } from "./folder/machine-keys.ts";
 import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./folder/next-keys.ts";
 import { hexOfDigest } from "./machine-report.ts";
 import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
@@ -125,9 +127,7 @@ export class Readiness {
     if (flaw !== null) return flaw;
     const own = nextConfigurationOf(configuration, lasting.known.all, next);
     if (own === null) return `the description names its host key, but not as replica ${configuration.member}`;
-    const isRotating = own.self.hostKey !== configuration.self.hostKey;
-    const signer = isRotating ? nextSignerOf(configuration.directory) : lasting.disk.signer.description;
-    const otherSigner = flawOfSigner(next, own.self, signer);
+    const otherSigner = await this.#checkSigner(own);
     if (otherSigner !== null) return otherSigner;
     await this.#checkKeys(next, own);
     await this.#occupy(own);
@@ -137,6 +137,21 @@ export class Readiness {
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
     return lasting.services.readiness(next) ?? own;
+  }
+
+  /** Why the machine cannot run the signer that the description names; null if it can. */
+  async #checkSigner(own: ReplicaConfiguration): Promise<string | null> {
+    const { configuration, lasting } = this.#run;
+    const { directory, self } = configuration;
+    const isRotating = own.self.hostKey !== self.hostKey;
+    const signer = isRotating ? nextSignerOf(directory) : lasting.disk.signer.description;
+    const flaw = flawOfSigner(own.genesis, own.self, signer);
+    if (flaw !== null) return flaw;
+    const { external } = (isRotating ? readNextKeys(directory)?.card.signer : undefined) ?? self.signer;
+    if (external !== own.self.signer.external)
+      return `its signer is ${external ? "" : "not "}external, and the description says otherwise: make the change again`;
+    // The present signer was checked when the machine connected, and a second connection would replace that one.
+    return isRotating && external ? unfitnessOfSigner(own) : null;
   }
 
   async #occupy(own: ReplicaConfiguration): Promise<void> {

@@ -5,6 +5,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import { ClientPort } from "../clients/client-port.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { HostPort } from "../genesis/genesis.ts";
+import { unfitnessOfSigner } from "../host/external-signer.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { ChangeFinder, nextOf } from "./change-finder.ts";
 import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";
@@ -36,6 +37,10 @@ export class WaitingMachine {
   #watch: EpochWatch | undefined;
   #port: ClientPort | undefined;
   #heardAt = performance.now();
+  /** Why the external signer cannot serve in the pending change that names this machine. */
+  #unfitSigner: string | null = null;
+  #signerCheck: Promise<void> | undefined;
+  #isClosed = false;
   #resolve: (configuration: ReplicaConfiguration) => void = () => {};
   #reject: (error: Error) => void = () => {};
 
@@ -74,7 +79,10 @@ export class WaitingMachine {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#watch?.stop();
+    // A late connection would replace that of the running machine.
+    await this.#signerCheck;
     await this.#port?.close();
   }
 
@@ -89,7 +97,22 @@ export class WaitingMachine {
       each?.replicas.some((one) => one.hostKey === hostKey),
     );
     const configuration = isNamed ? configurationIn(this.#options.directory, known.all, { pending }) : null;
-    if (configuration !== null) this.#resolve(configuration);
+    if (configuration === null) this.#unfitSigner = null;
+    else if (configuration.genesis === pending && configuration.externalSigner)
+      this.#checkSigner(configuration);
+    else this.#resolve(configuration);
+  }
+
+  /** A running machine would wait for its signer without answering, so this machine waits here, and reports why. */
+  #checkSigner(configuration: ReplicaConfiguration): void {
+    const note = (reason: string | null): void => {
+      if (reason === null) return this.#resolve(configuration);
+      if (reason !== this.#unfitSigner)
+        this.#options.log("warn", "not ready for the pending change", { reason });
+      this.#unfitSigner = reason;
+      this.#signerCheck = undefined;
+    };
+    if (!this.#isClosed) this.#signerCheck ??= unfitnessOfSigner(configuration).then(note, this.#reject);
   }
 
   #onSilence({ host, port }: Informant, { message }: Error): void {
@@ -106,12 +129,11 @@ export class WaitingMachine {
     const { hostKey } = keys.card;
     const report = idleReportOf({ hostKey, role: "waiting", epoch: this.#known.current, services });
     const { approved, next } = this.#finder.pending ?? {};
-    if (
-      !(next instanceof ConfigurationError) ||
-      !approved?.change.required.map(hexOfDigest).includes(hostKey)
-    )
-      return report;
-    const unready = `it cannot run the description: ${next.message}`;
+    const unready =
+      next instanceof ConfigurationError
+        ? `it cannot run the description: ${next.message}`
+        : this.#unfitSigner;
+    if (unready === null || !approved?.change.required.map(hexOfDigest).includes(hostKey)) return report;
     return { ...report, serial: approved.change.serial, pending: pendingReportOf(approved), unready };
   }
 }

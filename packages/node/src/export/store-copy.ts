@@ -5,8 +5,11 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import { decodeHeader } from "@destiny/signer/journal/journal-record";
 import { scanJournal } from "@destiny/signer/journal/journal-scan";
+import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { hasSignerRun, recallRecords } from "../host/stopped-signer.ts";
 import { DirectoryLock } from "../store/file/directory-lock.ts";
+import { OldStore } from "../store/log/recall.ts";
 import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
 
@@ -21,7 +24,7 @@ export interface StoreCopy {
 
 /**
  * Opens a temporary copy of a stopped replica's store, because opening a store and executing its log both write. `parent` is the folder
- * that gets the copy. The signer is not started. Throws `ConfigurationError`.
+ * that gets the copy. No signer is started. Throws `ConfigurationError`.
  */
 export async function withStoreCopy<T>(
   configuration: ReplicaConfiguration,
@@ -35,17 +38,22 @@ export async function withStoreCopy<T>(
   const remove = (): void => rmSync(dir, { recursive: true, force: true });
   process.once("exit", remove);
   try {
-    const keeper = whileStopped(dataDirectory, () => {
+    const keeper = await whileStopped(dataDirectory, () => {
       const filter = (path: string): boolean => path === dataDirectory || !UNNEEDED.test(basename(path));
       const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
       copying(parent, () => cpSync(dataDirectory, dir, how));
       return keeperOf(configuration, log);
     });
-    const store = await Store.open({
+    const options = {
       ...{ dir, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS },
       historyBytesMax: limits.historyBytesMax,
-      keeper: keeper && (async () => keeper),
       failed: () => undefined, // Nothing has to become durable, and what cannot be read throws.
+    };
+    const store = await Store.open({ ...options, keeper: async () => keeper }).catch((error: unknown) => {
+      // A backup has no external signer of its own age.
+      if (!(error instanceof OldStore) || configuration.externalSigner === undefined) throw error;
+      log(`${dataDirectory} is an old copy: the export lacks what the replica has executed since`);
+      return Store.open(options);
     });
     return await use({ store, dir }).finally(() => store.close());
   } catch (error) {
@@ -58,7 +66,7 @@ export async function withStoreCopy<T>(
 }
 
 /** Holds the store's lock during the work. No replica runs on a folder whose lock is absent or cannot be written. */
-function whileStopped<T>(dataDirectory: string, work: () => T): T {
+async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): Promise<T> {
   try {
     accessSync(join(dataDirectory, "lock"), constants.W_OK);
   } catch {
@@ -72,26 +80,47 @@ function whileStopped<T>(dataDirectory: string, work: () => T): T {
     throw new ConfigurationError(`the replica of ${dataDirectory} is running: ${advice}`, { cause });
   }
   try {
-    return work();
+    return await work();
   } finally {
     lock.release();
   }
 }
 
 /** After a crash the newest records of the log are only in the signer's journal. */
-function keeperOf(
-  { signerDirectory }: ReplicaConfiguration,
+async function keeperOf(
+  configuration: ReplicaConfiguration,
   log: (line: string) => void,
-): RecordKeeper | undefined {
+): Promise<RecordKeeper | undefined> {
+  const warn = (why: string): undefined =>
+    void log(`${why}: if the replica has crashed, the export may lack its last second`);
+  const kept = await (configuration.externalSigner ? externalRecords : childRecords)(configuration, warn);
+  return kept && { recall: async () => kept, keep: async () => undefined };
+}
+
+type Records = readonly KeptRecord[] | undefined;
+
+async function externalRecords(
+  configuration: ReplicaConfiguration,
+  warn: (why: string) => undefined,
+): Promise<Records> {
+  try {
+    if (hasSignerRun(configuration)) return await recallRecords(configuration);
+    return warn("the signer of the card has never run with this data");
+  } catch (error) {
+    if (error instanceof ConfigurationError)
+      return warn(`the external signer was not asked for its records (${error.message})`);
+    throw error;
+  }
+}
+
+function childRecords({ signerDirectory }: ReplicaConfiguration, warn: (why: string) => undefined): Records {
   const path = join(signerDirectory, "journal");
   try {
     const journal = readFileSync(path);
     const { epoch, owner } = decodeHeader(journal);
-    const { kept } = scanJournal(journal, owner, { epoch, records: 0 });
-    return { recall: async () => kept, keep: async () => undefined };
+    return scanJournal(journal, owner, { epoch, records: 0 }).kept;
   } catch {
-    log(`${path} cannot be read: if the replica has crashed, the export may lack its last second`);
-    return undefined;
+    return warn(`${path} cannot be read`);
   }
 }
 

@@ -3,22 +3,21 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { type Compaction, compactStore } from "../store/compaction.ts";
-import { pastOfSigner } from "./old-folder.ts";
+import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
 
 /** Compacts the store of a stopped replica. Its signer runs meanwhile, because after a crash it may hold the newest records. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
-  const { dataDirectory, signerDirectory, signerSocketPath, preamble, member } = configuration;
-  let signer: SpawnedSigner | undefined;
-  const keeper = async (): Promise<SpawnedSigner> => {
-    if (pastOfSigner(configuration) !== "started") {
+  const { directory, dataDirectory, preamble, member } = configuration;
+  let signer: Awaited<ReturnType<typeof openKeeper>>;
+  const keeper = async (): Promise<typeof signer> => {
+    if (!hasSignerRun(configuration)) {
       throw new ConfigurationError(
-        `The signer in ${signerDirectory} is missing or has never run. Start the replica once, stop it, and compact it then.`,
+        `The signer of ${directory} is missing or has never run. Start the replica once, stop it, and compact it then.`,
       );
     }
-    signer = await spawnSigner(signerDirectory, { socketPath: signerSocketPath });
+    signer = await openKeeper(configuration);
     return signer;
   };
   try {

@@ -6,7 +6,8 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { fromDigest } from "@destiny/core/wire/reader";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
+import { spawnSigner } from "@destiny/crypto/trusted/spawn";
+import type { RecordKeeper, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import type { SignerBirth } from "@destiny/signer/folder/signer-directory";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { replaceFile } from "../files/replace-file.ts";
@@ -14,6 +15,7 @@ import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts
 import { bindSubsystem, canReadmit } from "../genesis/open-schemes.ts";
 import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
+import { awaitOwnSigner } from "./external-signer.ts";
 import { confirmSigner, originOf, pastOfSigner, type SignerPast } from "./old-folder.ts";
 import { StopList } from "./stop-list.ts";
 import type { HostOptions } from "./types.ts";
@@ -21,31 +23,39 @@ import type { HostOptions } from "./types.ts";
 /** The file with the member number for which a new machine has fetched the state. */
 const JOINED_AS = "joined-as";
 
-/** A machine's store and trusted signer, which stay open from one epoch to the next. */
-export interface Disk {
-  readonly store: Store;
-  readonly signer: SpawnedSigner;
+interface OpenedSigner {
+  readonly signer: TrustedSubsystem & RecordKeeper;
   readonly past: SignerPast;
+}
+
+/** A machine's store and trusted signer, which stay open from one epoch to the next. */
+export interface Disk extends OpenedSigner {
+  readonly store: Store;
   close(): Promise<void>;
 }
 
-/** Opens the store, which starts the signer once the data folder is locked. Nothing is left running if it rejects. */
+/**
+ * Opens the store, which starts the signer or waits for an external one once the data folder is locked. Nothing is left running if it
+ * rejects.
+ */
 export async function openDisk(
   configuration: ReplicaConfiguration,
-  { log, recorder }: HostOptions,
+  options: HostOptions,
   failed: (error: Error) => void,
 ): Promise<Disk> {
-  const { genesis, preamble, id, member, limits, signerDirectory, signerSocketPath } = configuration;
+  const { preamble, member, limits, externalSigner } = configuration;
+  const { recorder } = options;
   claimData(configuration);
   const parts = new StopList();
-  const past = pastOfSigner(configuration);
-  let signer: SpawnedSigner | undefined;
-  const keeper = async (): Promise<SpawnedSigner> => {
-    const onLog = (text: string): void => log("warn", "signer", { text: text.trimEnd() });
-    const birth = birthOf(genesis, id);
-    signer = await spawnSigner(signerDirectory, { socketPath: signerSocketPath, birth, onLog });
-    parts.onStop(signer.close);
-    return signer;
+  let opened: OpenedSigner | undefined;
+  const keeper = async (): Promise<RecordKeeper | undefined> => {
+    opened = await (externalSigner
+      ? reachExternal(configuration, options, failed)
+      : startChild(configuration, options));
+    const { signer } = opened;
+    parts.onStop(() => signer.close());
+    // A signer in memory keeps no records, so the store syncs by itself.
+    return signer.tier === "T3" ? undefined : signer;
   };
   try {
     const store = await Store.open({
@@ -55,12 +65,37 @@ export async function openDisk(
       synced: (records, seconds) => recorder.groupSynced(records, seconds),
     });
     parts.onStop(() => store.close());
-    const started = present(signer, "the signer that keeps the store's records");
-    return { store, signer: started, past, close: () => parts.stop() };
+    return {
+      store,
+      ...present(opened, "the signer that the store has asked for"),
+      close: () => parts.stop(),
+    };
   } catch (error) {
     await parts.stop();
     throw error;
   }
+}
+
+async function startChild(configuration: ReplicaConfiguration, { log }: HostOptions): Promise<OpenedSigner> {
+  const { genesis, id, signerDirectory, signerSocketPath: socketPath } = configuration;
+  const past = pastOfSigner(configuration);
+  const onLog = (text: string): void => log("warn", "signer", { text: text.trimEnd() });
+  return {
+    signer: await spawnSigner(signerDirectory, { socketPath, birth: birthOf(genesis, id), onLog }),
+    past,
+  };
+}
+
+async function reachExternal(
+  configuration: ReplicaConfiguration,
+  options: HostOptions,
+  failed: (error: Error) => void,
+): Promise<OpenedSigner> {
+  const signer = await awaitOwnSigner(configuration, options);
+  void signer.lost.then(failed);
+  const { tier, bootEpoch } = signer.description;
+  options.log("info", "connected to the external signer", { tier, bootEpoch });
+  return { signer, past: signer.hasServed ? "started" : "never-started" };
 }
 
 /**

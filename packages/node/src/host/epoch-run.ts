@@ -36,6 +36,7 @@ import { openClientServer } from "./open-client-server.ts";
 import { withHistory } from "./open-history.ts";
 import { openMesh } from "./open-mesh.ts";
 import { openReplayCheck } from "./open-replay-check.ts";
+import { OwnApprovals } from "./own-approvals.ts";
 import type { Refusals } from "./refusals.ts";
 import { ReplicaDriver } from "./replica-driver.ts";
 import { StopList } from "./stop-list.ts";
@@ -45,6 +46,8 @@ import type { HostOptions, Role } from "./types.ts";
 
 /** At the end of an epoch, a peer that is behind needs the frames that are still queued for it. */
 const DRAIN_MILLIS = 100;
+/** How often a replica with a new external signer looks whether its approvals fit the signer in force. */
+const APPROVALS_MILLIS = 1_000;
 const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
   fetching: "member",
   joining: "joining",
@@ -92,6 +95,7 @@ export class EpochRun {
   #clients: ClientServer | undefined;
   #standbyKey: MultisigMember | undefined;
   #next: Genesis | undefined;
+  #approvals: OwnApprovals | undefined;
 
   constructor(lasting: Lasting, options: EpochRunOptions) {
     this.lasting = lasting;
@@ -119,6 +123,17 @@ export class EpochRun {
   /** The signers that were readmitted in this epoch. */
   get roster(): Roster {
     return present(this.#verifying, "a run that has started").keys.roster;
+  }
+
+  /** The boot epoch of the signer that is in force at a position. */
+  bootEpochAt(id: ReplicaId): number {
+    return (this.roster.of(id)?.identities.at(-1) ?? present(this.epoch.replicas[id], "a member").signer)
+      .bootEpoch;
+  }
+
+  /** What this member's new external signer lacks to be admitted; null if it lacks no approval. */
+  get awaitedApproval(): string | null {
+    return this.#approvals?.lack(this.bootEpochAt(this.configuration.id)) ?? null;
   }
 
   /** The public key with which this machine signs replies once the cluster gives up its threshold key; null if the cluster has none. */
@@ -152,6 +167,7 @@ export class EpochRun {
     const { replica } = driver;
     if (!(replica instanceof Replica)) return;
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
+    if (this.#approvals !== undefined) this.#logAwaitedApproval();
     const exports = new ExportServer({ configuration, store: disk.store, log });
     const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
@@ -177,6 +193,20 @@ export class EpochRun {
     return this.#parts.stop();
   }
 
+  /** The signer in force can change while this replica catches up, and with it what the approvals lack. */
+  #logAwaitedApproval(): void {
+    let logged: string | null = null;
+    const look = (): void => {
+      const reason = this.awaitedApproval;
+      if (reason !== null && reason !== logged)
+        this.lasting.log("warn", "the new signer awaits approval, and the replica does not vote", { reason });
+      logged = reason;
+    };
+    look();
+    const timer = setInterval(look, APPROVALS_MILLIS).unref();
+    this.#parts.onStop(async () => clearInterval(timer));
+  }
+
   #self(): ReplicaId {
     const { id, self } = this.configuration;
     if (this.role === "member" || this.role === "fetching") return id;
@@ -189,8 +219,10 @@ export class EpochRun {
     const { configuration, epoch } = this;
     const { disk, known, services, observerOf, log, fail, hasFailed } = this.lasting;
     const { store, signer } = disk;
+    if (configuration.externalSigner !== undefined)
+      this.#approvals = new OwnApprovals(configuration, signer.description);
     const identities = canReadmit(epoch)
-      ? { genesis: membersOf(epoch), own: await introduce(signer) }
+      ? { genesis: membersOf(epoch), own: await introduce(signer), approved: this.#approvals?.approved }
       : undefined;
     const life = {
       onStop: (stop: () => Promise<void>) => this.#parts.onStop(stop),

@@ -9,10 +9,10 @@ import { canReadmit } from "../genesis/open-schemes.ts";
 import type { Store } from "../store/store.ts";
 import { readLastSigner, recordLastSigner } from "./last-signer.ts";
 
-/** What the signer in a replica's folder did before this start. */
+/** What the signer of a replica did before this start. An external signer says so in its hello. */
 export type SignerPast = "missing" | "never-started" | "started";
 
-/** Whether the signer has run before, judged by its journal. Must be called before the signer is started. */
+/** Whether a child signer has run before, judged by its journal. Must be called before the signer is started. */
 export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerPast {
   const journal = statSync(join(signerDirectory, "journal"), { throwIfNoEntry: false });
   if (journal === undefined) return "missing";
@@ -38,14 +38,16 @@ interface SignerFacts {
  * names is never new, and a signer that has yet to advance counts as unused.
  */
 export function originOf(
-  { genesis, id, dataDirectory }: ReplicaConfiguration,
+  { genesis, id, dataDirectory, externalSigner }: ReplicaConfiguration,
   store: Pick<Store, "statistics" | "loadCheckpoint">,
   { past, bootEpoch, advances = false }: SignerFacts,
 ): MemoryOrigin {
   const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
   // A new signer has "started" if the replica crashed after the signer's first start and before its own first record.
   const last = readLastSigner(dataDirectory);
-  const isOtherSigner = (last ?? bootEpoch) !== bootEpoch;
+  // Data of an external signer that has no such note has served with the first signer at most.
+  const presumed = externalSigner === undefined ? bootEpoch : genesis.replicas[id]?.signer.bootEpoch;
+  const isOtherSigner = (last ?? presumed) !== bootEpoch;
   const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);
   const isHybrid = faultsOfGenesis(genesis).kind === "hybrid";
   const isEmpty = store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined;
@@ -69,11 +71,16 @@ export async function confirmSigner(
 }
 
 /** The error that stops a replica when its peers prove that it runs on an old copy of its folder. */
-export function refusalOfOldFolder({ directory, genesis }: ReplicaConfiguration): ConfigurationError {
+export function refusalOfOldFolder({
+  directory,
+  genesis,
+  externalSigner,
+}: ReplicaConfiguration): ConfigurationError {
   const hybrid = faultsOfGenesis(genesis).kind === "hybrid";
-  const away = canReadmit(genesis)
-    ? "data/ and signer/ away: it gets the state and a new signer"
-    : "data/ away: it gets the state";
+  const away =
+    canReadmit(genesis) && externalSigner === undefined
+      ? "data/ and signer/ away: it gets the state and a new signer"
+      : "data/ away: it gets the state";
   const remedy =
     hybrid && !canReadmit(genesis)
       ? "put back the newest folder, or leave this replica out: its signer cannot be replaced"

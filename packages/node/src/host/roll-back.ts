@@ -5,12 +5,11 @@ import { ROOT, type SequenceNumber } from "@destiny/core/kernel/ids";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { discardResults } from "../store/log/result-log.ts";
 import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
-import { pastOfSigner } from "./old-folder.ts";
+import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
 
 /** What a roll-back did to one replica. Slots count from the genesis. */
 export interface RolledBack {
@@ -26,11 +25,11 @@ export interface RolledBack {
  * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
  */
 export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
-  const { directory, dataDirectory, signerDirectory, signerSocketPath, preamble, limits } = configuration;
-  if (!existsSync(dataPath(dataDirectory)) || pastOfSigner(configuration) !== "started") {
+  const { directory, dataDirectory, preamble, limits } = configuration;
+  if (!existsSync(dataPath(dataDirectory)) || !hasSignerRun(configuration)) {
     throw new ConfigurationError(`${directory} has no data or no signer that has run: nothing to roll back`);
   }
-  let signer: SpawnedSigner | undefined;
+  let signer: Awaited<ReturnType<typeof openKeeper>>;
   try {
     const store = await Store.open({
       dir: dataDirectory,
@@ -40,7 +39,7 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
       keptKinds: STATE_KINDS,
       // After a crash the signer's journal has the newest records of the store.
       keeper: async () => {
-        signer = await spawnSigner(signerDirectory, { socketPath: signerSocketPath });
+        signer = await openKeeper(configuration);
         return signer;
       },
       failed: () => undefined, // `whenDurable` rejects with the same failure.

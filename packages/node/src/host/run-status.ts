@@ -24,10 +24,10 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
     member: configuration.member,
     externalSigner: configuration.externalSigner !== undefined,
     signers: epoch.replicas.map(({ id, signer }) => ({
-      bootEpoch: (run.roster.of(id)?.identities.at(-1) ?? signer).bootEpoch,
+      bootEpoch: run.bootEpochAt(id),
       external: signer.external === true,
     })),
-    awaitedApproval: null,
+    awaitedApproval: run.awaitedApproval,
     epoch: epochReportOf(epoch),
     core: { ...core, commands: commandsBefore + core.commands },
     peers: mesh.statistics().filter(({ peer }) => peer < n),

@@ -58,6 +58,7 @@ export class RunningNode implements RunningReplica {
   readonly #signatures = new SignatureVerifier(openEd25519());
   readonly #startedAt: number = performance.now();
   readonly #parts = new StopList();
+  readonly #stopping = new AbortController();
   #configuration: ReplicaConfiguration;
   #refusals: Refusals;
   #disk: Disk | undefined;
@@ -77,7 +78,11 @@ export class RunningNode implements RunningReplica {
 
   constructor(configuration: ReplicaConfiguration, options: HostOptions) {
     this.#configuration = configuration;
-    this.#options = options;
+    const stopping = AbortSignal.any([
+      this.#stopping.signal,
+      ...(options.stopping ? [options.stopping] : []),
+    ]);
+    this.#options = { ...options, stopping };
     this.#refusals = new Refusals(options.log);
     const known = new KnownEpochs(configuration.directory, configuration.epochs);
     this.#known = known;
@@ -148,6 +153,7 @@ export class RunningNode implements RunningReplica {
   /** Safe to call twice, and before everything is up. */
   async stop(): Promise<void> {
     this.#isOver = true;
+    this.#stopping.abort();
     await this.#steps;
     await this.#parts.stop();
   }

@@ -12,6 +12,8 @@ export interface HostOptions {
   readonly log: HostLog;
   readonly recorder: HostRecorder;
   readonly services: ServiceVersions;
+  /** Ends a wait for an external signer. */
+  readonly stopping?: AbortSignal | undefined;
   /** Gives, for each epoch, who is notified of each batch's progress. */
   readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
 }

@@ -9,7 +9,7 @@ import type { NodeStatus } from "./node-status.ts";
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<
   NodeStatus,
-  "epoch" | "core" | "peers" | "store" | "clients" | "held" | "misbehaviour"
+  "epoch" | "core" | "peers" | "store" | "clients" | "held" | "misbehaviour" | "awaitedApproval"
 > & { readonly ready: boolean };
 
 /**
@@ -113,6 +113,11 @@ const HOST: readonly Reading<MetricsSource>[] = [
     "change_pending",
     "1 while a change of members, keys or versions waits for replicas to become ready",
     ({ core }) => Number(core.epoch.pending !== null),
+  ],
+  [
+    "signer_awaits_approval",
+    "1 while a new external signer lacks the administrators' approval",
+    ({ awaitedApproval }) => Number(awaitedApproval !== null),
   ],
   ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];

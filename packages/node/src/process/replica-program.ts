@@ -64,17 +64,20 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  const told = toldToStop();
+  const stopping = new AbortController();
+  void told.then(() => stopping.abort());
   const code = await runReplica(
     {
       args: process.argv.slice(2),
       stdout: (line) => void process.stdout.write(`${line}\n`),
       stderr: (line) => void process.stderr.write(`${line}\n`),
       reason: (text) => void process.send?.({ reason: text }, undefined, undefined, () => undefined),
-      told: toldToStop(),
+      told,
     },
     async (configuration, log) => {
       settleService(configuration, replicated, program);
-      return serve(configuration, log, replicated, parent);
+      return serve(configuration, log, replicated, { parent, stopping: stopping.signal });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
   );

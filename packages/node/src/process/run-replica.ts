@@ -12,6 +12,7 @@ import { readEpochs } from "../epochs/folder/chain-files.ts";
 import { promoteNextKeys } from "../epochs/folder/machine-keys.ts";
 import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
 import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/folder/removal.ts";
+import { StoppedWhileWaiting } from "../host/external-signer.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
@@ -191,6 +192,10 @@ function configFolder(args: readonly string[]): string {
 
 function explain(error: unknown, surroundings: Surroundings, log: Log | undefined): ExitCode {
   const { stderr, reason } = surroundings;
+  if (error instanceof StoppedWhileWaiting) {
+    log?.logger.info(error.message);
+    return ExitCode.Done;
+  }
   if (error instanceof ConfigurationError) {
     reason?.(error.message);
     stderr(`destiny: ${error.message}`);

@@ -7,7 +7,7 @@ import { provesReplies } from "../genesis/check-genesis.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { startReplica } from "../host/start.ts";
 import { StopList } from "../host/stop-list.ts";
-import type { RunningReplica } from "../host/types.ts";
+import type { HostOptions, RunningReplica } from "../host/types.ts";
 import { BatchTrace } from "../live/batch-trace.ts";
 import { LiveView } from "../live/live-view.ts";
 import { hostLog, type Log } from "../observability/logger.ts";
@@ -29,26 +29,35 @@ export interface Serving {
   readonly ended?: RunningReplica["ended"];
 }
 
+/** What ties a replica to its process. */
+export interface ProcessTies {
+  /** The process that this one must not outlive, even inside a function that does not return. */
+  readonly parent?: number | null;
+  /** Ends a wait for an external signer. */
+  readonly stopping?: AbortSignal | undefined;
+}
+
 /**
  * Starts a replica with its gateway and metrics; nothing is left running if it rejects. It replicates the key-value store
- * if no other service is given. `parent` is the process that this one must not outlive, even inside a function that does not return.
+ * if no other service is given.
  */
 export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  parent: number | null = null,
+  { parent = null, stopping }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
     assumed: readServiceMemory(configuration.directory)?.service,
   };
   if (program === STORE_PROGRAM || program instanceof KeyValue)
-    return serveWith(configuration, log, { services: new ServiceVersions(program, options) });
+    return serveWith(configuration, log, { services: new ServiceVersions(program, options), stopping });
   const watched = new WatchedService({ replica: configuration.member, logger: log.logger, parent });
   try {
     const serving = await serveWith(configuration, log, {
       services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
+      stopping,
       onExecuting: (delivery) => watched.onExecuting(delivery),
     });
     return { ...serving, stop: () => serving.stop().finally(() => watched.close()) };
@@ -59,14 +68,14 @@ export async function serve(
 }
 
 /** A service, and an optional callback that is called before the service executes an entry. */
-type Executing = { readonly services: ServiceVersions } & Pick<BatchObserver, "onExecuting">;
+type Executing = Pick<HostOptions, "services" | "stopping"> & Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
   configuration: ReplicaConfiguration,
   log: Log,
   executing: Executing,
 ): Promise<Serving> {
-  const { services } = executing;
+  const { services, stopping } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const live = new LiveView(traceOf(configuration));
   const own = new OwnStatus({ metrics, live, keyValue: services.versions[0]?.name === KEY_VALUE.name });
@@ -79,7 +88,7 @@ async function serveWith(
     // The status listener opens first, so that a supervisor can see that the replica is starting.
     await listenForStatus(configuration);
     const replica = await startReplica(configuration, {
-      ...{ log: hostLog(log), recorder: metrics, services },
+      ...{ log: hostLog(log), recorder: metrics, services, stopping },
       observerOf: (now) =>
         observerOf(now.listen.http === null ? undefined : live.follow(traceOf(now)), executing),
     });

@@ -6,6 +6,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import type { SignerCard } from "@destiny/signer/card";
 import { TIERS } from "@destiny/signer/connection/protocol";
+import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { digestOfHex } from "../genesis/epoch.ts";
@@ -48,8 +49,13 @@ export function readApprovalFile(path: string): ApprovalFile {
   return readJsonFile(path, shape, "copy the file that destiny signer approve wrote, unchanged");
 }
 
+/** The part of a signer's card that approvals cover. */
+export type ApprovedSigner = Pick<SignerCard, "bootEpoch" | "identityKey" | "shareKey"> & {
+  readonly tier: TrustTier;
+};
+
 /** The approvals as an admission carries them. */
-export function admissionApprovalsOf(file: ApprovalFile, card: SignerCard): AdmissionApprovals {
+export function admissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): AdmissionApprovals {
   const [identityKey, shareKey] = [Buffer.from(card.identityKey, "hex"), Buffer.from(card.shareKey, "hex")];
   const subsystem = { bootEpoch: card.bootEpoch, tier: TIERS.indexOf(card.tier), identityKey, shareKey };
   const evidence = digestOfHex(file.evidence);
@@ -61,7 +67,7 @@ export function admissionApprovalsOf(file: ApprovalFile, card: SignerCard): Admi
 }
 
 /** The bytes that an administrator signs to approve the signer of `card`. */
-export function approvedStatementOf(file: ApprovalFile, card: SignerCard): Uint8Array {
+export function approvedStatementOf(file: ApprovalFile, card: ApprovedSigner): Uint8Array {
   const statement = { type: "signerApproval", replacement: admissionApprovalsOf(file, card).digest } as const;
   return clientStatementOf(statement, { cluster: digestOfHex(file.cluster), configuration: 0 });
 }

@@ -70,7 +70,7 @@ async function writeDraft(options: CompactionOptions): Promise<void> {
   try {
     opening.checkIdentity(database, dir, opening.identityOf(cluster, replica));
     // Units that only the keeper has refer to the records as they are now, so they are applied first.
-    if (keeper !== undefined) await (await KeptTail.recall(await keeper())).takeOver(database, dir);
+    await (await KeptTail.recall(await keeper?.()))?.takeOver(database, dir);
     file = opening.openNodes(dir);
     const nodes = readOnlyNodes(database, file);
     opening.checkNodes(dir, file);

@@ -114,7 +114,7 @@ export class Store {
       finishCompaction(dir);
       const expected = opening.identityOf(options.cluster, options.replica);
       const exists = opening.checkDataFile(dir);
-      const tail = options.keeper === undefined ? null : await KeptTail.recall(await options.keeper());
+      const tail = await KeptTail.recall(await options.keeper?.());
       if (!exists) await opening.initialise(dir, expected, tail?.progress);
       const opened = opening.openDatabase(dir);
       database = opened;

@@ -12,6 +12,7 @@ import { readSettings } from "../../configuration/replica-settings.ts";
 import { checkSecretFile } from "../../files/secret-file.ts";
 import { withAdvice } from "../../store/opening-errors.ts";
 import { CARD_FILE, type MemberCard, readMemberCard } from "./member-card.ts";
+import { promoteNextSigner } from "./next-signer.ts";
 
 /** The folder, in a replica's folder, of the keys that `rotate` brings into force. */
 export const NEXT_FOLDER = "next";
@@ -53,12 +54,7 @@ export function promoteNextKeys(directory: string): void {
   if (!existsSync(next)) return;
   const signer = signerDirectoryOf(directory);
   withAdvice(directory, () => {
-    // The signer is moved and never copied, because two copies could sign twice at one counter value.
-    if (existsSync(join(next, FILES.signer))) {
-      rmSync(signer, { recursive: true, force: true });
-      renameSync(join(next, FILES.signer), signer);
-    }
-    for (const folder of [dirname(signer), next]) syncDirectory(folder);
+    promoteNextSigner(directory, next, signer);
     for (const name of [FILES.tlsKey, FILES.key, CARD_FILE]) {
       const [path, mode] = [join(directory, name), name === CARD_FILE ? 0o644 : 0o600];
       writeFileSync(`${path}.new`, readFileSync(join(next, name)), { mode, flush: true });

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { FILES } from "../../configuration/replica-files.ts";
 import { readSettings } from "../../configuration/replica-settings.ts";
 import { replaceFile } from "../../files/replace-file.ts";
-import type { Genesis } from "../../genesis/genesis.ts";
+import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
 
 /** The file that marks the folder of a removed machine. Its text is for the operator. */
@@ -16,6 +16,7 @@ interface Former {
   readonly member: number;
   /** The last epoch of which the machine was a member. */
   readonly genesis: Genesis;
+  readonly self: GenesisReplica;
   readonly epochs: readonly Genesis[];
 }
 
@@ -25,10 +26,11 @@ export function isLongGone({ genesis, epochs }: Former): boolean {
 }
 
 /** Marks a folder as that of a machine that has left the cluster, and then deletes the folder's secret keys. */
-export function removeMachine({ directory, member, genesis: { epoch = 0 } }: Former): void {
+export function removeMachine({ directory, member, genesis: { epoch = 0 }, self }: Former): void {
   const text =
     `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +
-    "Its secret keys are deleted. To use the machine again, make a new folder with destiny keys";
+    `Its secret keys are deleted. ${self.signer.external ? "Stop its external signer, and delete the signer's folder. " : ""}` +
+    "To use the machine again, make a new folder with destiny keys";
   replaceFile(join(directory, NOTICE), `${text}\n`);
   deleteSecrets(directory);
 }

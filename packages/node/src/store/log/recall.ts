@@ -9,6 +9,9 @@ import { openingError } from "../opening-errors.ts";
 import type { KeptRun } from "./group-commit.ts";
 import { accountAfter, decodeUnit, type Progress, type StoredAccount, type Unit } from "./unit.ts";
 
+/** The keeper remembers that the replica wrote more than the store's file has. */
+export class OldStore extends ConfigurationError {}
+
 /**
  * The store's records in the keeper (the signer's journal): recent units that the store's file may lack. They
  * also show how far the store had been written, which exposes an old copy of the file.
@@ -22,8 +25,9 @@ export class KeptTail {
     this.#records = records;
   }
 
-  static async recall(keeper: RecordKeeper): Promise<KeptTail> {
-    return new KeptTail(keeper, await keeper.recall());
+  /** Null without a keeper. */
+  static async recall(keeper: RecordKeeper | undefined): Promise<KeptTail | null> {
+    return keeper === undefined ? null : new KeptTail(keeper, await keeper.recall());
   }
 
   /** The newest run and position that the keeper knows. A store that replaces a lost one starts there. */
@@ -64,7 +68,7 @@ export class KeptTail {
     const missing = this.#records.filter((record) => record.run === run && record.position > stored);
     const follow = missing.every(({ position }, index) => position === stored + 1 + index);
     if (follow && this.progress.run <= run) return missing.map(({ bytes }) => decodeUnit(bytes));
-    throw new ConfigurationError(
+    throw new OldStore(
       `The store in ${dir} is an old copy: this replica wrote more after it was made, and the signer remembers. ` +
         "Move that folder aside, and the replica fetches what it needs from its peers.",
     );

@@ -1,0 +1,40 @@
+import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { SIGNER_CARD_FILE } from "@destiny/signer/card";
+import { readText } from "@destiny/system/files/read-text";
+import { syncDirectory } from "@destiny/system/files/writing";
+import { FILES } from "../../configuration/replica-files.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
+import { replaceFile } from "../../files/replace-file.ts";
+import { APPROVALS_FILE } from "../../signers/approval-file.ts";
+
+/**
+ * Puts the signer of the folder `next` in the place of a replica's present signer. Each of the two may be external. `childFolder` is the
+ * folder of the replica's child signer. Safe to repeat after a crash.
+ */
+export function promoteNextSigner(directory: string, next: string, childFolder: string): void {
+  const [card, nextCard] = [join(directory, SIGNER_CARD_FILE), join(next, SIGNER_CARD_FILE)];
+  const nextText = existsSync(nextCard) ? readText(nextCard, "copy it from the signer's folder") : undefined;
+  if (existsSync(card) && readFileSync(card, "utf8") !== nextText) {
+    forgetSignerAddress(join(directory, FILES.settings));
+    rmSync(join(directory, APPROVALS_FILE), { force: true });
+    rmSync(card);
+  }
+  if (nextText !== undefined) {
+    replaceFile(card, nextText);
+    // A folder with a card is an external signer's own.
+    if (!existsSync(join(childFolder, SIGNER_CARD_FILE)))
+      rmSync(childFolder, { recursive: true, force: true });
+  } else if (existsSync(join(next, FILES.signer))) {
+    // The signer is moved and never copied, because two copies could sign twice at one counter value.
+    rmSync(childFolder, { recursive: true, force: true });
+    renameSync(join(next, FILES.signer), childFolder);
+  }
+  for (const folder of [dirname(childFolder), next]) if (existsSync(folder)) syncDirectory(folder);
+}
+
+/** The setting `signerAddress` names the signer that has ended. */
+function forgetSignerAddress(path: string): void {
+  const { signerAddress, ...others } = readSettings(path);
+  if (signerAddress !== undefined) replaceFile(path, `${JSON.stringify(others, null, 2)}\n`);
+}
