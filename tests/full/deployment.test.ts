@@ -43,7 +43,12 @@ function freeAddress(): Promise<string> {
 
 withTools("systemd-analyze")("systemd accepts the units, and rates their confinement as good", async () => {
   const folder = scratch();
-  const units = ["destiny@.service", "destiny-export.service", "destiny-export.timer"];
+  const units = [
+    "destiny@.service",
+    "destiny-signer.service",
+    "destiny-export.service",
+    "destiny-export.timer",
+  ];
   for (const unit of units) {
     const text = readDeployed(`systemd/${unit}`);
     writeFileSync(
@@ -53,7 +58,11 @@ withTools("systemd-analyze")("systemd accepts the units, and rates their confine
   }
   const paths = units.map((unit) => `./${unit}`);
   expect(await run(folder, "systemd-analyze", "verify", ...paths)).toBe("");
-  await run(folder, "systemd-analyze", "security", "--offline=true", "--threshold=20", "./destiny@.service");
+  for (const path of ["./destiny@.service", "./destiny-signer.service"])
+    await run(folder, "systemd-analyze", "security", "--offline=true", "--threshold=20", path);
+  const [, shipped] =
+    /^ExecStart=.*\/destiny\/lib\/(\S+)/m.exec(readDeployed("systemd/destiny-signer.service")) ?? [];
+  expect(existsSync(join(DEPLOY, `../packages/${shipped}`))).toBe(true);
 });
 
 withTools("docker-compose")(

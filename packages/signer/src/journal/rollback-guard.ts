@@ -13,9 +13,8 @@ export interface JournalMark {
 
 /**
  * Stores the journal's position outside the journal, so that a rollback to an old copy is detected. The
- * protection depends on the storage: a host that restores both files defeats a file guard, but not a TPM's
- * NV counter holding the epoch. `advance` is called only twice per start and once per compaction, so slow
- * hardware suffices.
+ * protection depends on the storage: whoever restores both files defeats a file guard. A guard must keep what
+ * `note` tells it, because a guard that holds only the epoch accepts a copy from earlier in the same run.
  */
 export interface RollbackGuard {
   /** Takes the guard over: every later `note` or `advance` of an earlier holder throws {@link RollbackGuardLost}. */
