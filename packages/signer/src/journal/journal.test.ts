@@ -15,7 +15,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { CounterEntry } from "../counters/request.ts";
 import { Journal } from "./journal.ts";
 import { HEADER_BYTES, RECORD_BYTES, withChecksum } from "./journal-record.ts";
-import { type KeptRecord, KeptRecords } from "./kept-records.ts";
+import { KEPT_OVERHEAD_BYTES, type KeptRecord, KeptRecords } from "./kept-records.ts";
 import { RollbackGuardLost } from "./rollback-guard.ts";
 
 const owner = "o".repeat(32);
@@ -277,7 +277,7 @@ test("a host's records are there again, through any number of files, until they 
   expect(everything()).toEqual({ seqs: [1, 2, 3, 4, 5, 6], kept: records });
 
   kept.release(8, 0);
-  expect(kept).toMatchObject({ all: [records.at(-1)], bytes: 500 });
+  expect([kept.all, kept.weight]).toEqual([[records.at(-1)], 500 + KEPT_OVERHEAD_BYTES]);
 });
 
 test("whichever sectors of a write a power failure takes, no counter has moved without the record before it", async () => {
