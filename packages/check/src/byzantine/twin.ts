@@ -20,12 +20,27 @@ export interface TwinOptions {
  */
 export function runTwin(harness: Harness, self: ReplicaId, { former, image, seed }: TwinOptions): void {
   const random = new Random(seed);
-  const { world, faults, plan } = harness;
-  const { n } = faults;
+  const { n } = harness.faults;
   const others = shuffled(n, random).filter((replica) => replica !== self);
   const friends = new Set(others.slice(0, 1 + random.below(n - 1)));
-  const isByzantine = random.chance(0.5);
-  const twin = harness.twin(self, former, {
+  startTwin(harness, self, { subsystem: former, image, friends, isByzantine: random.chance(0.5) });
+}
+
+interface Twin {
+  readonly subsystem: ThreshSign;
+  readonly image: DiskImage;
+  /** The only replicas that the twin hears and tells. */
+  readonly friends: ReadonlySet<ReplicaId>;
+  /** Whether the twin has the replica's Byzantine behaviour too. */
+  readonly isByzantine: boolean;
+}
+
+/** Starts a second replica in the name of a faulty one. */
+export function startTwin(harness: Harness, self: ReplicaId, options: Twin): void {
+  const { subsystem, image, friends, isByzantine } = options;
+  const { world, faults, plan } = harness;
+  const { n } = faults;
+  const twin = harness.twin(self, subsystem, {
     perform: (host, effect) => {
       const effects = isByzantine ? harness.interfered(host, effect) : [effect];
       return effects.flatMap((each) => toFriends(each, friends));
@@ -42,7 +57,8 @@ export function runTwin(harness: Harness, self: ReplicaId, { former, image, seed
   });
 }
 
-function toFriends(effect: Effect, friends: ReadonlySet<ReplicaId>): readonly Effect[] {
+/** The effect without what it sends to replicas other than these. */
+export function toFriends(effect: Effect, friends: ReadonlySet<ReplicaId>): readonly Effect[] {
   if (effect.type === "send") return friends.has(effect.to) ? [effect] : [];
   if (effect.type !== "broadcast") return [effect];
   const { instance, message } = effect;

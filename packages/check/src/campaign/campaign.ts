@@ -58,7 +58,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
 }
 
 function share(workers: readonly ChildProcess[], options: CampaignOptions): Promise<CampaignResult> {
-  const { protocol, n, slow, replies, applications, changes, seeds, signal, onSeed } = options;
+  const { seeds, signal, onSeed, jobs: _, ...subject } = options;
   const total = seeds.last - seeds.first + 1;
   const tally = new Tally();
   const failures: FailedSeed[] = [];
@@ -67,7 +67,7 @@ function share(workers: readonly ChildProcess[], options: CampaignOptions): Prom
   return new Promise((resolve, reject) => {
     const give = (worker: ChildProcess): void => {
       if (next > seeds.last) return;
-      const work: ToWorker = { protocol, n, slow, replies, applications, changes, seed: next };
+      const work: ToWorker = { ...subject, seed: next };
       next += 1;
       worker.send(work);
     };

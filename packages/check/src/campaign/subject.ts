@@ -8,6 +8,7 @@ import { majorities } from "../oracles/arithmetic.ts";
 import { drawPlan } from "../plan/draw.ts";
 import { withApplications } from "../plan/draw-applications.ts";
 import { withChanges } from "../plan/draw-changes.ts";
+import { withIntruder } from "../plan/draw-intruder.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
 
@@ -23,6 +24,10 @@ export interface Subject {
   readonly applications?: boolean | undefined;
   /** Whether plans also change members, keys and versions; they do not if absent. */
   readonly changes?: boolean | undefined;
+  /** Whether a new signer needs approvals; `child` if absent. External signers are for hybrid protocols, without `changes`. */
+  readonly signers?: "child" | "external" | undefined;
+  /** Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without `changes`. */
+  readonly intruder?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
@@ -40,18 +45,13 @@ export interface NamedSubject {
   readonly replies?: ReplyStyle | undefined;
   readonly applications?: boolean | undefined;
   readonly changes?: boolean | undefined;
+  readonly signers?: Subject["signers"];
+  readonly intruder?: boolean | undefined;
 }
 
 /** What a name stands for: the protocol as it is, with everything that may go wrong. */
-export function subjectOf({ protocol, n, slow, replies, applications, changes }: NamedSubject): Subject {
-  return {
-    protocol: present(findProtocol(protocol), "a protocol of this name"),
-    n,
-    slow,
-    replies,
-    applications,
-    changes,
-  };
+export function subjectOf({ protocol, ...others }: NamedSubject): Subject {
+  return { ...others, protocol: present(findProtocol(protocol), "a protocol of this name") };
 }
 
 /** What a seed came to. The plan comes along only where something was found. */
@@ -79,7 +79,9 @@ export function planOf(subject: Subject, seed: number): Plan {
   const maxFaulty = majorities(kind, n, slow).faulty;
   const styled = replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
   const whole = subject.applications === true ? withApplications(plan, maxFaulty) : styled;
-  return subject.changes === true ? withChanges(whole, maxFaulty) : whole;
+  if (subject.changes === true) return withChanges(whole, maxFaulty);
+  const attacked = subject.intruder === true ? withIntruder(whole) : whole;
+  return subject.signers === "external" ? { ...attacked, signers: "external" } : attacked;
 }
 
 export function playSeed(subject: Subject, seed: number): SeedResult {

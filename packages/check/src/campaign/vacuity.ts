@@ -67,7 +67,9 @@ function missingInChanges({ counts }: Tally): readonly string[] {
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
   const { counts, faults } = tally;
-  const wanted = [...COUNTS];
+  const hasIntruder = (faults["intruder: no approvals"] ?? 0) > 0;
+  // Plans with an intruder evict no clients.
+  const wanted = COUNTS.filter((name) => !hasIntruder || name !== "evicted clients");
   if (counts["runs without primaries"] !== seeds) wanted.push("view changes");
   if ((faults["subsystem lost"] ?? 0) > 0) wanted.push("re-admissions");
   return [

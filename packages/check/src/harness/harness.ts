@@ -36,6 +36,7 @@ import { ByzantineClient } from "../byzantine-clients/byzantine-client.ts";
 import { type Majorities, majorities } from "../oracles/arithmetic.ts";
 import type { Holdings } from "../oracles/memory.ts";
 import { Violation } from "../oracles/violation.ts";
+import { intrudersIn } from "../plan/decisions.ts";
 import type { Plan } from "../plan/plan.ts";
 import { createClient } from "./create-client.ts";
 import { type Observer, tellAll } from "./observer.ts";
@@ -115,6 +116,7 @@ export class Harness {
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
       create: (...given) => this.create(...given),
       tap: this.#tap(),
+      hasExternalSigners: plan.signers === "external",
       ...shared,
     });
     this.#nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
@@ -277,9 +279,13 @@ export class Harness {
     return digests;
   }
 
-  /** The options that a replica of a changing cluster has in addition. */
-  protected epochOptions(_self: ReplicaId, _service: KeyValue): Partial<ReplicaOptions> {
-    return {};
+  /** The options that a replica of a cluster with administrators has in addition. */
+  protected epochOptions(self: ReplicaId, _service: KeyValue): Partial<ReplicaOptions> {
+    const { administrators } = this.world.trust;
+    if (administrators === undefined) return {};
+    // An intruder's replica demands no approvals, so that it proposes admissions that correct replicas must refuse.
+    const threshold = intrudersIn(this.plan.decisions).has(self) ? 0 : administrators.threshold;
+    return { epoch: { number: 0, slotsBefore: 0, administrators: { keys: administrators.keys, threshold } } };
   }
 
   protected create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {

@@ -63,6 +63,17 @@ const EVENTS = [
   ...["readClock", "ranLeaseCommand", "stepping", "stepped"],
 ] as (keyof Observer)[];
 
+/** The same observer, which is told nothing while `isOff` holds. */
+export function switchable(observer: Observer, isOff: () => boolean): Observer {
+  const calls = EVENTS.filter((event) => observer[event] !== undefined).map((event) => [
+    event,
+    (...args: unknown[]): void => {
+      if (!isOff()) (observer[event] as (...args: unknown[]) => void)(...args);
+    },
+  ]);
+  return Object.fromEntries(calls) as Observer;
+}
+
 /** Tells several observers, in their order. Only those that listen to an event are called for it. */
 export function tellAll(observers: readonly Observer[]): Required<Observer> {
   const calls = EVENTS.map((event) => {

@@ -24,6 +24,17 @@ test("an identity speaks in the views of configurations that have it, and no oth
   expect(members.speaks(0, 1, NEXT)).toBe(true);
 });
 
+test("an external signer is admitted only with enough different administrators, and other clusters know no approvals", () => {
+  const [one, two, host] = [digest("one"), digest("two"), digest("host 2")];
+  const administrators = { keys: [one, two], threshold: 2 };
+  const members = new Memberships({ n: N, hostKeys: [], newest: () => 2, administrators });
+  for (const approvers of [undefined, [one], [one, one], [one, host]])
+    expect(members.execute(HOST, { ...REQUEST, approvers }, 5)).toBe(false);
+  const approved = { ...REQUEST, approvers: [one, two] };
+  expect([members.unapproved, members.execute(HOST, approved, 5)]).toEqual([4, true]);
+  expect([members.recognizes(approved), open().recognizes(approved)]).toEqual([true, false]);
+});
+
 test("admitted is only who is in order: by the own host, in the place of the present one, new, and not too soon", () => {
   const members = open();
   expect(members.hostOf(digest("host 2"))).toBe(HOST);

@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
+import type { Administrators } from "@destiny/core/wire/approval";
 import { demand } from "./violation.ts";
 
 /** Boot epoch of every trusted subsystem at first. */
@@ -21,6 +22,8 @@ export interface AdmissionRequest {
   readonly epoch: number;
   /** Whether the edge found what the subsystem says of itself to be in order. */
   readonly valid: boolean;
+  /** The keys that have really signed this very replacement; absent if the request carries no approvals. */
+  readonly approvers?: readonly Digest[] | undefined;
 }
 
 export interface MembershipsOptions {
@@ -31,12 +34,16 @@ export interface MembershipsOptions {
   readonly newest: (replica: ReplicaId) => number;
   /** By replica: the boot epoch that the description of a later epoch of the cluster names. */
   readonly first?: readonly number[] | undefined;
+  /** Present if the signers are external. */
+  readonly administrators?: Administrators | undefined;
 }
 
 /** Which trusted subsystem speaks for a replica in which views, by what the one log says, restated from hybster.md 10.1. */
 export class Memberships {
   /** Admissions executed. */
   configuration = 0;
+  /** Admissions in the log that lacked nothing but approvals. */
+  unapproved = 0;
   readonly #options: MembershipsOptions;
   readonly #identities: Identity[][];
   readonly #changed: (() => void)[] = [];
@@ -69,6 +76,11 @@ export class Memberships {
     return index < 0 ? null : index;
   }
 
+  /** Whether the request is an admission. Without external signers, a request with approvals is an ordinary command. */
+  recognizes({ approvers }: AdmissionRequest): boolean {
+    return approvers === undefined || this.#options.administrators !== undefined;
+  }
+
   /** Number of the configuration whose view it is: views of each are as many as fit into 32 bits, a multiple of n. */
   configurationOf(view: View): number {
     const { n } = this.#options;
@@ -91,6 +103,10 @@ export class Memberships {
       return false;
     const admissions = identities.length - 1;
     if (present.seq !== null && seq < present.seq + BACK_OFF * 2 ** (admissions - 1)) return false;
+    if (!this.#isApproved(request)) {
+      this.unapproved += 1;
+      return false;
+    }
     demand(
       request.epoch <= this.#options.newest(host),
       "S3 certificate soundness",
@@ -100,6 +116,11 @@ export class Memberships {
     identities.push({ epoch: request.epoch, configuration: this.configuration, seq });
     for (const call of this.#changed) call();
     return true;
+  }
+
+  #isApproved({ approvers = [] }: AdmissionRequest): boolean {
+    const { keys = [], threshold = 0 } = this.#options.administrators ?? {};
+    return keys.filter((key) => approvers.includes(key)).length >= threshold;
   }
 }
 

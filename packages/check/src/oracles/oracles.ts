@@ -1,13 +1,20 @@
 import { hasFeature } from "@destiny/core/kernel/features";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
+import type { Approval } from "@destiny/core/wire/approval";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
-import { assignStatement, lastingOf, requestStatement } from "@destiny/core/wire/statement";
+import {
+  assignStatement,
+  lastingOf,
+  requestStatement,
+  signerApprovalStatement,
+} from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { hasOwnSigner } from "../byzantine/intruder.ts";
 import type { Harness } from "../harness/harness.ts";
-import type { Observer } from "../harness/observer.ts";
-import { rottenIn } from "../plan/decisions.ts";
+import { type Observer, switchable } from "../harness/observer.ts";
+import { intrudersIn, rottenIn } from "../plan/decisions.ts";
 import { Amplification } from "./amplification.ts";
 import { type ApplicationOracles, setUpApplicationOracles } from "./application-oracles.ts";
 import { Certificates } from "./certificates.ts";
@@ -65,6 +72,7 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
   const collected = new CollectedProofs({ ...certified, fast });
   const order = expectedOrder(harness, votes, collected);
   const grown = (entry: LogEntry, replica: ReplicaId): void => {
+    if (hasOwnSigner(harness)) return;
     order.grow(entry, replica);
     model.grow(entry);
   };
@@ -77,7 +85,7 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
   });
   const slots = Math.max(parameters.orderWindow, parameters.disseminationWindow);
   const amplification = new Amplification({ n, faulty, slots });
-  const observers = [
+  const all = [
     genuine,
     votes,
     order,
@@ -95,7 +103,14 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
     amplification,
     new Memory({ n, faulty, parameters, ordering, holdings: (replica) => harness.holdings(replica) }),
   ];
+  const observers = switchedByIntruder(harness, all, log);
   return { log, model, votes, views, amplification, members, genuine, applications, observers };
+}
+
+/** Where an intruder can get a signer of its own, all oracles but the log stop watching at that moment. */
+function switchedByIntruder(harness: Harness, all: readonly Observer[], log: GlobalLog): readonly Observer[] {
+  if (intrudersIn(harness.plan.decisions).size === 0) return all;
+  return all.map((each) => (each === log ? log : switchable(each, () => hasOwnSigner(harness))));
 }
 
 function modelOf(
@@ -113,6 +128,7 @@ function modelOf(
     isRequested: (reassignment) => genuine.hasReassignment(reassignment),
     clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
     members,
+    isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,
     previous: context?.previous?.model,
     time: { hostKeys: harness.clockKeys, readingsNeeded: majorities.faulty + 1 },
@@ -151,8 +167,11 @@ function genuineOf(harness: Harness, previous: GenuineRequests | undefined): Gen
 }
 
 function membershipsOf(harness: Harness, first: readonly number[] | undefined): Memberships {
-  const { hostKeys, faults } = harness;
-  return new Memberships({ n: faults.n, hostKeys, first, newest: (replica) => 1 + harness.lost(replica) });
+  const { hostKeys, faults, plan, world } = harness;
+  const intruders = intrudersIn(plan.decisions);
+  const newest = (replica: ReplicaId): number => 1 + harness.lost(replica) + Number(intruders.has(replica));
+  const { administrators } = world.trust;
+  return new Memberships({ n: faults.n, hostKeys, first, newest, administrators });
 }
 
 /**
@@ -162,6 +181,11 @@ function membershipsOf(harness: Harness, first: readonly number[] | undefined): 
 function withoutRotten({ faulty, plan }: Harness): ReadonlySet<ReplicaId> {
   const rotten = rottenIn(plan.decisions);
   return new Set([...faulty].filter((replica) => !rotten.has(replica)));
+}
+
+function isApproval({ world }: Harness, { key, signature }: Approval, replacement: Digest): boolean {
+  const statement = signerApprovalStatement(lastingOf(world.trust.preamble), replacement);
+  return Buffer.compare(world.trust.clientSigner(key)(statement), signature) === 0;
 }
 
 function isSigned({ world }: Harness, message: Request | AssignRequest): boolean {

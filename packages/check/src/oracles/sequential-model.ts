@@ -1,5 +1,6 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { admissionOf } from "@destiny/core/wire/admission";
+import { admissionOf, digestOfReplacement } from "@destiny/core/wire/admission";
+import type { Approval } from "@destiny/core/wire/approval";
 import { requestsOf } from "@destiny/core/wire/batch";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
@@ -47,6 +48,8 @@ export interface SequentialModelOptions {
   readonly isRequested: (reassignment: { client: Digest; coordinator: ReplicaId; nonce: number }) => boolean;
   /** Who is admitted again; nobody if absent. */
   readonly members?: Memberships;
+  /** Whether the approval's key has really signed the replacement with this digest; no key has if absent. */
+  readonly isApproval?: (approval: Approval, replacement: Digest) => boolean;
   /** Clients beyond this number are evicted; none are if absent. */
   readonly clientsMax?: number | undefined;
   /** No request is a reading of a clock if absent. */
@@ -180,7 +183,7 @@ export class SequentialModel implements Observer {
     const last = Math.max(client.last, this.time.lastDeferred(request.client));
     if (request.timestamp <= last || !this.#isInRange(request.timestamp)) return;
     const host = members?.hostOf(request.client) ?? null;
-    const admission = host === null ? null : readAdmission(request);
+    const admission = host === null ? null : readAdmission(request, this.#options);
     // Any coordinator may propose an admission.
     if (admission === null && partitioned() && this.#coordinatorOf(request.client) !== batch.coordinator)
       return;
@@ -229,13 +232,24 @@ export class SequentialModel implements Observer {
 }
 
 /** An admission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is another request. */
-function readAdmission(request: Request): AdmissionRequest | null {
+function readAdmission(
+  request: Request,
+  { members, isApproval }: SequentialModelOptions,
+): AdmissionRequest | null {
   const [operation] = request.operations;
   const admission = admissionOf(request);
   if (admission === null || operation?.[0] !== ADMIT) return null;
   const at = viewOf(operation);
   const valid = admission.valid === true;
-  return { replica: at.getUint16(1, true), predecessor: u48(at, 3), epoch: u48(at, 9), valid };
+  const { approved, subsystem } = admission;
+  const predecessor = u48(at, 3);
+  const approvers = approved?.approvals.flatMap((approval) => {
+    const replacement = { hostKey: request.client, predecessor, subsystem, evidence: approved.evidence };
+    const digest = digestOfReplacement(replacement, digestOf);
+    return digest === approved.digest && isApproval?.(approval, digest) === true ? [approval.key] : [];
+  });
+  const read = { replica: at.getUint16(1, true), predecessor, epoch: u48(at, 9), valid, approvers };
+  return members?.recognizes(read) === true ? read : null;
 }
 
 /** Whether two lists of results are the same bytes. */

@@ -172,6 +172,16 @@ export interface LossDecision extends Mishap<"subsystem-lost"> {
   readonly seed: number;
 }
 
+/** How long an intruder keeps two halves of the correct replicas apart. */
+export const SPLIT_MICROS: Micros = 4_000_000;
+
+/** An intruder takes over a host, asks for the admission of a signer whose keys it knows, and then runs the replica twice. */
+export interface IntruderDecision extends Mishap<"intruder"> {
+  /** When the intruder stops asking, and goes on with the real signer. */
+  readonly until: Micros;
+  readonly seed: number;
+}
+
 /** What makes a replica one of the f. */
 export type FaultyDecision =
   /** It stops for good. */
@@ -189,6 +199,7 @@ export type FaultyDecision =
       readonly pages: boolean;
       readonly seed: number;
     })
+  | IntruderDecision
   | LyingClockDecision
   | SabotageDecision
   /** The replica lies to readers of events. */
@@ -211,6 +222,7 @@ const FAULTY: readonly Decision["kind"][] = [
   "lying-clock",
   "lying-events",
   "sabotage",
+  "intruder",
 ];
 
 /** What makes replicas faulty in a run of these decisions. */
@@ -232,6 +244,11 @@ export function untrustedIn(decisions: readonly Decision[]): ReadonlySet<Replica
     (fault) => fault.kind === "clone" || (fault.kind === "rollback" && fault.what !== "disk"),
   );
   return new Set(broken.map(({ replica }) => replica));
+}
+
+/** Replicas that an intruder takes over. */
+export function intrudersIn(decisions: readonly Decision[]): ReadonlySet<ReplicaId> {
+  return faultyIn(decisions.filter(({ kind }) => kind === "intruder"));
 }
 
 /** Replicas that are faulty for nothing but records of their log that have rotted. */

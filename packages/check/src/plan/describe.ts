@@ -57,7 +57,7 @@ function describeOther(
     | NetworkDecision
     | EpochDecision
     | SabotageDecision
-    | Extract<Decision, { kind: "clock" | "lying-clock" | "lying-events" | "reader" }>,
+    | Extract<Decision, { kind: "clock" | "lying-clock" | "lying-events" | "reader" | "intruder" }>,
 ): string {
   switch (decision.kind) {
     case "clock":
@@ -66,6 +66,8 @@ function describeOther(
       return `replica ${decision.replica} has a lying clock: ${decision.lie} (faulty)`;
     case "lying-events":
       return `replica ${decision.replica} lies to readers of events (faulty)`;
+    case "intruder":
+      return `${at(decision.at)} replica ${decision.replica}: an intruder asks for the admission of its own signer, then splits the cluster (faulty)`;
     case "reader":
       return `${at(decision.at)} a client reads the events of the ${decision.isPrefix ? "prefix" : "key"} "${decision.key}"`;
     case "change":

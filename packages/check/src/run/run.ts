@@ -6,6 +6,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
+import { applyIntruders, hasOwnSigner } from "../byzantine/intruder.ts";
 import { applyByzantineClients, applyWorkload } from "../faults/clients.ts";
 import { applyMemoryFaults } from "../faults/memory-faults.ts";
 import { applyNetworkFaults } from "../faults/network-faults.ts";
@@ -93,6 +94,7 @@ export function run({ plan, protocol, watchers }: RunOptions): RunResult {
 function applyFaults(harness: Harness, tally: Tally): void {
   const { decisions } = harness.plan;
   applyByzantine(harness, decisions, tally);
+  applyIntruders(harness, decisions, tally);
   applyClockFaults(harness, decisions, tally);
   applyProcessFaults(harness, decisions, tally);
   applyMemoryFaults(harness, decisions, tally);
@@ -120,7 +122,9 @@ export function findingOf(harness: Harness, play: () => void): Pick<RunResult, "
 }
 
 /** Hybrid protocols rely on trusted subsystems. One that the plan breaks under its owner may only be seen at it. */
-function isForeseen({ plan, faults }: Harness, { untrusted }: Violation): boolean {
+function isForeseen(harness: Harness, { oracle, untrusted }: Violation): boolean {
+  const { plan, faults } = harness;
+  if (hasOwnSigner(harness)) return oracle !== "S1 agreement";
   return untrusted !== null && faults.kind === "hybrid" && untrustedIn(plan.decisions).has(untrusted);
 }
 
@@ -129,6 +133,7 @@ export function countEpoch({ world }: Harness, { votes, views, members }: Oracle
   tally.add("certified slots", votes.certifiedSlots);
   tally.add("view changes", views.changes);
   tally.add("re-admissions", members.configuration);
+  if (members.unapproved > 0) tally.add("ordered admissions without approval", members.unapproved);
   tally.add("misbehaviour reports", world.reports.length);
 }
 

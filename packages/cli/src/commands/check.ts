@@ -5,7 +5,7 @@ import { missingIn } from "@destiny/check/campaign/vacuity";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { checkReport, describeCheck } from "../output/check-report.ts";
-import { Failure } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
@@ -17,6 +17,8 @@ Examples:
   destiny check --protocol destiny --replicas 4 --replay 17
   destiny check --protocol dqpbft --applications
   destiny check --changes --seeds 1..300
+  destiny check --intruder --seeds 1..10
+  destiny check --intruder --signers external
   destiny check --protocol single-sbft --replicas 6 --slow 1
 
 Each seed is one simulation: a cluster, clients, and faults of every kind drawn from the seed, up to f replicas Byzantine,
@@ -33,6 +35,8 @@ interface CheckOptions {
   readonly replies?: NamedSubject["replies"];
   readonly applications?: true;
   readonly changes?: true;
+  readonly signers?: NamedSubject["signers"];
+  readonly intruder?: true;
   readonly seeds: Seeds;
   readonly jobs: number;
   readonly replay?: number;
@@ -57,6 +61,19 @@ export function checkCommand(): Command {
       new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
     )
     .addOption(
+      new Option("--signers <kind>", "external: a new signer needs approvals; child if absent")
+        .choices(["child", "external"])
+        .conflicts("changes"),
+    )
+    .addOption(
+      new Option(
+        "--intruder",
+        "one host asks for the admission of a signer whose keys it knows, and equivocates; 3 replicas unless told",
+      )
+        .implies({ replicas: 3 })
+        .conflicts(["changes", "applications"]),
+    )
+    .addOption(
       new Option("--seeds <range>", "which simulations, A..B")
         .argParser(range)
         .default(range("1..100"), "1..100"),
@@ -71,15 +88,37 @@ export function checkCommand(): Command {
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const { protocol, replicas, slow, replies, applications, changes, replay: seed, json } = options;
+  const {
+    protocol,
+    replicas,
+    slow,
+    replies,
+    applications,
+    changes,
+    signers,
+    intruder,
+    replay: seed,
+    json,
+  } = options;
   // Says what is wrong with a choice that no cluster can be made of.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = { protocol, n: replicas, slow, replies, applications, changes };
+  const subject = { protocol, n: replicas, slow, replies, applications, changes, signers, intruder };
+  checkSignerOptions(subject);
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);
   else printLine(describeFinding(replayed));
   if (replayed.finding !== null) throw new Failure(`seed ${seed} violates ${replayed.finding.oracle}`);
+}
+
+function checkSignerOptions({ protocol, n, signers, intruder }: NamedSubject): void {
+  if (intruder !== true && signers !== "external") return;
+  if (faultsOf(protocol, n, 0).kind !== "hybrid")
+    throw new UsageError(`${protocol} does not rely on signers: leave out --intruder and --signers`);
+  if (intruder === true && n % 2 === 0)
+    throw new UsageError(
+      "--intruder splits the other replicas into two equal halves: give an odd --replicas",
+    );
 }
 
 async function campaign(subject: NamedSubject, { seeds, jobs, json }: CheckOptions): Promise<void> {

@@ -13,7 +13,7 @@ export interface CheckReport {
 
 /** The report as plain data. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies, applications, changes } = subject;
+  const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -24,6 +24,8 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     replies,
     applications,
     changes,
+    signers,
+    intruder,
     seeds,
     seconds,
     counts,
@@ -59,9 +61,10 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
 
 /** What to type to see one seed again. */
 function replayCommand(subject: NamedSubject, seed: number): string {
-  const { protocol, n, slow, replies, applications, changes } = subject;
+  const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
   const added = `${applications === true ? " --applications" : ""}${changes === true ? " --changes" : ""}`;
-  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style}${added} --replay ${seed}`;
+  const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;
+  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style}${added}${trust} --replay ${seed}`;
 }

@@ -35,6 +35,8 @@ export interface WorldOptions {
   readonly tap?: HostTap;
   /** The cluster's keys; model cryptography if absent. */
   readonly trust?: ClusterTrust;
+  /** Whether the signers of the model cryptography are external. */
+  readonly hasExternalSigners?: boolean;
   /** What carries between parties in place of {@link latency}: distances, rates and queues. */
   readonly links?: (random: Random) => Links;
   /** What everything weighs on links; nothing if absent. */
@@ -106,14 +108,14 @@ export class World {
   readonly #clockOffsets = new Map<ReplicaId, number>();
 
   constructor(options: WorldOptions) {
-    const { faults, seed, instances } = options;
+    const { faults, seed, instances, hasExternalSigners } = options;
     this.#options = options;
     this.engine = options.timeline?.engine ?? new Engine();
     this.trace = options.timeline?.trace ?? new Trace();
     this.#n = faults.n;
     this.#sharedDisk = options.oneDisk === true ? new Server() : undefined;
     this.random = new Random(seed);
-    this.trust = options.trust ?? new Trust({ faults, instances, seed });
+    this.trust = options.trust ?? new Trust({ faults, instances, seed, hasExternalSigners });
     const latency = options.latency?.(this.random.fork(1)) ?? constantLatency(LATENCY);
     this.#sizes = options.sizes ?? WEIGHTLESS;
     this.network = new Network({

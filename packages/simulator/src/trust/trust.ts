@@ -4,6 +4,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { Identities } from "@destiny/core/replica/membership";
+import type { AdmissionApprovals } from "@destiny/core/wire/admission";
 import type { AdmissionCheck, Check, ClientCheck, IdentityCheck, ShareCheck } from "@destiny/core/wire/check";
 import { type Claim, isTrusted, schemeOf, statementOf, viewNamedBy } from "@destiny/core/wire/claim";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
@@ -16,6 +17,7 @@ import { ModelScheme, modelShare } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { requestOfClaim } from "@destiny/signer/counters/request";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
+import { ModelAdministrators, NO_EVIDENCE } from "./administrators.ts";
 import { ModelKeys } from "./model-keys.ts";
 import { type EpochKeys, FIRST_BOOT, type MemberKeys, Signers } from "./signers.ts";
 
@@ -30,6 +32,8 @@ export interface TrustOptions {
   readonly seed: number;
   /** Absent in a cluster whose members never change. */
   readonly epoch?: EpochKeys;
+  /** Whether the signers are external, so that a new one needs approvals. */
+  readonly hasExternalSigners?: boolean | undefined;
 }
 
 /** Something that a replica signed, by its subsystem or its own key. */
@@ -44,6 +48,8 @@ export interface Signed {
 /** All the keys of one epoch of a simulated cluster: its certificate schemes, trusted subsystems and clients, by model cryptography. */
 export class Trust {
   readonly preamble: Preamble;
+  /** Present if the signers are external. */
+  readonly administrators: ModelAdministrators | undefined;
   readonly #options: TrustOptions;
   /** By configuration. */
   readonly #tau: ModelScheme[] = [];
@@ -58,6 +64,7 @@ export class Trust {
   /** The newest that any replica knows. */
   #roster: Roster = GENESIS_ROSTER;
   readonly #estranged = new Set<ReplicaId>();
+  readonly #approved = new Map<ThreshSign, AdmissionApprovals>();
 
   constructor(options: TrustOptions) {
     const { faults, seed, epoch } = options;
@@ -72,6 +79,9 @@ export class Trust {
     this.#pi = scheme("pi", oneCorrect);
     this.#sigma = scheme("sigma", fastQuorum);
     this.#keys = new ModelKeys(`keys ${seed}`);
+    this.administrators = options.hasExternalSigners
+      ? new ModelAdministrators(this.#keys, this.preamble)
+      : undefined;
   }
 
   /** Is told of everything that replicas sign, before they know of it themselves. */
@@ -84,9 +94,29 @@ export class Trust {
     return this.#create(replica, this.#signers.first(replica));
   }
 
-  /** One that takes the place of another, whose memory is lost: its identity is new, and nobody has admitted it. */
+  /** One that takes the place of another, whose memory is lost: its identity is new, and nobody has admitted it. Administrators approve it. */
   renewSubsystem(replica: ReplicaId): ThreshSign {
+    const renewed = this.unapprovedSubsystem(replica);
+    const approved = this.administrators?.approve({
+      hostKey: this.hostKey(this.#signers.name(replica)),
+      predecessor: this.#roster.of(replica)?.identities.at(-1)?.bootEpoch ?? this.#signers.first(replica),
+      subsystem: this.#selfDescription(replica, bootEpochOf(renewed)),
+      evidence: NO_EVIDENCE,
+    });
+    if (approved !== undefined) this.#approved.set(renewed, approved);
+    return renewed;
+  }
+
+  /** A subsystem with a new identity that no administrator has seen. */
+  unapprovedSubsystem(replica: ReplicaId): ThreshSign {
     return this.#create(replica, this.#signers.renew(replica));
+  }
+
+  /** A second subsystem with the keys and the present counters of this one. */
+  copySubsystem(replica: ReplicaId, subsystem: ThreshSign): ThreshSign {
+    const copy = this.#create(replica, bootEpochOf(subsystem));
+    copy.importState(subsystem.exportState());
+    return copy;
   }
 
   /** Who the replicas are, for one of them whose subsystem this is. */
@@ -94,8 +124,10 @@ export class Trust {
     const genesis = Array.from({ length: this.#options.faults.n }, (_, id) => ({
       hostKey: this.hostKey(this.#signers.name(id)),
       ...this.#selfDescription(id, this.#signers.first(id)),
+      isExternal: this.administrators !== undefined,
     }));
-    return { genesis, own: this.#selfDescription(replica, bootEpochOf(subsystem)) };
+    const own = this.#selfDescription(replica, bootEpochOf(subsystem));
+    return { genesis, own, approved: this.#approved.get(subsystem) };
   }
 
   /** What this replica says of key tables is not believed from now on: it remembers wrongly. */
@@ -308,7 +340,7 @@ export type ClusterTrust = Pick<
   | "authenticate"
   | "holds"
 > &
-  Partial<Pick<Trust, "renewSubsystem" | "identities" | "configure" | "estrange">> & {
+  Partial<Pick<Trust, "renewSubsystem" | "identities" | "configure" | "estrange" | "administrators">> & {
     /** Whether a message of an instance needs no checks: it was found authentic before. Nobody knows, if absent. */
     knows?(instance: InstanceId, message: Message): boolean;
   };

@@ -1,5 +1,6 @@
 import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
+import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
@@ -26,6 +27,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TRUST_BUGS,
   ...READMISSION_BUGS,
+  ...APPROVAL_BUGS,
   ...AGREEMENT_BUGS,
   ...VIEW_CHANGE_SAFETY_BUGS,
   ...VIEW_CHANGE_LIVENESS_BUGS,

@@ -79,8 +79,8 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     title: "admits an identity that was admitted before",
     source: "hybster.md 10.1: an old id is never revived",
     file: MEMBERSHIP,
-    find: "return !this.#isUsed(subsystem);",
-    replace: "return true;",
+    find: "return !this.#isUsed(subsystem) &&",
+    replace: "return",
     test: [MEMBERSHIP_TEST, "an identity is never revived"],
   },
   "readmission-table-too-early": {

@@ -1,0 +1,41 @@
+import { CATALOGUE } from "@destiny/core/catalogue";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { describe, expect, test } from "vitest";
+import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
+import type { Decision } from "../plan/decisions.ts";
+import type { RunResult } from "../run/run.ts";
+
+const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hybrid");
+const PROTOCOLS = HYBRID.filter(({ name }) => IS_FULL_RUN || name === "destiny");
+const SEED = 3;
+
+/** Plays the seed's commands and its intruder, without its other faults. */
+function play(subject: Subject, more: readonly Decision[] = []): RunResult {
+  const plan = planOf(subject, SEED);
+  const kept = plan.decisions.filter(({ kind }) => kind === "command" || kind === "intruder");
+  return playPlan(subject, { ...plan, decisions: [...kept, ...more] });
+}
+
+describe.each(PROTOCOLS)("$name", (protocol) => {
+  test("without approvals, a host that admits its own signer makes correct replicas disagree", () => {
+    const { finding, tally } = play({ protocol, n: 3, intruder: true });
+    expect(finding?.oracle).toBe("S1 agreement");
+    expect(tally.get("re-admissions")).toBe(1);
+  });
+
+  test("with approvals, the intruder's signer is refused, and every command is answered", () => {
+    const { finding, sighting, tally } = play({ protocol, n: 3, intruder: true, signers: "external" });
+    expect([finding, sighting, tally.get("re-admissions")]).toEqual([null, null, 0]);
+    expect(tally.get("ordered admissions without approval")).toBeGreaterThan(0);
+    const attempts = ["no", "too few", "forged", "replayed", "borrowed"];
+    for (const name of attempts) expect(tally.faults[`intruder: ${name} approvals`], name).toBeGreaterThan(0);
+  });
+
+  test("a lost external signer is replaced with approvals, and its replica votes again", () => {
+    const loss = { replica: 1, at: 500_000, downMicros: 100_000, wiped: true, kept: false, seed: 1 };
+    const { finding, tally } = play({ protocol, n: 3, signers: "external" }, [
+      { kind: "subsystem-lost", ...loss },
+    ]);
+    expect([finding, tally.get("re-admissions")]).toEqual([null, 1]);
+  });
+});
