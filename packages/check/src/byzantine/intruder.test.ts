@@ -9,10 +9,13 @@ const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hy
 const PROTOCOLS = HYBRID.filter(({ name }) => IS_FULL_RUN || name === "destiny");
 const SEED = 3;
 
-/** Plays the seed's commands and its intruder, without its other faults. */
+/** Plays the seed's commands and its intruder, without its other faults. The intruder has the first primary, which can propose. */
 function play(subject: Subject, more: readonly Decision[] = []): RunResult {
   const plan = planOf(subject, SEED);
-  const kept = plan.decisions.filter(({ kind }) => kind === "command" || kind === "intruder");
+  const kept = plan.decisions.flatMap((decision): Decision[] => {
+    if (decision.kind === "intruder") return [{ ...decision, replica: 0 }];
+    return decision.kind === "command" ? [decision] : [];
+  });
   return playPlan(subject, { ...plan, decisions: [...kept, ...more] });
 }
 

@@ -76,6 +76,12 @@ test("a genesis of the first release is read, and is the cluster that it was", (
   expect(identity).toBe("57db3e01e2f99e71f0cb135132a0e38c26b712a71e381a927dc8cecee509c9c4");
 });
 
+test("a genesis of the second release, which knows no external signers, keeps its identity", () => {
+  const second = readGenesis(fileURLToPath(new URL("second-release.json", import.meta.url)));
+  const identity = Buffer.from(clusterOf(second), "latin1").toString("hex");
+  expect(identity).toBe("d4550db9437cf28bde0b5edd9a3b33766fe290294d41a69ec9b1cf47142a4af4");
+});
+
 test("a new cluster has the newest feature level, and a released cluster has the level of its version", () => {
   const first = readGenesis(fileURLToPath(new URL("first-release.json", import.meta.url)));
   const second = parseGenesis(spoilt((copy) => delete copy.parameters.featureLevel));

@@ -32,7 +32,7 @@ const SIMULATED = plant("single-hybster", 3, {
   "epoch-approval-twice": {
     title: "counts one administrator's approval twice",
     source: "E2",
-    file: "packages/core/src/wire/change.ts",
+    file: "packages/core/src/wire/approval.ts",
     find: "approvers.size >= threshold",
     replace: "valid.filter(({ key }) => approvers.has(key)).length >= threshold",
   },
