@@ -34,7 +34,7 @@ Run it on the machine that will use the keys. Only member.json leaves that machi
 print the same fingerprint. For a new machine the cluster must be running.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
-same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of sbft.`;
+same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of dqsbft.`;
 
 interface KeysOptions {
   readonly dir: string;
