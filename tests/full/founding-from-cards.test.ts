@@ -59,6 +59,11 @@ async function found(name: string, { n, keys, assemble = [], both = [] }: Foundi
   return cluster;
 }
 
+function expectWorking({ directory, genesis }: LocalCluster): Promise<void> {
+  const sentence = `All ${genesis.replicas.length} replicas work`;
+  return until(sentence, async () => (await done("status", "--dir", directory)).includes(sentence));
+}
+
 /** Every gateway serves, and has its own replica propose its commands, whichever replica the gateway's key selects. */
 async function expectOwnGateways({ genesis: { replicas } }: LocalCluster): Promise<void> {
   for (const { id, http } of replicas) {
@@ -80,7 +85,7 @@ test(
     const first = await found("first", { n: 4, keys: ["--protocol", "dqpbft"] });
     const dir = ["--dir", first.directory];
     await done("put", "greeting", "hello", ...dir, ...PATIENT);
-    expect(await done("status", ...dir)).toContain("dqpbft");
+    await expectWorking(first);
     await expectOwnGateways(first);
 
     await done("keys", "--dir", first.replicaDirectory(1));
@@ -119,7 +124,7 @@ test(
     const call = ["call", "add", '{"text":"one","stars":1}', "--dir", cluster.directory];
     expect(await done(...call, "--key", at("ada.key"), ...PATIENT)).toContain(ids[0]);
     expect((await destiny(...call, "--deadline", "5")).code).toBe(1);
-    expect(await done("status", "--dir", cluster.directory)).toContain("dqsbft");
+    await expectWorking(cluster);
   },
   MINUTES,
 );
