@@ -24,7 +24,7 @@ export function withSignerOptions(command: Command): Command {
 export function signerChoicesOf(options: SignerOptions): SignerChoices {
   const { signer, allowChildSigner } = options;
   if (signer === undefined) {
-    if ((options.evidence ?? options.policy ?? options.certificate) === undefined)
+    if ((options.evidence ?? options.policy ?? options.certificates) === undefined)
       return { allowChildSigner };
     throw new UsageError("evidence and policy are for an attested signer: name its card with --signer");
   }

@@ -71,8 +71,7 @@ async function approve(path: string, options: ApproveOptions): Promise<void> {
   const { replica: member, replaces, out, dryRun } = options;
   const card = readSignerCard(path);
   const seeds = (options.key ?? []).map(readSeed);
-  if (!dryRun && seeds.length === 0) throw new UsageError("name an administrator's key with --key");
-  if (!dryRun) checkReplaceable(out);
+  if (!dryRun) checkCanSign(seeds, out);
   const known = await knownFrom(options, NO_SOURCE);
   const { approval, seat } = await approveSigner(known, {
     card,
@@ -122,8 +121,9 @@ function readSeed(file: string): Uint8Array {
   throw new UsageError(`${file} is missing: name an administrator's key`);
 }
 
-/** A slip in `--out` must not destroy a key or a card. */
-function checkReplaceable(file: string): void {
+function checkCanSign(seeds: readonly Uint8Array[], file: string): void {
+  if (seeds.length === 0) throw new UsageError("name an administrator's key with --key");
+  // A slip in `--out` must not destroy a key or a card.
   try {
     if (isThere(file)) readApprovalFile(file);
   } catch {

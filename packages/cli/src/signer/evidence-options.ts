@@ -5,22 +5,22 @@ import type { Command } from "commander";
 export interface EvidenceOptions {
   readonly evidence?: string;
   readonly policy?: string;
-  readonly certificate?: readonly string[];
+  readonly certificates?: readonly string[];
 }
 
-/** Adds `--evidence`, `--policy` and `--certificate`. */
+/** Adds `--evidence`, `--policy` and `--certificates`. */
 export function withEvidenceOptions(command: Command): Command {
   return command
     .option("--evidence <file>", "the evidence.json of an attested signer")
     .option("--policy <file>", "what a hardware report must say; a signer without evidence is then refused")
     .option(
-      "--certificate <file>",
-      "AMD's certificates, if the evidence lacks them; may be repeated",
+      "--certificates <file>",
+      "AMD's certificates in PEM or DER, if the evidence lacks them; may be repeated",
       (file: string, others: readonly string[] = []) => [...others, file],
     );
 }
 
 /** The files that the options name. */
-export function evidenceFilesOf({ evidence, policy, certificate }: EvidenceOptions): EvidenceFiles {
-  return { evidencePath: evidence, policyPath: policy, certificatePaths: certificate };
+export function evidenceFilesOf({ evidence, policy, certificates }: EvidenceOptions): EvidenceFiles {
+  return { evidencePath: evidence, policyPath: policy, certificatePaths: certificates };
 }

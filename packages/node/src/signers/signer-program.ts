@@ -35,6 +35,8 @@ export async function runSignerProgram(
   const child = spawn(process.execPath, [preload, program, ...args], { stdio: ["pipe", output, "inherit"] });
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const name of STOP_SIGNALS) process.on(name, forward);
+  // This process runs as the signer's user. Without a listener, the signal opens Node's debugger to every user of the machine.
+  process.on("SIGUSR1", () => {});
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals];
     return code ?? SIGNALLED + constants.signals[signal];

@@ -1,0 +1,30 @@
+import { toHex } from "@destiny/client/hex";
+import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import { seatsOf, withSeats } from "@destiny/node/epochs/changes/seats";
+import type { Survey } from "@destiny/node/epochs/changes/survey";
+import { clusterOf } from "@destiny/node/genesis/genesis";
+import { entryOfSigner } from "@destiny/node/signers/signer-card";
+import type { SignerCard } from "@destiny/signer/card";
+import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
+import { drawExternalKeys } from "@destiny/signer/external-keys";
+
+/** For tests: the card of a new signer, whose secrets are dropped. */
+export function makeSignerCard(
+  { tier = "T2", scheme = "list" }: Partial<Pick<SignerCard, "tier" | "scheme">> = {},
+  cryptography: SignerCryptography = NODE_CRYPTOGRAPHY,
+): SignerCard {
+  return drawExternalKeys({ tier, scheme, address: { host: "signer", port: 7_400 } }, cryptography).card;
+}
+
+/** The survey of a new cluster whose first members have these external signers, and so of a cluster with another identity. */
+export function withExternalSigners(survey: Survey, cards: readonly SignerCard[]): Survey {
+  const entries = cards.map(entryOfSigner);
+  const seats = seatsOf(survey.current).map((seat, position) => ({ ...seat, ...entries[position] }));
+  const current = withSeats(survey.current, seats);
+  return { ...survey, current, epochs: [current], cluster: toHex(clusterOf(current)) };
+}
+
+/** A signer with a key for lists, as members report it after its admission. */
+export function readmitted({ bootEpoch, identityKey, shareKey }: SignerCard): ReadmittedSigner {
+  return { bootEpoch, identityKey, shareKey, shareProof: "" };
+}
