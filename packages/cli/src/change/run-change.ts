@@ -39,7 +39,7 @@ export async function runChange(
   options: ChangeOptions,
   intentOf: (survey: Survey) => Intent | Promise<Intent>,
 ): Promise<void> {
-  const choices = { ...options, ...signerChoicesOf(options) };
+  const choices = { ...options, ...(await signerChoicesOf(options)) };
   const run = await beginRun(options);
   const { survey, output } = run;
   const intent = await intentOf(survey);

@@ -21,7 +21,7 @@ export function withSignerOptions(command: Command): Command {
 }
 
 /** Reads the card that the options name, and verifies its evidence. */
-export function signerChoicesOf(options: SignerOptions): SignerChoices {
+export async function signerChoicesOf(options: SignerOptions): Promise<SignerChoices> {
   const { signer, allowChildSigner } = options;
   if (signer === undefined) {
     if ((options.evidence ?? options.policy ?? options.certificates) === undefined)
@@ -29,6 +29,6 @@ export function signerChoicesOf(options: SignerOptions): SignerChoices {
     throw new UsageError("evidence and policy are for an attested signer: name its card with --signer");
   }
   const signerCard = readSignerCard(signer);
-  requiredEvidenceOf(signerCard, evidenceFilesOf(options));
+  await requiredEvidenceOf(signerCard, evidenceFilesOf(options));
   return { signerCard, allowChildSigner };
 }

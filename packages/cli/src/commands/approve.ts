@@ -48,7 +48,7 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   const { survey, output } = run;
   checkProposal(survey, proposal);
   const seeds = options.dryRun ? [] : seedsOf(survey, options);
-  const choices = signerChoicesOf(options);
+  const choices = await signerChoicesOf(options);
   // The difference comes first, because it has the fingerprint that a refusal may be about.
   showDifference(run, proposal);
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);

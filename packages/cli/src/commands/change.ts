@@ -65,7 +65,7 @@ async function submitFile(file: string, options: Options): Promise<void> {
   const { start: _, ...begun } = survey.epochs[read.epoch] ?? { start: undefined };
   if (isDeepStrictEqual(begun, read.next)) return confirmInForce(run);
   checkProposal(survey, read);
-  const choices = signerChoicesOf(options);
+  const choices = await signerChoicesOf(options);
   if (options.key !== undefined || choices.signerCard !== undefined)
     checkNewSigners(survey, read.next, choices);
   const proposal = approve(read, survey.current, readSeeds(survey, options.key ?? []));

@@ -2,12 +2,12 @@ import { join } from "node:path";
 import { spell } from "@destiny/node/epochs/changes/difference";
 import { runSignerProgram } from "@destiny/node/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { jsonOption } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT } from "../output/failure.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
-import { addressOption, argumentsOf, cardIn, listenOption } from "./signer-folder.ts";
+import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
 
 const EXAMPLES = `
 Examples:
@@ -32,11 +32,7 @@ export function newCommand(): Command {
     .requiredOption("--dir <folder>", "a new or empty folder")
     .addOption(addressOption().makeOptionMandatory())
     .addOption(listenOption())
-    .addOption(
-      new Option("--certificates <kind>", "the kind of the cluster's certificates for commits")
-        .choices(["list", "multisig"])
-        .default("list"),
-    )
+    .addOption(schemeOption().default("list"))
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(draw);

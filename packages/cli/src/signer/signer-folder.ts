@@ -20,6 +20,14 @@ export function addressOption(remark = ""): Option {
   });
 }
 
+/** `--certificates`. */
+export function schemeOption(remark = ""): Option {
+  return new Option(
+    "--certificates <kind>",
+    `${remark}the kind of the cluster's certificates for commits`,
+  ).choices(["list", "multisig"]);
+}
+
 /** `--listen`, which the signer's program checks. */
 export function listenOption(): Option {
   return new Option("--listen <host:port>", "where the signer listens, if that differs from its address");

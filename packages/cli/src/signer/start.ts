@@ -1,7 +1,8 @@
 import { runSignerProgram } from "@destiny/node/signers/signer-program";
+import type { SignerCard } from "@destiny/signer/card";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { addressOption, argumentsOf, cardIn, listenOption } from "./signer-folder.ts";
+import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
 
 const EXAMPLES = `
 Examples:
@@ -16,6 +17,7 @@ interface StartOptions {
   readonly listen?: string;
   readonly attested?: true;
   readonly address?: string;
+  readonly certificates?: SignerCard["scheme"];
 }
 
 /** `destiny signer start`: one signer in the foreground. */
@@ -29,15 +31,26 @@ export function startCommand(): Command {
       "experimental: keep keys and counters in the memory of an AMD SEV-SNP virtual machine",
     )
     .addOption(addressOption("with --attested: "))
+    .addOption(schemeOption("with --attested: "))
     .addHelpText("after", EXAMPLES)
     .action(start);
 }
 
-async function start({ dir, listen, attested, address }: StartOptions): Promise<void> {
+async function start({ dir, listen, attested, address, certificates }: StartOptions): Promise<void> {
   if (attested && address === undefined)
     throw new UsageError("an attested signer writes a new card at every start: give --address HOST:PORT");
-  if (!attested && address !== undefined)
-    throw new UsageError("--address is for --attested: to listen elsewhere, give --listen HOST:PORT");
-  const args = ["start", ...(attested ? ["--attested"] : []), ...argumentsOf(dir, { address, listen })];
-  process.exitCode = await runSignerProgram(attested ? "list" : cardIn(dir).scheme, args, "inherit");
+  if (!attested && (address ?? certificates) !== undefined)
+    throw new UsageError(
+      "--address and --certificates are for --attested: to listen elsewhere, give --listen HOST:PORT",
+    );
+  const args = [
+    "start",
+    ...(attested ? ["--attested"] : []),
+    ...argumentsOf(dir, { address, listen, certificates }),
+  ];
+  process.exitCode = await runSignerProgram(
+    attested ? (certificates ?? "list") : cardIn(dir).scheme,
+    args,
+    "inherit",
+  );
 }

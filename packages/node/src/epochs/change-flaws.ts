@@ -1,4 +1,6 @@
+import { fromHex, toHex } from "@destiny/client/hex";
 import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
@@ -48,12 +50,35 @@ function flawOfMembers(present: Genesis, next: Genesis): string | null {
 
 /** Why a member cannot run `next` with this signer; null if the description names the signer. */
 export function flawOfSigner(next: Genesis, own: GenesisReplica, signer: SignerKeys): string | null {
-  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   const isNamed =
     own.signer.bootEpoch === signer.bootEpoch &&
-    own.signer.identityKey === hex(signer.identityKey) &&
-    shareKeysOf(next.schemes.commits)[own.id] === hex(signer.shareKey);
+    own.signer.identityKey === toHex(signer.identityKey) &&
+    shareKeysOf(next.schemes.commits)[own.id] === toHex(signer.shareKey);
   return isNamed
     ? null
     : "the description names another signer than the one that it has: make the change again";
+}
+
+/**
+ * Why `next` cannot follow if a member that keeps its host key must keep its external signer; null if each does. `admittedAt` gives the
+ * signer that the present epoch has last admitted at a position. A description from outdated reports would bring a replaced signer back.
+ */
+export function flawOfExternalSigners(
+  present: Genesis,
+  next: Genesis,
+  admittedAt: (position: ReplicaId) => SignerKeys | undefined,
+): string | null {
+  for (const old of present.replicas.filter(({ signer }) => signer.external)) {
+    const kept = next.replicas.find(({ hostKey }) => hostKey === old.hostKey);
+    if (kept === undefined) continue;
+    const shareKey = fromHex(shareKeysOf(present.schemes.commits)[old.id] ?? "");
+    const described = {
+      bootEpoch: old.signer.bootEpoch,
+      identityKey: fromHex(old.signer.identityKey),
+      shareKey,
+    };
+    if (kept.signer.external && flawOfSigner(next, kept, admittedAt(old.id) ?? described) === null) continue;
+    return `the description does not name the external signer that replica ${memberOf(old)} has: make the change again`;
+  }
+  return null;
 }

@@ -1,11 +1,10 @@
 import { createRequire } from "node:module";
 import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epoch-messages";
+import { toHex } from "@destiny/client/hex";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
-import type { Digest } from "@destiny/core/kernel/ids";
 import { Readiness } from "@destiny/core/replica/epochs/epoch-state";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type ApprovedChange, encodeChange } from "@destiny/core/wire/change";
-import { fromDigest } from "@destiny/core/wire/reader";
 import type { Admitted } from "@destiny/core/wire/roster";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
@@ -62,10 +61,10 @@ export function pendingReportOf(
   readiness: readonly Readiness[] = [],
 ): PendingReport {
   const keysWith = (wanted: Readiness): string[] =>
-    approved.change.required.filter((_, place) => readiness[place] === wanted).map(hexOfDigest);
+    approved.change.required.filter((_, place) => readiness[place] === wanted).map(toHex);
   return {
     change: Buffer.from(encodeChange(approved)).toString("base64"),
-    digest: hexOfDigest(approved.digest),
+    digest: toHex(approved.digest),
     ready: keysWith(Readiness.Ready),
     readmitted: keysWith(Readiness.Readmitted),
   };
@@ -74,14 +73,10 @@ export function pendingReportOf(
 function signerOf(admitted: Admitted | undefined): ReadmittedSigner | null {
   if (admitted === undefined) return null;
   const { bootEpoch, identityKey, shareKey, shareProof } = admitted;
-  return { bootEpoch, identityKey: hex(identityKey), shareKey: hex(shareKey), shareProof: hex(shareProof) };
-}
-
-/** A key or a digest as reports and descriptions write it. */
-export function hexOfDigest(digest: Digest): string {
-  return hex(fromDigest(digest));
-}
-
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
+  return {
+    bootEpoch,
+    identityKey: toHex(identityKey),
+    shareKey: toHex(shareKey),
+    shareProof: toHex(shareProof),
+  };
 }

@@ -1,3 +1,4 @@
+import { toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -17,10 +18,9 @@ import type { EpochRun } from "../host/epoch-run.ts";
 import { unfitnessOfSigner } from "../host/external-signer.ts";
 import type { Listener } from "../mesh/listener.ts";
 import { type DescribedChange, nextOf } from "./change-finder.ts";
-import { flawOfChange, flawOfSigner } from "./change-flaws.ts";
+import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "./change-flaws.ts";
 import { readNextKeys } from "./folder/machine-keys.ts";
 import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./folder/next-keys.ts";
-import { hexOfDigest } from "./machine-report.ts";
 import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
 
 const RETRY_MILLIS_MIN = 100;
@@ -93,7 +93,7 @@ export class Readiness {
   }
 
   #required(): string[] {
-    return this.#change.approved.change.required.map(hexOfDigest);
+    return this.#change.approved.change.required.map(toHex);
   }
 
   async #repeat(): Promise<void> {
@@ -123,7 +123,7 @@ export class Readiness {
     const { next } = this.#change;
     if (next instanceof ConfigurationError) return `it cannot run the description: ${next.message}`;
     const required = this.#required();
-    const flaw = flawOfChange(epoch, next, required);
+    const flaw = flawOfChange(epoch, next, required) ?? this.#flawOfOthers(next);
     if (flaw !== null) return flaw;
     const own = nextConfigurationOf(configuration, lasting.known.all, next);
     if (own === null) return `the description names its host key, but not as replica ${configuration.member}`;
@@ -137,6 +137,14 @@ export class Readiness {
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
     return lasting.services.readiness(next) ?? own;
+  }
+
+  /** Only a member has executed the admissions that came before the change. */
+  #flawOfOthers(next: Genesis): string | null {
+    const { role, epoch, roster } = this.#run;
+    return role === "member"
+      ? flawOfExternalSigners(epoch, next, (id) => roster.of(id)?.identities.at(-1))
+      : null;
   }
 
   /** Why the machine cannot run the signer that the description names; null if it can. */

@@ -1,5 +1,6 @@
 import type { MachineReport } from "@destiny/client/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
+import { toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceId } from "@destiny/core/service/service";
 import { ClientPort } from "../clients/client-port.ts";
@@ -12,7 +13,7 @@ import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./e
 import { readEpochs } from "./folder/chain-files.ts";
 import type { MachineKeys } from "./folder/machine-keys.ts";
 import { KnownEpochs } from "./known-epochs.ts";
-import { hexOfDigest, idleReportOf, pendingReportOf } from "./machine-report.ts";
+import { idleReportOf, pendingReportOf } from "./machine-report.ts";
 
 const PAUSE_MILLIS = 700;
 /** The operator is told when no member has answered for this long. */
@@ -133,7 +134,7 @@ export class WaitingMachine {
       next instanceof ConfigurationError
         ? `it cannot run the description: ${next.message}`
         : this.#unfitSigner;
-    if (unready === null || !approved?.change.required.map(hexOfDigest).includes(hostKey)) return report;
+    if (unready === null || !approved?.change.required.map(toHex).includes(hostKey)) return report;
     return { ...report, serial: approved.change.serial, pending: pendingReportOf(approved), unready };
   }
 }

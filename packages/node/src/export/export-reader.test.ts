@@ -1,4 +1,5 @@
 import { Readable } from "node:stream";
+import { toHex } from "@destiny/client/hex";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { APPROVED_CHANGE } from "@destiny/core/wire/change";
 import { encodeHandover, type Handover, handoverClaim } from "@destiny/core/wire/handover";
@@ -15,14 +16,13 @@ import { genesisAfter } from "../genesis/description.ts";
 import { clusterOf, identityOf, preambleOf } from "../genesis/genesis.ts";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
 import { ExportError, type ExportHeader, encodeHeader, wordSubjectOf } from "./format.ts";
-import { hexOf } from "./header-check.ts";
 
 const [bed, stranger] = [await ExportBed.make(), await ExportBed.make()];
 afterAll(() => {
   for (const each of [bed, stranger]) each.remove();
 });
 const cluster = describeCluster(bed.genesis);
-const identity = hexOf(clusterOf(bed.genesis));
+const identity = toHex(clusterOf(bed.genesis));
 const small = treeOf(0);
 const header = await bed.header(small);
 
@@ -94,7 +94,7 @@ test("a well-formed header is refused if its certificate does not cover the slot
 
 test("an export of another cluster is consistent, and is refused for this cluster", async () => {
   const bytes = bytesOf(await stranger.header(small), small);
-  expect((await read(bytes, {})).cluster).toBe(hexOf(clusterOf(stranger.genesis)));
+  expect((await read(bytes, {})).cluster).toBe(toHex(clusterOf(stranger.genesis)));
   await expect(read(bytes)).rejects.toThrow(`client.json describes the cluster ${identity}`);
 });
 

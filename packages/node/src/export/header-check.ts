@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
@@ -7,7 +8,7 @@ import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
 import { decodeHandover, endsEpoch, handoverChecks } from "@destiny/core/wire/handover";
-import { DecodeError, fromDigest } from "@destiny/core/wire/reader";
+import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -69,7 +70,7 @@ async function epochsOf({ identity, handovers }: ExportHeader, tools: Tools): Pr
   const first = parseIdentity(identity);
   if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
   // The parsed genesis has made-up addresses, which in format 1 would give another identity.
-  const epochs: Genesis[] = [{ ...first, identity: first.identity ?? hexOf(digestOf(identity)) }];
+  const epochs: Genesis[] = [{ ...first, identity: first.identity ?? toHex(digestOf(identity)) }];
   for (const bytes of handovers) {
     const ended = epochs.at(-1) as Genesis;
     const handover = decodeHandover(bytes, digestOf);
@@ -83,7 +84,7 @@ async function epochsOf({ identity, handovers }: ExportHeader, tools: Tools): Pr
 }
 
 function checkCluster(header: ExportHeader, epochs: readonly Genesis[], expected: ClusterDescription): void {
-  const [found, wanted] = [epochs[0]?.identity, hexOf(expected.cluster)];
+  const [found, wanted] = [epochs[0]?.identity, toHex(expected.cluster)];
   if (found !== wanted)
     throw new ExportError(`it is of the cluster ${found}, and client.json describes the cluster ${wanted}`);
   if (digestOf(header.identity) === expected.cluster) return;
@@ -136,9 +137,4 @@ function checkWord(
 async function holds(genesis: Genesis, checks: readonly Check[], tools: Tools): Promise<boolean> {
   const { verifier } = await openVerifier(genesis, tools.backend, tools.signatures);
   return verifier.authentic(checks);
-}
-
-/** A digest in hex. */
-export function hexOf(digest: Digest): string {
-  return Buffer.from(fromDigest(digest)).toString("hex");
 }

@@ -1,5 +1,6 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { toHex } from "@destiny/client/hex";
 import { present } from "@destiny/core/kernel/invariant";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, test } from "vitest";
@@ -7,7 +8,6 @@ import type { ClusterPlan } from "../configuration/init-cluster.ts";
 import { readClientId } from "../configuration/key-files.ts";
 import { clusterOf } from "../genesis/genesis.ts";
 import { Store } from "../store/store.ts";
-import { hexOf } from "./header-check.ts";
 import { type RestoredCluster, restoreCluster } from "./restore.ts";
 import { treeIn } from "./stored-state.ts";
 
@@ -32,7 +32,7 @@ test("a file that ends too early leaves nothing behind", async () => {
 
 test("every store of the new cluster has the tree, and the genesis has the old rules with the new gateways", async () => {
   const { genesis, replicaDirectories } = await restore(bytes);
-  const exportedFrom = hexOf(clusterOf(bed.genesis));
+  const exportedFrom = toHex(clusterOf(bed.genesis));
   expect(genesis).toMatchObject({
     name: "shop",
     start: { slot: 64, exportedFrom },

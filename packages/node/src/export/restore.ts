@@ -1,4 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { toHex } from "@destiny/client/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";
@@ -22,7 +23,7 @@ import { readExportFile } from "./export-file.ts";
 import type { OnProgress } from "./export-reader.ts";
 import { type TreeSource, writeFirstStores } from "./first-stores.ts";
 import { ExportError } from "./format.ts";
-import { type ExportHead, hexOf } from "./header-check.ts";
+import type { ExportHead } from "./header-check.ts";
 import { openService } from "./open-service.ts";
 
 /** How an export is restored. */
@@ -75,7 +76,7 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
   };
   return {
     from,
-    at: { slot: from.slot, state: hexOf(from.state), exportedFrom: from.cluster },
+    at: { slot: from.slot, state: toHex(from.state), exportedFrom: from.cluster },
     source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
   };
 }

@@ -31,15 +31,22 @@ test("an approval names cluster, host, predecessor and card, under the administr
     ...{ cluster: survey.cluster, hostKey: survey.current.replicas[0]?.hostKey, evidence: NO_EVIDENCE },
     ...{ replaces: lost.bootEpoch, bootEpoch: card.bootEpoch, approvals: [{ key: publicKeyOf(seed) }] },
   });
-  const [publicKey, signature] = [fromHex(publicKeyOf(seed)), fromHex(approval.approvals[0]?.signature ?? "")];
-  expect(openEd25519().verify({ publicKey, signature, message: approvedStatementOf(approval, card) })).toBe(true);
+  const [publicKey, signature] = [
+    fromHex(publicKeyOf(seed)),
+    fromHex(approval.approvals[0]?.signature ?? ""),
+  ];
+  expect(openEd25519().verify({ publicKey, signature, message: approvedStatementOf(approval, card) })).toBe(
+    true,
+  );
 });
 
 test("the predecessor is the signer that the members report, or without them the one that is named", async () => {
   const between = makeSignerCard();
   const known = { ...survey, signers: [readmitted(between)] };
   expect((await approve({}, known)).replaces).toBe(between.bootEpoch);
-  await expect(approve({ replaces: lost.bootEpoch }, known)).rejects.toThrow(`has the boot epoch ${between.bootEpoch}`);
+  await expect(approve({ replaces: lost.bootEpoch }, known)).rejects.toThrow(
+    `has the boot epoch ${between.bootEpoch}`,
+  );
   await expect(approve({ card: between }, known)).rejects.toThrow("already has the signer");
   await expect(approve({ card: lost }, known)).rejects.toThrow("replica 0 has or had");
   await expect(approve({ card: between, member: 1 }, known)).rejects.toThrow("replica 0 has or had");
@@ -66,7 +73,10 @@ test.each<[string, Partial<ReplacementRequest>]>([
 ])("refused: %s", (words, changes) => expect(approve(changes)).rejects.toThrow(words));
 
 test("a protocol without admissions is told to rotate", async () => {
-  const byzantine = withExternalSigners(await makeSurvey({ administrators, protocol: "dqpbft", replicas: 4 }), [lost]);
+  const byzantine = withExternalSigners(
+    await makeSurvey({ administrators, protocol: "dqpbft", replicas: 4 }),
+    [lost],
+  );
   await expect(approve({}, byzantine)).rejects.toThrow("dqpbft admits no new signer");
 });
 
@@ -78,14 +88,21 @@ test("a key for multi-signatures needs its own proof of possession", async () =>
   const schemes = { commits: "multisig", replies: "list" } as const;
   const known = withExternalSigners(await makeSurvey({ administrators, schemes }), [old]);
   expect((await approve({ card: next }, known)).approvals).toHaveLength(1);
-  await expect(approve({ card: { ...next, shareProof: old.shareProof } }, known)).rejects.toThrow("false proof");
+  await expect(approve({ card: { ...next, shareProof: old.shareProof } }, known)).rejects.toThrow(
+    "false proof",
+  );
 });
 
 test("the approval of an attested signer names its report, and the report of another card is refused", async () => {
   const [chip, attested] = [await createTestChip(), makeSignerCard({ tier: "T3" })];
   const report = reportOf(chip, reportDataOf(attested));
   const files = { evidencePath: `${survey.clientFile}.evidence`, policyPath: `${survey.clientFile}.policy` };
-  const evidence = { format: 1, provider: "sev_guest", report: report.toString("hex"), certificates: chip.table };
+  const evidence = {
+    format: 1,
+    provider: "sev_guest",
+    report: report.toString("hex"),
+    certificates: chip.table,
+  };
   writeFileSync(files.evidencePath, JSON.stringify(evidence));
   writeFileSync(files.policyPath, JSON.stringify(policyOf(chip)));
   expect((await approve({ card: attested, ...files })).evidence).toBe(hash("sha256", report, "hex"));

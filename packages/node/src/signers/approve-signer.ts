@@ -44,7 +44,7 @@ export async function approveSigner(
   if (stranger !== undefined)
     throw new ConfigurationError(`the key ${stranger} is no administrator's in epoch ${current.epoch ?? 0}`);
   const replaces = predecessorOf(known, seat, request);
-  const evidence = requiredEvidenceOf(card, request);
+  const evidence = await requiredEvidenceOf(card, request);
   await checkPossession(card);
 
   const subject: ApprovalFile = {

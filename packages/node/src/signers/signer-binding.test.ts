@@ -25,14 +25,22 @@ test("a signer finds its replica by its keys, and is bound to that host and posi
 
 test("a genesis that does not name the signer is refused, unless the signer is to replace an external one", () => {
   expect(() => bindingInCluster(survey, fresh)).toThrow("no replica of this cluster has the external signer");
-  expect(bindingInCluster(survey, fresh, 0)).toMatchObject({ hostCertificate: certificateOf(0), isReplacement: true });
+  expect(bindingInCluster(survey, fresh, 0)).toMatchObject({
+    hostCertificate: certificateOf(0),
+    isReplacement: true,
+  });
   expect(() => bindingInCluster(survey, fresh, 2)).toThrow("replica 2 has no external signer");
   expect(() => bindingInCluster(survey, fresh, 7)).toThrow("there is no replica 7");
 });
 
 test("a genesis with the signer's keys but without the mark, or with half of its keys, is refused", () => {
-  const replicas = current.replicas.map((each) => ({ ...each, signer: { ...each.signer, external: undefined } }));
-  expect(() => bindingInCluster({ epochs: [{ ...current, replicas }], signers: null }, first)).toThrow("no replica");
+  const replicas = current.replicas.map((each) => ({
+    ...each,
+    signer: { ...each.signer, external: undefined },
+  }));
+  expect(() => bindingInCluster({ epochs: [{ ...current, replicas }], signers: null }, first)).toThrow(
+    "no replica",
+  );
   const half = { ...first, shareKey: fresh.shareKey };
   expect(() => bindingInCluster(survey, half)).toThrow("no replica");
   expect(() => bindingInCluster(survey, half, 0)).toThrow("none is used twice");
@@ -52,7 +60,7 @@ test("a member's card must name the signer, and a cluster", async () => {
     ...{ cluster, hostCertificate: member.certificate.fingerprint, place: null },
   });
   expect(() => bindingToMember(member, first)).toThrow("does not name the signer");
-  expect(() => bindingToMember({ ...member, cluster: null as never }, fresh)).toThrow("bind with --genesis");
+  expect(() => bindingToMember({ ...member, cluster: null }, fresh)).toThrow("bind with --genesis");
 });
 
 test("a file that only claims the cluster's identity, and a handover that does not hold, are refused", async () => {

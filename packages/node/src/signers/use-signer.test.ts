@@ -9,7 +9,13 @@ import { makeSignerCard, readmitted, withExternalSigners } from "@destiny/testki
 import { beforeEach, expect, test } from "vitest";
 import { publicKeyOf } from "../epochs/changes/proposal.ts";
 import { signCard } from "../epochs/folder/member-card.ts";
-import { APPROVALS_FILE, type ApprovalFile, approvedStatementOf, NO_EVIDENCE, readApprovalFile } from "./approval-file.ts";
+import {
+  APPROVALS_FILE,
+  type ApprovalFile,
+  approvedStatementOf,
+  NO_EVIDENCE,
+  readApprovalFile,
+} from "./approval-file.ts";
 import { entryOfSigner, readSignerCard } from "./signer-card.ts";
 import { useSigner } from "./use-signer.ts";
 
@@ -94,7 +100,9 @@ test("the card is not written before its approvals are", () => {
 
 test("a replica with a child signer takes no card, except that of its next keys", async () => {
   const child = join(dirname(folder), "replica-2");
-  expect(() => useSigner(child, survey, card, byBoth({ hostKey: hostKeyOf(2) }))).toThrow("has no external signer");
+  expect(() => useSigner(child, survey, card, byBoth({ hostKey: hostKeyOf(2) }))).toThrow(
+    "has no external signer",
+  );
   const fields = { ...(await makeCard(survey, "db7")), ...entryOfSigner(card), hostKey: publicKeyOf(eve) };
   mkdirSync(join(child, "next"));
   writeFileSync(join(child, "next", "member.json"), JSON.stringify(signCard(fields, toHex(eve))));

@@ -1,8 +1,10 @@
+import { fromHex } from "@destiny/client/hex";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { makeSignerCard, readmitted, withExternalSigners } from "@destiny/testkit/node/signer-cards";
 import { expect, test } from "vitest";
 import { entryOfSigner } from "../../signers/signer-card.ts";
+import { flawOfExternalSigners } from "../change-flaws.ts";
 import { describeDifference } from "./difference.ts";
 import { draftNext } from "./draft.ts";
 import { checkProposal, propose } from "./plan.ts";
@@ -25,7 +27,9 @@ test("a readmitted signer stays external, and the difference has its fingerprint
 
 test("a new external signer needs its own card, which must be the one in the member's card", () => {
   const next = draftNext(survey, { type: "add", card });
-  expect(() => propose(survey, next, { allowChildSigner: true })).toThrow("give its signer-card.json with --signer");
+  expect(() => propose(survey, next, { allowChildSigner: true })).toThrow(
+    "give its signer-card.json with --signer",
+  );
   const forged = draftNext(survey, { type: "add", card: { ...child, ...entryOfSigner(hostsOwn) } });
   expect(() => propose(survey, forged, { signerCard })).toThrow("do not approve this change");
   const half = draftNext(survey, { type: "add", card: { ...card, commitKey: child.commitKey } });
@@ -45,7 +49,9 @@ test("a signer that was admitted for one member does not enter with another host
 test("a member without an external signer enters only with the flag, and the difference begins with a warning", () => {
   const next = draftNext(survey, { type: "replace", member: 0, card: child });
   expect(() => propose(survey, next, {})).toThrow("--allow-child-signer");
-  expect(() => propose(survey, next, { signerCard, allowChildSigner: true })).toThrow("brings in no external signer");
+  expect(() => propose(survey, next, { signerCard, allowChildSigner: true })).toThrow(
+    "brings in no external signer",
+  );
   const lines = describeDifference(survey.current, propose(survey, next, { allowChildSigner: true }));
   expect(lines[1]).toContain("WARNING: replica 0 has NO EXTERNAL SIGNER");
 });
@@ -64,12 +70,45 @@ test.each<[string, number, Partial<Seat>]>([
 
 test("a change that was drafted before an admission does not bring the replaced signer back", () => {
   const proposal = propose(survey, draftNext(survey, removal), {});
-  expect(() => checkProposal({ ...survey, signers: [readmitted(signerCard)] }, proposal)).toThrow("draft it again");
+  expect(() => checkProposal({ ...survey, signers: [readmitted(signerCard)] }, proposal)).toThrow(
+    "draft it again",
+  );
+});
+
+test("a member is not ready for a description that takes another member's external signer away", () => {
+  const admitted = {
+    bootEpoch: signerCard.bootEpoch,
+    identityKey: fromHex(signerCard.identityKey),
+    shareKey: fromHex(signerCard.shareKey),
+  };
+  const [none, one] = [() => undefined, (position: number) => (position === 0 ? admitted : undefined)];
+  const stale = draftNext(survey, removal);
+  const fresh = draftNext({ ...survey, signers: [readmitted(signerCard)] }, removal);
+  const unmarked = withSeats(
+    stale,
+    seatsOf(stale).map((seat) => ({ ...seat, signer: { ...seat.signer, external: undefined } })),
+  );
+  const replaced = draftNext(survey, { type: "replace", member: 0, card });
+  for (const [next, admittedAt] of [
+    [stale, none],
+    [fresh, one],
+    [replaced, one],
+  ] as const)
+    expect(flawOfExternalSigners(survey.current, next, admittedAt)).toBeNull();
+  for (const [next, admittedAt] of [
+    [stale, one],
+    [fresh, none],
+    [unmarked, none],
+  ] as const)
+    expect(flawOfExternalSigners(survey.current, next, admittedAt)).toContain("that replica 0 has");
 });
 
 test("no key that a replica holds or has held becomes an administrator's", () => {
   const admins = (id: number) =>
-    ({ type: "admins", administrators: { keys: [survey.current.replicas[id]?.hostKey ?? ""], threshold: 1 } }) as const;
+    ({
+      type: "admins",
+      administrators: { keys: [survey.current.replicas[id]?.hostKey ?? ""], threshold: 1 },
+    }) as const;
   expect(() => draftNext(survey, admins(2))).toThrow("administrators whose keys no replica holds");
   const later = surveyAfter(survey, draftNext(survey, removal));
   expect(() => propose(later, draftNext(later, admins(3)), {})).toThrow("is or was a key of replica 3");
