@@ -97,6 +97,10 @@ async function runIn<T>(
 export async function startAll(cluster: LocalCluster, progress: Progress): Promise<void> {
   const { length: n } = cluster.genesis.replicas;
   let ready = 0;
+  if (cluster.genesis.replicas.some(({ signer }) => signer.external))
+    progress.line(
+      "destiny: replicas with an external signer wait until it runs: start each with destiny signer start",
+    );
   progress.stage(`starting ${n} replicas`);
   await cluster.start(() => {
     ready += 1;

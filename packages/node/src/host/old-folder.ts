@@ -38,16 +38,15 @@ interface SignerFacts {
  * names is never new, and a signer that has yet to advance counts as unused.
  */
 export function originOf(
-  { genesis, id, dataDirectory, externalSigner }: ReplicaConfiguration,
+  configuration: ReplicaConfiguration,
   store: Pick<Store, "statistics" | "loadCheckpoint">,
   { past, bootEpoch, advances = false }: SignerFacts,
 ): MemoryOrigin {
+  const { genesis, id, dataDirectory } = configuration;
   const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
   // A new signer has "started" if the replica crashed after the signer's first start and before its own first record.
   const last = readLastSigner(dataDirectory);
-  // Data of an external signer that has no such note has served with the first signer at most.
-  const presumed = externalSigner === undefined ? bootEpoch : genesis.replicas[id]?.signer.bootEpoch;
-  const isOtherSigner = (last ?? presumed) !== bootEpoch;
+  const isOtherSigner = (last ?? presumedSigner(configuration, bootEpoch)) !== bootEpoch;
   const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);
   const isHybrid = faultsOfGenesis(genesis).kind === "hybrid";
   const isEmpty = store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined;
@@ -57,6 +56,11 @@ export function originOf(
     };
   const mayBeCopy = isHybrid && past === "never-started" && isFirstSigner;
   return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
+}
+
+/** The signer with which data without a note has served. Only data beside a child signer can be older than such notes. */
+function presumedSigner({ externalSigner, self }: ReplicaConfiguration, running: number): number {
+  return externalSigner === undefined ? running : self.signer.bootEpoch;
 }
 
 /** Ends the time in which {@link originOf} takes the signer for new. To be called after the replica has started. */
