@@ -3,7 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
+import { type Genesis, identityOf } from "@destiny/node/genesis/genesis";
 import type { SlotReport } from "@destiny/node/live/live-report";
+import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
 import { NOTES_FILE } from "../support/notes-service.ts";
@@ -134,5 +136,21 @@ test("a folder that has not accepted says so", async () => {
   expect(await destiny("start", "--config", at("early"))).toMatchObject({
     code: 2,
     stderr: expect.stringContaining("has not accepted a genesis yet"),
+  });
+});
+
+test("init --from warns that the exported cluster's external signers are gone", async () => {
+  const bed = await ExportBed.make();
+  onTestFinished(() => bed.remove());
+  const genesis: Genesis = {
+    ...bed.genesis,
+    replicas: bed.genesis.replicas.map((each) => ({ ...each, signer: { ...each.signer, external: true } })),
+  };
+  const tree = treeOf(1);
+  const proof = { identity: identityOf(genesis), anchor: await bed.anchor(tree, 64, genesis) };
+  writeFileSync(at("external"), bytesOf({ ...(await bed.header(tree)), ...proof }, tree));
+  expect(await destiny("init", "--dir", at("children"), "--from", at("external"))).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("had external signers, and the new one has none"),
   });
 });
