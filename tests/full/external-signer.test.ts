@@ -180,7 +180,7 @@ test("commands for a stopped replica ask its signer, and leave a running replica
   expect(await bed.destiny("export --config r0 --out r0.export")).not.toContain("its last second");
   await bed.destiny("compact r0");
   await bed.exit("s0", "SIGTERM");
-  await expect(bed.destiny("roll-back r0")).rejects.toThrow("run destiny signer start");
+  await expect(bed.destiny("roll-back r0")).rejects.toThrow("refuses connections");
   await bed.startSigner("s0");
   await bed.destiny("roll-back r0");
   expect(existsSync(bed.path("r0/signer"))).toBe(false);
@@ -268,7 +268,7 @@ test("a new machine joins once its signer runs, and nothing acknowledged is lost
   bed.startReplica("r3");
   await bed.says("r3", "waiting for a change");
   const change = bed.destiny(`replace 2 r3/member.json ${card} --dir cluster --key admin.key`);
-  await bed.says("command", "refuses connections");
+  await bed.says("r3", "refuses connections");
   await bed.startSigner("s3");
   await change;
   expect(await bed.exit("r2")).toBe(0);
