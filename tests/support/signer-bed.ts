@@ -24,7 +24,7 @@ export class SignerBed {
 
   /** Finds as many free ports in a row as a cluster of twelve replicas has. */
   static async open(): Promise<SignerBed> {
-    const [first] = await planAddresses({ hosts: Array.from({ length: 12 }, () => LOOPBACK) });
+    const [first] = await planAddresses({ hosts: Array.from({ length: 12 }, () => LOOPBACK), http: "off" });
     return new SignerBed(first?.reached.mesh.port ?? 0);
   }
 
