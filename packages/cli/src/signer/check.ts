@@ -1,13 +1,16 @@
 import { readSignerCard } from "@destiny/node/signers/signer-card";
+import { examineEvidence } from "@destiny/node/signers/snp/verify-evidence";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { Command } from "commander";
 import { jsonOption } from "../commands/options.ts";
+import { UsageError } from "../output/failure.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
+import { type EvidenceOptions, withEvidenceOptions } from "./evidence-options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny signer check signer-card.json --evidence evidence.json --policy policy.json
-  destiny signer check signer-card.json --evidence evidence.json --policy policy.json --certificates vcek.der --certificates chain.pem
+  destiny signer check signer-card.json --evidence evidence.json --policy policy.json --certificate vcek.der --certificate chain.pem
 
 A policy file:
   { "measurements": ["96 hex digits"],
@@ -16,38 +19,26 @@ A policy file:
 The command uses no network, and does not check whether AMD has revoked a certificate. The exit status is 0 only if the policy accepts
 the evidence.`;
 
-interface CheckOptions {
-  readonly evidence: string;
-  readonly policy: string;
-  readonly certificates?: readonly string[];
+interface CheckOptions extends EvidenceOptions {
   readonly json?: true;
 }
 
 /** `destiny signer check`: verifies an attested signer's evidence, and approves nothing. */
 export function checkCommand(): Command {
-  return new Command("check")
+  const command = new Command("check")
     .description("experimental: verify an attested signer's AMD SEV-SNP report against a policy")
-    .argument("<card>", "the signer's signer-card.json")
-    .requiredOption("--evidence <file>", "the signer's evidence.json")
-    .requiredOption("--policy <file>", "the accepted measurements, roots and firmware")
-    .option(
-      "--certificates <file>",
-      "AMD's certificates in PEM or DER, if the evidence lacks them; repeatable",
-      (file: string, earlier: readonly string[] = []) => [...earlier, file],
-    )
-    .addOption(jsonOption())
-    .addHelpText("after", EXAMPLES)
-    .action(check);
+    .argument("<card>", "the signer's signer-card.json");
+  return withEvidenceOptions(command).addOption(jsonOption()).addHelpText("after", EXAMPLES).action(check);
 }
 
-async function check(cardPath: string, options: CheckOptions): Promise<void> {
-  // The other signer commands do without the certificate library.
-  const { examineEvidence } = await import("@destiny/node/signers/snp/verify-evidence");
+function check(cardPath: string, { evidence, policy, certificate, json }: CheckOptions): void {
+  if (evidence === undefined || policy === undefined)
+    throw new UsageError("give the signer's evidence.json with --evidence, and your policy with --policy");
   const card = readSignerCard(cardPath);
-  const files = { evidencePath: options.evidence, policyPath: options.policy };
-  const report = examineEvidence({ card, ...files, certificatePaths: options.certificates, now: new Date() });
+  const files = { evidencePath: evidence, policyPath: policy, certificatePaths: certificate };
+  const report = examineEvidence({ card, ...files, now: new Date() });
   const fingerprint = fingerprintOfSigner(card);
-  if (options.json) return printJson({ fingerprint, bootEpoch: card.bootEpoch, ...report });
+  if (json) return printJson({ fingerprint, bootEpoch: card.bootEpoch, ...report });
   const parts = Object.entries(report.firmware).map(([part, version]) => `${part} ${version}`);
   printLine(`The policy accepts the evidence of the signer ${fingerprint}. Revocation was not checked.`);
   printLine(
