@@ -7,7 +7,7 @@ import type { RunResult } from "../run/run.ts";
 
 const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hybrid");
 const PROTOCOLS = HYBRID.filter(({ name }) => IS_FULL_RUN || name === "destiny");
-const SEED = 3;
+const SEED = 5;
 
 /** Plays the seed's commands and its intruder, without its other faults. The intruder has the first primary, which can propose. */
 function play(subject: Subject, more: readonly Decision[] = []): RunResult {

@@ -127,16 +127,17 @@ class Intruder {
     const others = this.#others();
     const near = new Set(others.slice(0, others.length / 2));
     const far = new Set(others.filter((other) => !near.has(other)));
+    // Every second client belongs to the far half.
+    const isFar = (address: number): boolean => (address < faults.n ? far.has(address) : address % 2 === 0);
     const second = isAdmitted
       ? { subsystem: this.#trust.copySubsystem(replica, this.#own), image: this.#host.disk.image() }
       : this.#real;
     if (isAdmitted) harness.clones.set(replica, second.subsystem);
     this.#tally.fault(`intruder: two replicas with ${isAdmitted ? "copies of its own" : "the real"} signer`);
-    startTwin(harness, replica, { ...second, friends: far, isByzantine: false });
+    startTwin(harness, replica, { ...second, friends: far, hears: isFar, isByzantine: false });
     harness.interferences.push((host, effect) => (host.self === replica ? toFriends(effect, near) : null));
+    // The second replica also hears what the network drops.
     network.drop(({ from, to }) => far.has(from) && to === replica);
-    // Every second client reaches only the far half. The second replica also hears what the network drops.
-    const isFar = (address: number): boolean => (address < faults.n ? far.has(address) : address % 2 === 0);
     const end = Math.min(engine.now + SPLIT_MICROS, plan.troubleMicros);
     network.drop(({ from, to }) => engine.now < end && from !== replica && isFar(from) !== isFar(to));
   }

@@ -31,13 +31,15 @@ interface Twin {
   readonly image: DiskImage;
   /** The only replicas that the twin hears and tells. */
   readonly friends: ReadonlySet<ReplicaId>;
+  /** Whether the twin hears the client at this address; the twin hears all clients if absent. */
+  readonly hears?: (client: number) => boolean;
   /** Whether the twin has the replica's Byzantine behaviour too. */
   readonly isByzantine: boolean;
 }
 
 /** Starts a second replica in the name of a faulty one. */
 export function startTwin(harness: Harness, self: ReplicaId, options: Twin): void {
-  const { subsystem, image, friends, isByzantine } = options;
+  const { subsystem, image, friends, isByzantine, hears = () => true } = options;
   const { world, faults, plan } = harness;
   const { n } = faults;
   const twin = harness.twin(self, subsystem, {
@@ -50,7 +52,7 @@ export function startTwin(harness: Harness, self: ReplicaId, options: Twin): voi
   twin.disk.putBack(image);
   twin.start();
   world.network.watch(({ from, to, instance, content }) => {
-    if (to !== self || (from < n && !friends.has(from))) return;
+    if (to !== self || !(from < n ? friends.has(from) : hears(from))) return;
     const { kind } = content as Message;
     const shipment = { instance, content, bytes: 0, kind, print: null, ballot: null };
     world.engine.after(plan.latency.min, () => twin.onShipment(shipment, from));
