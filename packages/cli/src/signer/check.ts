@@ -10,7 +10,7 @@ import { type EvidenceOptions, withEvidenceOptions } from "./evidence-options.ts
 const EXAMPLES = `
 Examples:
   destiny signer check signer-card.json --evidence evidence.json --policy policy.json
-  destiny signer check signer-card.json --evidence evidence.json --policy policy.json --certificate vcek.der --certificate chain.pem
+  destiny signer check signer-card.json --evidence evidence.json --policy policy.json --certificates vcek.der --certificates chain.pem
 
 A policy file:
   { "measurements": ["96 hex digits"],
@@ -31,11 +31,11 @@ export function checkCommand(): Command {
   return withEvidenceOptions(command).addOption(jsonOption()).addHelpText("after", EXAMPLES).action(check);
 }
 
-function check(cardPath: string, { evidence, policy, certificate, json }: CheckOptions): void {
+function check(cardPath: string, { evidence, policy, certificates, json }: CheckOptions): void {
   if (evidence === undefined || policy === undefined)
     throw new UsageError("give the signer's evidence.json with --evidence, and your policy with --policy");
   const card = readSignerCard(cardPath);
-  const files = { evidencePath: evidence, policyPath: policy, certificatePaths: certificate };
+  const files = { evidencePath: evidence, policyPath: policy, certificatePaths: certificates };
   const report = examineEvidence({ card, ...files, now: new Date() });
   const fingerprint = fingerprintOfSigner(card);
   if (json) return printJson({ fingerprint, bootEpoch: card.bootEpoch, ...report });

@@ -24,7 +24,7 @@ const GUIDS: ReadonlyMap<string, string> = new Map([
 /** The VCEK, ASK and ARK in a hypervisor's table, as far as the table has them. Throws {@link EvidenceRefused}. */
 export function certificatesOfTable(table: Buffer): X509Certificate[] {
   const damaged = (why: string): Error =>
-    new EvidenceRefused(`the hypervisor's table of certificates ${why}: ${REMEDY} with --certificate`);
+    new EvidenceRefused(`the hypervisor's table of certificates ${why}: ${REMEDY} with --certificates`);
   const certificates: X509Certificate[] = [];
   for (let at = 0; !isZero(table.subarray(at, at + ENTRY_BYTES)); at += ENTRY_BYTES) {
     if (at + ENTRY_BYTES > table.length) throw damaged("is cut short");

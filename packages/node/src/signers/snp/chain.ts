@@ -2,7 +2,7 @@ import { hash, type X509Certificate } from "node:crypto";
 import type { Policy, TrustedRoot } from "./policy.ts";
 import { EvidenceRefused, isSignedBy, type Report } from "./report.ts";
 
-const GIVE = "get it from AMD's key distribution service, and give it with --certificate";
+const GIVE = "get it from AMD's key distribution service, and give it with --certificates";
 
 /** The certificate of the key that signed a report, and the root above that certificate. */
 export interface Chain {
@@ -57,6 +57,6 @@ function digestOf(certificate: X509Certificate): string {
 function checkTime(name: string, { validFrom, validTo }: X509Certificate, now: Date): void {
   if (new Date(validFrom) <= now && now <= new Date(validTo)) return;
   throw new EvidenceRefused(
-    `the ${name} is valid from ${validFrom} to ${validTo}, and the time is ${now.toUTCString()}: check the clock, or give a newer certificate with --certificate`,
+    `the ${name} is valid from ${validFrom} to ${validTo}, and the time is ${now.toUTCString()}: check the clock, or give a newer certificate with --certificates`,
   );
 }

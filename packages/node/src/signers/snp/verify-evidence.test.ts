@@ -137,7 +137,7 @@ test("certificates from files stand in for an empty or a damaged table", () => {
     "ff".repeat(30),
     "ff".repeat(999),
   ]) {
-    expect(refusalOf({ evidence: { certificates } })).toContain("with --certificate");
+    expect(refusalOf({ evidence: { certificates } })).toContain("with --certificates");
     expect(refusalOf({ evidence: { certificates }, certificatePaths })).toMatch(/^accepted/);
   }
 });
