@@ -2,7 +2,7 @@ import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
 import { describeFinding, replay } from "@destiny/check/campaign/replay";
 import { type NamedSubject, subjectOf } from "@destiny/check/campaign/subject";
 import { missingIn } from "@destiny/check/campaign/vacuity";
-import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { checkReport, describeCheck } from "../output/check-report.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -113,7 +113,7 @@ async function check(options: CheckOptions): Promise<void> {
 
 function checkSignerOptions({ protocol, n, signers, intruder }: NamedSubject): void {
   if (intruder !== true && signers !== "external") return;
-  if (faultsOf(protocol, n, 0).kind !== "hybrid")
+  if (protocolOf(protocol).faults(n, 0).kind !== "hybrid")
     throw new UsageError(`${protocol} does not rely on signers: leave out --intruder and --signers`);
   if (intruder === true && n % 2 === 0)
     throw new UsageError(
