@@ -1,10 +1,12 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const { TMPDIR: before } = process.env;
 /** Short, as the paths of UNIX sockets have at most some hundred bytes. */
 const folder = mkdtempSync(join(tmpdir(), "dt-"));
+// Some tests run programs under other users, who must be able to pass through.
+chmodSync(folder, 0o711);
 
 /** Vitest calls this before all tests: what they leave in the system's temporary folder is in one folder, */
 export function setup() {

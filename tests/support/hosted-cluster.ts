@@ -4,8 +4,8 @@ import { onTestFailed, onTestFinished } from "vitest";
 import { Hosts } from "./hosts.ts";
 
 /** Machines that are closed with the running test, which prints their output if it fails. */
-export function openHosts(): Hosts {
-  const hosts = new Hosts();
+export function openHosts(options: { users?: boolean } = {}): Hosts {
+  const hosts = new Hosts(options);
   onTestFailed(() => void process.stderr.write(hosts.outputs));
   onTestFinished(() => hosts.close());
   return hosts;
