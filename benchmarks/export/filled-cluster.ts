@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { toHex } from "@destiny/client/hex";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -13,7 +14,6 @@ import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ClusterPlan, type InitialCluster, initCluster } from "@destiny/node/configuration/init-cluster";
 import { copyStore } from "@destiny/node/export/first-stores";
-import { hexOf } from "@destiny/node/export/header-check";
 import { clusterOf } from "@destiny/node/genesis/genesis";
 import { identityOf } from "@destiny/node/store/opening";
 import { Store } from "@destiny/node/store/store";
@@ -31,7 +31,7 @@ const WAITING_BYTES_MAX = 33_554_432;
 export async function makeFilledCluster(plan: ClusterPlan, keys: number): Promise<InitialCluster> {
   const scratch = mkdtempSync(join(dirname(resolve(plan.directory)), ".filling-"));
   try {
-    const state = hexOf(await fillStore(scratch, keys));
+    const state = toHex(await fillStore(scratch, keys));
     const start: ClusterPlan["start"] = {
       at: { slot: 1, state },
       async write(directories, genesis) {

@@ -65,13 +65,13 @@ export class CardCluster {
   /** Starts a server, and waits for its first output. */
   async #start(line: string, uid?: number): Promise<void> {
     const options = { cwd: this.#folder, uid, gid: uid };
-    const child = spawn(process.execPath, [DESTINY, ...line.split(" ")], {
-      ...options,
-      stdio: ["ignore", "pipe", "inherit"],
-    });
+    const child = spawn(process.execPath, [DESTINY, ...line.split(" ")], options);
+    let log = "";
+    child.stderr.on("data", (chunk) => (log += chunk));
     this.#running.push(child);
     await Promise.race([once(child.stdout, "data"), once(child, "exit")]);
-    if (child.exitCode !== null) throw new Error(`destiny ${line} ended with status ${child.exitCode}`);
+    if (child.exitCode !== null)
+      throw new Error(`destiny ${line} ended with status ${child.exitCode}: ${log}`);
     child.stdout.resume();
   }
 }

@@ -29,6 +29,8 @@ const VARIABLES = {
   DESTINY_LOCK_KEY: "Set by `destiny lock` for its command: the key that holds the lock.",
   DESTINY_LOCK_TOKEN:
     "Set by `destiny lock` for its command: the fencing token, which is higher for each later holder.",
+  DESTINY_TSM_REPORTS:
+    "The folder in which an attested signer asks for its report, instead of `/sys/kernel/config/tsm/report`.",
   DESTINY_PORT_RANGE:
     "The range in which free ports are chosen for a cluster on one machine, such as `20000-20099`.",
 };

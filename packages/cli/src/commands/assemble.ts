@@ -46,7 +46,7 @@ export function assembleCommand(): Command {
     .addOption(
       new Option(
         "--threshold <k>",
-        "how many administrators must approve a change (default: n - f, or all if there are fewer)",
+        "how many administrators must approve a change (default: as many as the replicas that must be up, or all if there are fewer)",
       ).argParser(whole(1, ADMINISTRATORS_MAX)),
     )
     .addOption(fromOption())

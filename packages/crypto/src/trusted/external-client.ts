@@ -11,7 +11,7 @@ import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { SignerConnection } from "./client.ts";
 
 /** Running time after which a signer that leaves a request unanswered counts as lost. */
-export const SIGNER_ANSWER_MILLIS = 10_000;
+const SIGNER_ANSWER_MILLIS = 10_000;
 /** Running time for the connection, the handshake and the hello together. */
 const GREETING_MILLIS = 5_000;
 /** How often the oldest unanswered request is looked at within {@link SIGNER_ANSWER_MILLIS}. */

@@ -138,7 +138,11 @@ test("the next keys keep the addresses, are drawn once, and replace the old ones
 
 test("another member's signer is refused before it advances, and a signer of a later epoch is refused too", async () => {
   const identity = (await machineOf(cluster)).card.cluster;
-  const inEpoch = (epoch: number): Genesis => ({ ...cluster.genesis, identity, epoch });
+  const inEpoch = (epoch: number): Genesis => ({
+    ...cluster.genesis,
+    identity: identity ?? undefined,
+    epoch,
+  });
   const folder = join(cluster.replicaDirectories[2] as string, "signer");
   const served = openSigner(folder, {
     cryptography: signerCryptographyOf(openBls(() => undefined)),
