@@ -29,6 +29,20 @@ export interface Charge {
 /** Charges by kind of message or job; `default` for all that are not named. */
 export type Charges = Readonly<Record<string, Charge>>;
 
+/** What a group of constants is a price of. Systems differ in how much of each they need. */
+export const RESOURCES = ["signatures", "bytes", "messages"] as const;
+
+/** How far a group of constants may be from the truth, by their sources. */
+export interface Uncertainty {
+  /** Parts of the profile, such as `combine` or `send.default.beside.micros`. */
+  readonly paths: readonly string[];
+  /** The least and the greatest factor on all numbers under the paths. */
+  readonly low: number;
+  readonly high: number;
+  readonly resource: (typeof RESOURCES)[number];
+  readonly source: string;
+}
+
 /** One kind of machine, with the software that costs so much on it. Nothing in it is about one protocol, unless its code does so. */
 export interface CostProfile {
   readonly name: string;
@@ -92,6 +106,8 @@ export interface CostProfile {
    * records durable (`rounds.ts`).
    */
   readonly other: Charges;
+  /** By the name of a group of constants. */
+  readonly uncertainty?: Readonly<Record<string, Uncertainty>>;
 }
 
 const GROUPS = ["receive", "send", "prepare", "certify", "combine", "other"] as const;
@@ -128,7 +144,21 @@ export function parseProfile(json: unknown): CostProfile {
   }
   for (const name of ["commandOverhead", "resultPerCommand"]) numberOf(sizes[name], `sizes.${name}`);
   for (const group of GROUPS) checkCharges(objectOf(profile[group], group), group);
+  for (const [name, group] of Object.entries(objectOf(profile["uncertainty"] ?? {}, "uncertainty"))) {
+    checkUncertainty(group, `uncertainty.${name}`);
+  }
   return json as CostProfile;
+}
+
+function checkUncertainty(group: unknown, path: string): void {
+  const { paths, low, high, resource, source } = objectOf(group, path);
+  const isTexts = Array.isArray(paths) && paths.every((each) => typeof each === "string");
+  demand(isTexts, `${path}.paths: a list of texts`);
+  demand(typeof low === "number" && low >= 0 && low <= 1, `${path}.low: a number from 0 to 1`);
+  demand(typeof high === "number" && high >= 1, `${path}.high: a number, at least 1`);
+  const isKnown = RESOURCES.some((each) => each === resource);
+  demand(isKnown, `${path}.resource: one of ${RESOURCES.join(", ")}`);
+  demand(typeof source === "string", `${path}.source: a text`);
 }
 
 function checkCharges(charges: Record<string, unknown>, group: string): void {
