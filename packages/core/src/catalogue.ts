@@ -11,6 +11,7 @@ import type { OrderingProtocol } from "./ordering/orderer.ts";
 import { prime } from "./ordering/prime/prime.ts";
 import { rcc } from "./ordering/rcc/rcc.ts";
 import { single } from "./ordering/single/single.ts";
+import type { ProtocolSource } from "./own/definition.ts";
 import type { ReplyStyle } from "./replica/executor.ts";
 
 /** A protocol that a cluster can run: its name, its fault model, its ordering and its style of replies. */
@@ -27,11 +28,13 @@ export interface Protocol {
   readonly replies: ReplyStyle;
   /** Whether the protocol has a fast path, which needs certificates of all but c replicas (sbft.md 1). */
   readonly fastPath?: true;
+  /** The file of a user's protocol. */
+  readonly source?: ProtocolSource;
 }
 
 const PBFT = pbft({ authentication: "mac" });
 
-/** All protocols. No other file lists them all. */
+/** All built-in protocols. No other file lists them all. */
 export const CATALOGUE: readonly Protocol[] = [
   {
     name: "destiny",
@@ -143,7 +146,10 @@ export const CATALOGUE: readonly Protocol[] = [
   },
 ];
 
-/** The protocol of this name, if there is one. */
+/** The users' protocols that this process knows, by name. Only `own/register.ts` adds to them. */
+export const OWN_PROTOCOLS: Map<string, Protocol> = new Map();
+
+/** The protocol of this name, built in or registered, if there is one. */
 export function findProtocol(name: string): Protocol | undefined {
-  return CATALOGUE.find((protocol) => protocol.name === name);
+  return CATALOGUE.find((protocol) => protocol.name === name) ?? OWN_PROTOCOLS.get(name);
 }

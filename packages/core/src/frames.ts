@@ -3,20 +3,31 @@ import type { InstanceId } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 import { COMMON_MESSAGES } from "./wire/common-messages.ts";
 import { LIMITS } from "./wire/limits.ts";
-import { type MessageEntry, mergeTables } from "./wire/message-table.ts";
+import { type MessageEntry, type MessageTable, mergeTables } from "./wire/message-table.ts";
 import { type Message, type MessageKind, Proposal } from "./wire/messages.ts";
 import { DecodeError, Reader } from "./wire/reader.ts";
 import { PROTOCOL_VERSION } from "./wire/statement.ts";
 import type { Hash } from "./wire/value.ts";
 import { Writer } from "./wire/writer.ts";
 
-const TABLE = mergeTables(COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages));
+const entries: (MessageEntry | undefined)[] = [];
+const served: MessageKind[] = [];
+const states: MessageKind[] = [];
 
-/** All message types, indexed by kind. The table is an array because it is consulted for every message. */
-export const MESSAGES: readonly (MessageEntry | undefined)[] = Array.from(
-  { length: Math.max(...Object.keys(TABLE).map(Number)) + 1 },
-  (_, kind) => TABLE[kind],
-);
+/**
+ * All message types, indexed by kind. The table is an array because it is consulted for every message. It grows when a user's
+ * protocol is loaded, so nothing may be derived from it while modules load.
+ */
+export const MESSAGES: readonly (MessageEntry | undefined)[] = entries;
+
+/**
+ * The kinds of log records that make up a decided slot, in the order in which they are sent to a peer: values
+ * first, then proofs.
+ */
+export const SERVED_KINDS: readonly MessageKind[] = served;
+
+/** Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is. */
+export const STATE_KINDS: readonly MessageKind[] = states;
 
 /** The kinds of all messages whose table entry satisfies `applies`, in ascending order. */
 export function kindsWhere(applies: (entry: MessageEntry) => boolean): readonly MessageKind[] {
@@ -26,17 +37,17 @@ export function kindsWhere(applies: (entry: MessageEntry) => boolean): readonly 
   });
 }
 
-/**
- * The kinds of log records that make up a decided slot, in the order in which they are sent to a peer: values
- * first, then proofs.
- */
-export const SERVED_KINDS: readonly MessageKind[] = [
-  ...kindsWhere(({ log }) => log === "value"),
-  ...kindsWhere(({ log }) => log === "proof"),
-];
+/** Adds messages to the table, before any replica that sends them is created. Their kinds must be free or have these entries. */
+export function addMessages(table: MessageTable): void {
+  const merged = mergeTables(entries, table);
+  const last = Math.max(...Object.keys(merged).map(Number));
+  for (let kind = 0; kind <= last; kind += 1) entries[kind] = merged[kind];
+  const kept = (as: MessageEntry["log"]): readonly MessageKind[] => kindsWhere(({ log }) => log === as);
+  served.splice(0, served.length, ...kept("value"), ...kept("proof"));
+  states.splice(0, states.length, ...kept("state"));
+}
 
-/** Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is. */
-export const STATE_KINDS: readonly MessageKind[] = kindsWhere(({ log }) => log === "state");
+addMessages(mergeTables(COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages)));
 
 /** The content of a frame: a message and the instance to which it is addressed. */
 export interface Frame {

@@ -5,7 +5,7 @@ import type { Value } from "./value.ts";
 /**
  * The byte that identifies the type of a message on the wire and in the log. A number is never reused for
  * another type. Protocols that are not listed here define their kinds in their own folders: HotStuff has 96
- * to 111, RCC 112 to 127.
+ * to 111, RCC 112 to 127. The numbers from 192 are for users' protocols (`own/definition.ts`).
  */
 export const MessageKind = {
   /** Linear Hybster: the primary's proposal, counter-certified. */

@@ -1,0 +1,77 @@
+import type { AgreementProtocol } from "../agreement/agreement.ts";
+import type { Protocol } from "../catalogue.ts";
+import { ConfigurationError } from "../kernel/configuration-error.ts";
+import { FaultModel } from "../kernel/fault-model.ts";
+import { dqbft } from "../ordering/dqbft/dqbft.ts";
+import type { OrderingProtocol } from "../ordering/orderer.ts";
+import { rcc } from "../ordering/rcc/rcc.ts";
+import { single } from "../ordering/single/single.ts";
+import { checkAgreement, checkDefinition, checkOrderer } from "./check-definition.ts";
+import type { AgreementDefinition, Composition, ProtocolDefinition } from "./definition.ts";
+
+const defined = new WeakSet<object>();
+
+const COMPOSE: Readonly<Record<Composition, (agreement: AgreementProtocol) => OrderingProtocol>> = {
+  single,
+  dqbft: (agreement) => dqbft({ disseminate: agreement, order: agreement }),
+  rcc,
+};
+
+/** Describes a protocol of one's own. Throws `ConfigurationError` for a mistake in its name, members or messages. */
+export function defineProtocol<Definition extends ProtocolDefinition>(definition: Definition): Definition {
+  checkDefinition(definition);
+  defined.add(definition);
+  return definition;
+}
+
+/** Whether {@link defineProtocol} has returned this value. */
+export function isProtocolDefinition(value: unknown): value is ProtocolDefinition {
+  return typeof value === "object" && value !== null && defined.has(value);
+}
+
+/** The protocol that a cluster runs. With one primary it has the definition's name, otherwise a name such as `dqbft-NAME`. */
+export function composeProtocol(definition: ProtocolDefinition, compose?: Composition): Protocol {
+  const { name, summary = name, replies = "plain", fastPath } = definition;
+  const common = { faults: faultsOfDefinition(definition), replies, ...(fastPath === true && { fastPath }) };
+  if (definition.agreement === undefined) {
+    if (compose === undefined)
+      return { ...common, name, summary, ordering: checked(name, definition.ordering) };
+    throw new ConfigurationError(
+      `${name} is a whole protocol, and only an agreement can be composed: leave out --compose`,
+    );
+  }
+  const ordering = COMPOSE[compose ?? "single"](agreementOf(definition));
+  if (compose === undefined || compose === "single") return { ...common, name, summary, ordering };
+  return {
+    ...common,
+    name: `${compose}-${name}`,
+    summary: `${compose.toUpperCase()} over ${summary}`,
+    ordering,
+  };
+}
+
+/** The fault model of a definition, for n replicas of which `slow` may be slow. */
+export function faultsOfDefinition({
+  faults = "byzantine",
+  fastPath,
+}: ProtocolDefinition): Protocol["faults"] {
+  if (typeof faults === "function") return faults;
+  if (faults === "hybrid") return (n) => FaultModel.hybrid(n);
+  return (n, slow) => FaultModel.byzantine(n, fastPath === true ? slow : 0);
+}
+
+/** The agreement protocol of a definition. Every instance is checked for missing members when it is created. */
+export function agreementOf({ name, agreement }: AgreementDefinition): AgreementProtocol {
+  return {
+    ...agreement,
+    name,
+    messages: agreement.messages,
+    create: (context) => checkAgreement(agreement.create(context)),
+    checks: agreement.checks.bind(agreement),
+  };
+}
+
+function checked(name: string, ordering: Omit<OrderingProtocol, "name">): OrderingProtocol {
+  const { messages } = ordering;
+  return { name, ...ordering, messages, create: (context) => checkOrderer(ordering.create(context)) };
+}

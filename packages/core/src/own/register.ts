@@ -1,0 +1,34 @@
+import { findProtocol, OWN_PROTOCOLS, type Protocol } from "../catalogue.ts";
+import { addMessages, MESSAGES } from "../frames.ts";
+import { ConfigurationError } from "../kernel/configuration-error.ts";
+import type { MessageTable } from "../wire/message-table.ts";
+
+/**
+ * Makes a user's protocol and its messages known to this process, so that `findProtocol`, frames, logs and oracles treat it like a
+ * built-in one. Throws {@link ConfigurationError} if another protocol has its name or one of its message numbers.
+ */
+export function registerProtocol(protocol: Protocol): void {
+  const other = findProtocol(protocol.name);
+  if (other === protocol) return;
+  // A program may define a protocol again, as a test does that tries several variants. Two files must differ in name.
+  const isReplaceable = OWN_PROTOCOLS.has(protocol.name) && other?.source === undefined;
+  if (other !== undefined && !isReplaceable) {
+    const owner = other.source?.file ?? "a built-in protocol";
+    throw new ConfigurationError(`the name "${protocol.name}" is taken by ${owner}: choose another`);
+  }
+  registerMessages(protocol.ordering.messages);
+  OWN_PROTOCOLS.set(protocol.name, protocol);
+}
+
+/** Makes a user's messages known to this process. Throws {@link ConfigurationError} if a number is taken. */
+export function registerMessages(messages: MessageTable): void {
+  for (const [kind, entry] of Object.entries(messages)) {
+    const other = MESSAGES[Number(kind)];
+    if (entry === undefined || other === undefined || other === entry) continue;
+    throw new ConfigurationError(
+      `the number ${kind} of the message ${entry.name} is taken by the message ${other.name} of another protocol: ` +
+        "protocols that run in one command need different numbers",
+    );
+  }
+  addMessages(messages);
+}

@@ -1,0 +1,3 @@
+// `destiny/lab`: write a protocol of one's own, and simulate, check and test it. packages/destiny/README.md says what is promised to stay.
+export * from "./lab/interfaces.ts";
+export * from "./lab/parts.ts";
