@@ -12,6 +12,8 @@ export interface CodeVersion {
 /** One line of a file of records: a point of an experiment. The outcome has the scenario, with seed and configuration. */
 export interface PointRecord extends CodeVersion {
   readonly experiment: string;
+  /** Digest of how the protocol behaved in short probe runs, see `behaviour.ts`. Older records have none. */
+  readonly behaviour?: string;
   readonly outcome: RunResult;
 }
 

@@ -16,7 +16,7 @@ export interface Outages {
 
 /** Whether nothing happens in the run but that a replica is killed. */
 export function isKillAlone({ scenario }: RunResult): boolean {
-  return scenario.events.every(({ type }) => type === "crash");
+  return scenario.events.length > 0 && scenario.events.every(({ type }) => type === "crash");
 }
 
 /** By protocol and size. All runs are measured from the kill on. */

@@ -37,6 +37,13 @@ const SETTLED_SHARE = 0.4;
 const SOON_SHARE = 0.28;
 const END_SHARE = 0.25;
 
+/** The runs in which the load is raised, as timelines. */
+export function timelinesOf(outcomes: readonly RunResult[]): Timeline[] {
+  return outcomes
+    .filter(({ scenario }) => scenario.events.some(({ type }) => type === "scale-load"))
+    .map(timelineOf);
+}
+
 /** The run as a timeline. */
 export function timelineOf({ scenario, timeline }: RunResult): Timeline {
   const at = (type: ScenarioEvent["type"]): number =>

@@ -1,0 +1,29 @@
+import { byLoad, type LoadPoint, peakOf } from "./knee.ts";
+
+/** What the loads of a line show of its peak. */
+export type SearchResult =
+  /** A lower and a higher load both give less. */
+  | "bracketed"
+  /** A much higher load gives no more. */
+  | "plateau"
+  /** Neither: the true peak may be higher. */
+  | "open";
+
+/** Throughputs that differ by less than this share count as equal. */
+const TOLERANCE = 0.05;
+/** A resource that is busy for this share of the time is saturated. */
+const SATURATION = 0.97;
+/** A plateau is at least this wide, as a ratio of loads. Without a saturated resource it has to be wider. */
+const PLATEAU = { saturated: 1.4, unsaturated: 2 } as const;
+
+/** Whether the settled points show the peak. One load never does. */
+export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
+  const settled = byLoad(points.filter((point) => point.settled));
+  const last = settled.at(-1);
+  if (last === undefined) return "open";
+  const peak = peakOf(settled);
+  const level = settled.find(({ throughput }) => throughput * (1 + TOLERANCE) >= peak.throughput) ?? peak;
+  if (last.throughput * (1 + TOLERANCE) < peak.throughput) return peak === settled[0] ? "open" : "bracketed";
+  const width = (last.busy ?? 0) >= SATURATION ? PLATEAU.saturated : PLATEAU.unsaturated;
+  return last.load >= level.load * width ? "plateau" : "open";
+}
