@@ -17,6 +17,16 @@ test("byzantine: two quorums share a correct replica, and the correct ones alone
   }
 });
 
+test("two steps: the correct ones alone decide, and the witnesses of a decision outnumber all other reports", () => {
+  for (const n of sizes) {
+    const { f, fastQuorum, fastWitnesses, available } = FaultModel.twoStep(n);
+    expect(f).toBe(Math.floor((n - 1) / 5));
+    expect(n - f).toBeGreaterThanOrEqual(fastQuorum);
+    expect(fastWitnesses).toBe(fastQuorum - 2 * f);
+    expect(2 * fastWitnesses).toBeGreaterThan(available);
+  }
+});
+
 test("hybrid: two quorums share a replica, and the correct ones alone are a quorum", () => {
   for (const n of sizes) {
     const { f, quorum, oneCorrect, kind } = FaultModel.hybrid(n);

@@ -85,6 +85,16 @@ export class FaultModel {
   }
 
   /**
+   * The Byzantine model of a protocol that has only a fast path: n > 5f. `c` is at least f, so the correct
+   * replicas alone are a {@link fastQuorum}: 4f + 1 if n = 5f + 1, of which 2f + 1 are {@link fastWitnesses}.
+   */
+  static twoStep(n: number): FaultModel {
+    let c = 0;
+    while (FaultModel.byzantine(n, c).f > c) c += 1;
+    return FaultModel.byzantine(n, c);
+  }
+
+  /**
    * n > 2f. Trusted counters rule out equivocation, so sharing one replica is enough: f + 1 if n = 2f + 1. For even n
    * a quorum of f + 1 would be unsafe: at n = 4 two disjoint pairs could each decide (hybster.md, head).
    */
