@@ -16,6 +16,13 @@ export interface TlsOutcome {
   readonly failed: (error: Error, reached: boolean) => void;
 }
 
+let open: (target: Target, signal: AbortSignal) => Promise<Socket> = openSocket;
+
+/** Has another function open all later connections of this process to replicas. Only `--wan` of the command line does so. */
+export function divertConnections(opener: typeof open): void {
+  open = opener;
+}
+
 let context: SecureContext | undefined;
 
 /** The TLS context of all clients of the process. Creating a context takes milliseconds, and a context holds nothing of a cluster. */
@@ -37,7 +44,7 @@ export function openTls(
   signal: AbortSignal,
   outcome: TlsOutcome,
 ): void {
-  openSocket(target, signal).then(
+  open(target, signal).then(
     (socket) => secure(socket, options, signal, outcome),
     (error: Error) => outcome.failed(error, false),
   );

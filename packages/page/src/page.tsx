@@ -29,20 +29,24 @@ interface ClusterProps {
   readonly lost: JSX.Element | false;
 }
 
+function whereOf({ local, replicas }: LiveReport): string {
+  if (local === null) return `as replica ${replicas.map(({ status }) => ownMemberOf(status))[0]} sees them`;
+  return local.regions === undefined ? "on this machine" : "on this machine, with delayed links";
+}
+
 function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const [place, follow] = useState<OrderPosition | null>(null);
   const { cluster, local, at, replicas } = report;
   const statuses = replicas.map(({ status }) => status);
   const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at });
   const series = seriesOf(replicas, { at, n: view.replicas.length });
-  const where = local === null ? `as replica ${statuses.map(ownMemberOf)[0]} sees them` : "on this machine";
   const hasAccess = local === null || key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
   const service = useService(!cluster.keyValue);
   const runs = service === null ? "" : `${service.name}, version ${service.version}, on `;
   return (
     <>
-      <Header>{`${runs}${view.replicas.length} replicas ${where}, protocol ${cluster.protocol}${epochOf(report)}`}</Header>
+      <Header>{`${runs}${view.replicas.length} replicas ${whereOf(report)}, protocol ${cluster.protocol}${epochOf(report)}`}</Header>
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
@@ -54,6 +58,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
           rates={series.commands.map((column) => column.at(-1) ?? null)}
           controls={local !== null && key !== null}
           change={local?.change}
+          regions={local?.regions}
         />
         <Log replicas={replicas} chosen={place} choose={follow} />
         <Follow

@@ -28,9 +28,11 @@ interface ReplicasProps {
   /** Whether this page may stop and start them. */
   readonly controls: boolean;
   readonly change: ChangeReport | null | undefined;
+  /** The region of each replica, if the links are delayed. */
+  readonly regions: readonly string[] | undefined;
 }
 
-export function Replicas({ view, rates, controls, change = null }: ReplicasProps): JSX.Element {
+export function Replicas({ view, rates, controls, change = null, regions }: ReplicasProps): JSX.Element {
   const furthest = Math.max(0, ...view.replicas.map(({ executed }) => executed ?? 0));
   const most = Math.max(1, ...rates.map((rate) => rate ?? 0));
   return (
@@ -40,6 +42,7 @@ export function Replicas({ view, rates, controls, change = null }: ReplicasProps
         <thead>
           <tr>
             <th scope="col">Replica</th>
+            {regions && <th scope="col">Region</th>}
             <th scope="col">State</th>
             <th scope="col">Commands/s through it</th>
             <th scope="col" class="number">
@@ -63,6 +66,7 @@ export function Replicas({ view, rates, controls, change = null }: ReplicasProps
             <Replica
               key={replica.member}
               replica={replica}
+              region={regions && (regions[replica.id] ?? "")}
               furthest={furthest}
               share={(rates[replica.id] ?? 0) / most}
               rate={rates[replica.id] ?? null}
@@ -79,6 +83,7 @@ export function Replicas({ view, rates, controls, change = null }: ReplicasProps
 
 interface ReplicaProps {
   readonly replica: ReplicaView;
+  readonly region: string | undefined;
   readonly furthest: number;
   readonly rate: number | null;
   /** Of the highest rate. */
@@ -87,7 +92,15 @@ interface ReplicaProps {
   readonly isChanging: boolean;
 }
 
-function Replica({ replica, furthest, rate, share, controls, isChanging }: ReplicaProps): JSX.Element {
+function Replica({
+  replica,
+  region,
+  furthest,
+  rate,
+  share,
+  controls,
+  isChanging,
+}: ReplicaProps): JSX.Element {
   const { member: id, condition, state, executed, stable, orders } = replica;
   // They are asked one after the other: those that work are not behind.
   const behind = condition === "working" ? 0 : furthest - (executed ?? furthest);
@@ -98,6 +111,7 @@ function Replica({ replica, furthest, rate, share, controls, isChanging }: Repli
         {id}
         {orders && <span class="badge">orders</span>}
       </th>
+      {region !== undefined && <td data-label="Region">{region}</td>}
       <td data-label="State" class="state">
         {state}
       </td>

@@ -1,12 +1,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit, type Exit, type ReplicaProcess } from "@destiny/node/cluster/replica-process";
 import { type ClusterPlan, initCluster } from "@destiny/node/configuration/init-cluster";
 import { Failure } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 import type { Progress } from "../output/progress.ts";
+import { allLinked } from "../wan/all-linked.ts";
+import { LocalWan } from "../wan/local-wan.ts";
 
 export interface ThrowawayPlan {
   readonly replicas: number;
@@ -14,6 +17,8 @@ export interface ThrowawayPlan {
   readonly parameters?: ClusterPlan["parameters"];
   readonly schemes?: ClusterPlan["schemes"];
   readonly runtimeOptions?: readonly string[] | undefined;
+  /** Where the replicas are, if their links are to be delayed. */
+  readonly placement?: Placement | undefined;
   /** The service and the file of its module; the key-value store if absent. */
   readonly service?: { readonly id: ClusterPlan["service"]; readonly module: string };
 }
@@ -21,6 +26,8 @@ export interface ThrowawayPlan {
 /** What work on a throwaway cluster gets. */
 export interface ThrowawayScene {
   readonly cluster: LocalCluster;
+  /** Undefined unless the plan has a placement. */
+  readonly wan: LocalWan | undefined;
   /** Aborted by an interruption and by the loss of a replica: the work has to end soon then. */
   readonly signal: AbortSignal;
   readonly progress: Progress;
@@ -69,7 +76,9 @@ async function runIn<T>(
   const ended = new AbortController();
   const lost = ({ id }: ReplicaProcess, exit: Exit): void =>
     ended.abort(new Failure(`replica ${id} was lost (${describeExit(exit)})`));
+  const wan = plan.placement && (await LocalWan.open(plan.placement, directory));
   const cluster = new LocalCluster(directory, {
+    runtimeOptionsOf: wan?.runtimeOptionsOf,
     runtimeOptions,
     service: service?.module,
     onLost: lost,
@@ -81,7 +90,8 @@ async function runIn<T>(
     either.addEventListener("abort", stopStarting, { once: true });
     await startAll(cluster, progress);
     either.removeEventListener("abort", stopStarting);
-    const result = await work({ cluster, signal: either, progress });
+    if (wan !== undefined) await allLinked(cluster.genesis, either);
+    const result = await work({ cluster, wan, signal: either, progress });
     either.throwIfAborted();
     return result;
   } catch (error) {
@@ -90,6 +100,7 @@ async function runIn<T>(
   } finally {
     progress.clear();
     await cluster.stop();
+    await wan?.close();
   }
 }
 

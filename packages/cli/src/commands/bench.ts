@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { divergences } from "@destiny/node/live/divergences";
+import type { StatusReport } from "@destiny/node/observability/status-report";
 import { Command } from "commander";
 import { fetchStatuses } from "../cluster/statuses.ts";
 import { type ThrowawayScene, withThrowawayCluster } from "../cluster/throwaway-cluster.ts";
@@ -16,6 +16,8 @@ import { Failure } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
+import { placementOf, wanOption } from "../wan/wan-option.ts";
+import { describeWan, type WanReport, wanReport } from "../wan/wan-report.ts";
 import { checkBundle, type LoadOptions, withLoadOptions } from "./load-options.ts";
 import {
   type Certificates,
@@ -31,10 +33,11 @@ const EXAMPLES = `
 Examples:
   destiny bench --replicas 5 --clients 64 --duration 10
   destiny bench --replicas 3 --bundle 200 --clients 16 --json
+  destiny bench --replicas 7 --wan azure --clients 10
 
 A bundle is what one client signs at once: --bundle 1 is one signature per command, --bundle 200 one per 200 commands.
 All replicas, their signers and the clients share this machine; their stores are in the system's temporary folder
-(TMPDIR), which ought to be on a disk.`;
+(TMPDIR), which ought to be on a disk. With --wan, replicas and clients are in the regions that they have in destiny sim.`;
 
 interface BenchOptions extends LoadOptions {
   readonly replicas: number;
@@ -43,6 +46,7 @@ interface BenchOptions extends LoadOptions {
   readonly replies?: ReplyStyle;
   readonly certificates?: Certificates;
   readonly profile?: string;
+  readonly wan?: string;
 }
 
 /** `destiny bench`: a throwaway cluster of real processes under closed-loop load. */
@@ -54,6 +58,7 @@ export function benchCommand(): Command {
     .addOption(slowOption())
     .addOption(repliesOption())
     .addOption(certificatesOption())
+    .addOption(wanOption())
     .option("--profile <folder>", "write a CPU profile of each process there, for any viewer of V8 profiles")
     .addHelpText("after", EXAMPLES);
   return withLoadOptions(command).action(bench);
@@ -64,28 +69,29 @@ async function bench(options: BenchOptions): Promise<void> {
   const { replicas, protocol, slow, certificates, json } = options;
   // Said before anything is made: what is made is kept for its logs if it fails.
   faultsOf(protocol, replicas, slow);
+  const placement = placementOf(options.wan);
   const runtimeOptions = profileOptions(options);
   const scene = { signal: interruption(), progress: new Progress() };
   const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { replicas, protocol, parameters, schemes: schemesOf(certificates), runtimeOptions };
-  const report = await withThrowawayCluster(plan, scene, (started) =>
+  const report = await withThrowawayCluster({ ...plan, placement }, scene, (started) =>
     underLoad(started, options, runtimeOptions),
   );
   if (json) printJson(report);
-  else printLine(describeReport(report));
+  else printLine(describeReport(report) + (report.wan ? `\n\n${describeWan(report.wan)}` : ""));
   if (report.violations > 0) throw new Failure(`${report.violations} violations: the replicas misbehaved`);
 }
 
 async function underLoad(
-  { cluster, signal, progress }: ThrowawayScene,
+  { cluster, wan, signal, progress }: ThrowawayScene,
   options: BenchOptions,
   runtimeOptions: readonly string[],
-): Promise<LoadReport> {
+): Promise<LoadReport & { readonly wan?: WanReport }> {
   const { clients, generators, bundle, payload, keys, warmup, duration } = options;
   progress.stage(`connecting ${clients} clients`);
   const shape = { clients, generators, bundle, payloadBytes: payload, keys };
   const run = await LoadRun.open(
-    { cluster: cluster.description, name: "bench", ...shape, runtimeOptions },
+    { cluster: cluster.description, name: "bench", ...shape, runtimeOptions, wan },
     signal,
   );
   progress.stage(`measuring for ${duration} s after ${warmup} s of warm-up`);
@@ -98,18 +104,21 @@ async function underLoad(
     },
     signal,
   );
-  return loadReport({
+  const statuses = await fetchStatuses(cluster.genesis);
+  const report = loadReport({
     protocol: cluster.genesis.protocol,
     cluster: cluster.description,
     options,
     batchBytes: cluster.genesis.parameters.batchBytes,
     measurement,
-    divergences: await differences(cluster),
+    divergences: differences(statuses),
   });
+  if (wan === undefined) return report;
+  return { ...report, wan: wanReport(wan.placement, { clients, statuses, tally: measurement.tally }) };
 }
 
-async function differences(cluster: LocalCluster): Promise<readonly string[]> {
-  const found = divergences(await fetchStatuses(cluster.genesis));
+function differences(statuses: readonly (StatusReport | null)[]): readonly string[] {
+  const found = divergences(statuses);
   for (const each of found) note(`destiny: ${each}`);
   return found;
 }

@@ -6,6 +6,7 @@ import { findProtocol } from "@destiny/core/catalogue";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { urlOf } from "@destiny/node/cluster/fetch-status";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { describeExit } from "@destiny/node/cluster/replica-process";
@@ -27,12 +28,17 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
+import { printable } from "../output/user-text.ts";
 import { admittedKey } from "../up/admitted-key.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { followEpochs } from "../up/follow-epochs.ts";
 import { localAdviceOf } from "../up/local-advice.ts";
 import { PageServer } from "../up/page-server.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
+import { allLinked } from "../wan/all-linked.ts";
+import { LocalWan } from "../wan/local-wan.ts";
+import { regionsOf } from "../wan/regions.ts";
+import { placementOf, wanOption } from "../wan/wan-option.ts";
 import {
   checkFoundedAlike,
   clientsOption,
@@ -59,6 +65,7 @@ Examples:
   destiny up --replicas 3 --dir cluster     the same again starts the same cluster, with its data
   destiny up --program ledger.js            a service of your own
   destiny up --http 8000                    replica 0 at port 8000, replica 1 at 8003, and so on
+  destiny up --wan azure                    the replicas as far apart as regions of Azure
 
 Without --dir, the cluster lives in a temporary folder that goes when it stops, unless you --keep it.`;
 
@@ -78,6 +85,7 @@ interface UpOptions extends FoundingOptions {
   readonly access?: string;
   readonly origin?: readonly string[];
   readonly http?: number;
+  readonly wan?: string;
   readonly keep?: true;
   readonly acceptChangedResults?: true;
   readonly json?: true;
@@ -102,6 +110,7 @@ export function upCommand(): Command {
       portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each next one is 3 higher"),
     )
     .addOption(originOption())
+    .addOption(wanOption())
     .option("--keep", "keep the temporary folder")
     .addOption(acceptChangedResultsOption())
     .addOption(jsonOption())
@@ -117,11 +126,13 @@ function withUsual(option: Option, usual: string): Option {
 
 async function up(options: UpOptions): Promise<void> {
   const signal = interruption();
+  const placement = placementOf(options.wan);
   const temporary = options.dir === undefined ? mkdtempSync(join(tmpdir(), "destiny-")) : undefined;
   const directory = temporary === undefined ? resolve(options.dir ?? "") : join(temporary, "cluster");
   try {
     await prepare(directory, options, signal);
-    await serve(directory, options, signal);
+    const wan = placement && (await LocalWan.open(placement, directory));
+    await serve(directory, options, signal, wan).finally(() => wan?.close());
     if (isKept(options)) note(`start it again with: destiny up --dir ${shellWord(directory)}`);
   } catch (error) {
     if (isKept(options) || !(error instanceof Error)) throw error;
@@ -182,13 +193,20 @@ function checkExisting(directory: string, options: UpOptions): void {
   }
 }
 
-async function serve(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
+async function serve(
+  directory: string,
+  options: UpOptions,
+  signal: AbortSignal,
+  wan?: LocalWan,
+): Promise<void> {
+  const placement = wan?.placement;
   const progress = new Progress();
   const over = new AbortController();
   let page: PageServer | undefined;
   const cluster: LocalCluster = new LocalCluster(directory, {
     service: options.program,
     acceptsChangedResults: options.acceptChangedResults,
+    runtimeOptionsOf: wan?.runtimeOptionsOf,
     onSlow: progress.slow,
     onLost: (lost, exit) => {
       const position = cluster.positionOf(lost.directory);
@@ -212,14 +230,15 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
   signal.addEventListener("abort", stop, { once: true });
   try {
     await startAll(cluster, progress);
+    if (wan !== undefined) await allLinked(cluster.genesis, signal);
     progress.stage("waiting for a first command");
     await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
     progress.clear();
-    page = await PageServer.open(cluster, switches);
-    if (options.json) printJson({ ...describe(cluster), page: page.url });
-    else printLine(tableOf(cluster, page.url));
+    page = await PageServer.open(cluster, switches, placement);
+    if (options.json) printJson({ ...describe(cluster, placement), page: page.url });
+    else printLine(tableOf(cluster, page.url, placement));
     signal.removeEventListener("abort", stop);
-    await keepRunning({ cluster, page, progress }, AbortSignal.any([signal, over.signal]));
+    await keepRunning({ cluster, page, progress, placement }, AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
     progress.line("stopping");
     if (isKept(options)) await checkpointBeforeStop(cluster, (line) => progress.line(line));
@@ -233,13 +252,18 @@ async function serve(directory: string, options: UpOptions, signal: AbortSignal)
 
 /** Resolves when the signal aborts, and shows the members of each epoch that begins until then. */
 async function keepRunning(
-  { cluster, page, progress }: { cluster: LocalCluster; page: PageServer; progress: Progress },
+  {
+    cluster,
+    page,
+    progress,
+    placement,
+  }: { cluster: LocalCluster; page: PageServer; progress: Progress; placement: Placement | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const say = (line: string): void => progress.line(line);
   const onEpoch = (): void => {
     page.onEpoch();
-    say(`\nEpoch ${cluster.genesis.epoch} has begun.\n${membersOf(cluster)}\n`);
+    say(`\nEpoch ${cluster.genesis.epoch} has begun.\n${membersOf(cluster, placement)}\n`);
   };
   // A machine that is starting must not hold up the stop, which ends that start.
   void followEpochs(cluster, { onEpoch, say }, signal);
@@ -261,7 +285,11 @@ function describeRest(cluster: LocalCluster, lost: number): string {
   return `${size} of ${n} are left, and nothing executes with fewer than ${quorum}; ${again}`;
 }
 
-function describe({ directory, genesis, processes, description }: LocalCluster): object {
+function describe(
+  { directory, genesis, processes, description }: LocalCluster,
+  placement?: Placement,
+): object {
+  const regions = regionsOf(genesis, placement);
   const replicas = genesis.replicas.map((replica) => {
     const { id, client, http } = replica;
     const address = `${client.host}:${client.port}`;
@@ -271,6 +299,7 @@ function describe({ directory, genesis, processes, description }: LocalCluster):
       client: address,
       http: http && urlOf(http),
       pid: processes.get(id)?.pid ?? null,
+      region: regions?.[id],
     };
   });
   return {
@@ -287,20 +316,25 @@ function whatRuns({ protocol, service = KEY_VALUE }: Genesis): string {
   return service.name === KEY_VALUE.name ? protocol : `${service.name} ${service.version} over ${protocol}`;
 }
 
-function membersOf({ directory, genesis, processes, description }: LocalCluster): string {
+function membersOf(
+  { directory, genesis, processes, description }: LocalCluster,
+  placement?: Placement,
+): string {
+  const regions = regionsOf(genesis, placement);
   const rows = genesis.replicas.map((replica) => [
     memberOf(replica),
     `${replica.client.host}:${replica.client.port}`,
     replica.http === null ? "-" : urlOf(replica.http),
     processes.get(replica.id)?.pid ?? "-",
+    ...(regions ? [printable(regions[replica.id] ?? "")] : []),
   ]);
   const { n, f } = description.faults;
   const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
-  const table = formatTable(["id", "clients", "HTTP", "pid"], rows);
+  const table = formatTable(["id", "clients", "HTTP", "pid", ...(regions ? ["region"] : [])], rows);
   return `${heading}\n\n${table}\n\n${survivalOf(genesis)}\n${localAdviceOf(genesis)}`;
 }
 
-function tableOf(cluster: LocalCluster, page: string): string {
+function tableOf(cluster: LocalCluster, page: string, placement?: Placement): string {
   const { directory, genesis } = cluster;
   const [first, last] = [genesis.replicas[0]?.http, genesis.replicas.at(-1)?.http];
   const isKeyValue = (genesis.service ?? KEY_VALUE).name === KEY_VALUE.name;
@@ -313,7 +347,7 @@ function tableOf(cluster: LocalCluster, page: string): string {
     `  destiny status --dir ${shellWord(directory)}`,
   ];
   return [
-    membersOf(cluster),
+    membersOf(cluster, placement),
     "",
     "Try:",
     ...hints,

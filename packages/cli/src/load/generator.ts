@@ -1,8 +1,10 @@
 import { type Client, connect } from "@destiny/client/client";
-import { parseClusterDescription } from "@destiny/client/cluster-description";
+import { type ClusterDescription, parseClusterDescription } from "@destiny/client/cluster-description";
+import type { ConnectOptions } from "@destiny/client/connect-options";
 import { LinkPool } from "@destiny/client/link-pool";
 import { drawNearest } from "@destiny/client/nearest";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
+import { regionalLinks } from "../wan/regional-links.ts";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";
 import { Workload } from "./workload.ts";
 
@@ -16,10 +18,13 @@ export class Generator {
   readonly #clients: readonly Client[];
   readonly #workload: Workload;
   readonly #bundle: number;
+  /** The region of each client; empty without a WAN. */
+  readonly #places: readonly number[];
   readonly #release: () => Promise<void>;
   #running = false;
   #loops: readonly Promise<void>[] = [];
   #latencies: number[] = [];
+  #regions: number[] = [];
   #errors = new Map<string, number>();
   #cpu = process.cpuUsage();
 
@@ -27,6 +32,7 @@ export class Generator {
     this.#clients = clients;
     this.#workload = new Workload(plan);
     this.#bundle = plan.bundle;
+    this.#places = plan.wan?.regions ?? [];
     this.#release = release;
   }
 
@@ -35,22 +41,15 @@ export class Generator {
     const cluster = parseClusterDescription(plan.cluster);
     const { proofs, close } = await openProofVerifier(cluster, log);
     const { deadlineMillis } = plan;
-    const links = new LinkPool(cluster);
-    // All are in one place: they choose once for all what each client of a program of its own would choose.
-    const nearest = await drawNearest(cluster, AbortSignal.timeout(deadlineMillis));
-    const shared = {
-      cluster,
-      deadlineMillis,
-      pipeline: 1,
-      links,
-      coordinator: nearest ?? "assigned",
-    } as const;
+    const placeOf = await placesOf(plan, cluster);
     const clients: Client[] = [];
-    const waiting = [...plan.seeds];
+    const waiting = [...plan.seeds.entries()];
     const connectSome = async (): Promise<void> => {
-      for (let seed = waiting.pop(); seed !== undefined; seed = waiting.pop()) {
-        const options = { ...shared, seed: Uint8Array.from(Buffer.from(seed, "hex")) };
-        clients.push(await connect(proofs === null ? options : { ...options, proofs }));
+      for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+        const [index, hex] = next;
+        const seed = Uint8Array.from(Buffer.from(hex, "hex"));
+        const options = { cluster, deadlineMillis, pipeline: 1, seed, ...placeOf(index) };
+        clients[index] = await connect(proofs === null ? options : { ...options, proofs });
       }
     };
     await Promise.all(Array.from({ length: CONNECTING_MAX }, connectSome));
@@ -66,7 +65,7 @@ export class Generator {
 
   go(): void {
     this.#running = true;
-    this.#loops = this.#clients.map((client) => this.#loop(client));
+    this.#loops = this.#clients.map((client, index) => this.#loop(client, this.#places[index]));
   }
 
   /** What happened since the last time. */
@@ -75,11 +74,13 @@ export class Generator {
     const sample = {
       commands: this.#latencies.length * this.#bundle,
       latenciesMicros: Uint32Array.from(this.#latencies),
+      regions: this.#regions,
       errors: this.#errors,
       cpuMicros: user + system,
     };
     this.#cpu = process.cpuUsage();
     this.#latencies = [];
+    this.#regions = [];
     this.#errors = new Map();
     return sample;
   }
@@ -95,12 +96,14 @@ export class Generator {
     await this.#release();
   }
 
-  async #loop(client: Client): Promise<void> {
+  async #loop(client: Client, region: number | undefined): Promise<void> {
     while (this.#running) {
       const startedAt = performance.now();
       const error = await this.#submit(client);
-      if (error === null) this.#latencies.push((performance.now() - startedAt) * 1000);
-      else {
+      if (error === null) {
+        this.#latencies.push((performance.now() - startedAt) * 1000);
+        if (region !== undefined) this.#regions.push(region);
+      } else {
         this.#errors.set(error, (this.#errors.get(error) ?? 0) + this.#bundle);
         await new Promise((resolve) => setTimeout(resolve, ERROR_PAUSE_MILLIS));
       }
@@ -116,4 +119,19 @@ export class Generator {
       return error instanceof Error ? error.name : String(error);
     }
   }
+}
+
+/** Gives the connections and the coordinator of a client, by its position in the plan. */
+async function placesOf(
+  { wan, deadlineMillis }: GeneratorPlan,
+  cluster: ClusterDescription,
+): Promise<(client: number) => Required<Pick<ConnectOptions, "links" | "coordinator">>> {
+  if (wan !== undefined) {
+    const linksIn = regionalLinks(cluster, wan.relayPort);
+    return (client) => ({ links: linksIn(wan.regions[client] ?? 0), coordinator: "assigned" });
+  }
+  const links = new LinkPool(cluster);
+  // All are in one place: they choose once for all what each client of a program of its own would choose.
+  const nearest = await drawNearest(cluster, AbortSignal.timeout(deadlineMillis));
+  return () => ({ links, coordinator: nearest ?? "assigned" });
 }

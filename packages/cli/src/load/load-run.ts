@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { type ClusterDescription, clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { Failure } from "../output/failure.ts";
-import { clientSeeds } from "./client-seeds.ts";
+import type { LocalWan } from "../wan/local-wan.ts";
+import { clientSeeds, seedsAt } from "./client-seeds.ts";
 import type { FromGenerator, GeneratorPlan, LoadSample, ToGenerator } from "./protocol.ts";
 
 /** A load: how many clients do what. */
@@ -19,6 +20,8 @@ export interface LoadPlan {
   readonly keys: number;
   /** Options of the runtime for the generators. */
   readonly runtimeOptions?: readonly string[] | undefined;
+  /** Spreads the clients over the regions of this network. Each client stays with the coordinator that it would choose there. */
+  readonly wan?: LocalWan | undefined;
 }
 
 /** How long a client waits for one request before it counts an error. */
@@ -142,19 +145,28 @@ function next(child: ChildProcess, type: FromGenerator["type"]): Promise<FromGen
 }
 
 function generatorPlans(plan: LoadPlan): GeneratorPlan[] {
-  const { bundle, payloadBytes, keys } = plan;
-  const seeds = clientSeeds(plan.name, plan.clients, plan.cluster.faults.n);
+  const { name, clients, bundle, payloadBytes, keys, wan } = plan;
+  const { n } = plan.cluster.faults;
+  const regions = wan?.placement.clientRegions(clients) ?? [];
+  const seeds =
+    wan === undefined
+      ? clientSeeds(name, clients, n)
+      : seedsAt(
+          name,
+          regions.map((region) => wan.placement.coordinatorOf(region, n)),
+          n,
+        );
+  const blocks = Math.min(plan.generators, clients);
   const cluster = clusterDescriptionToJson(plan.cluster);
-  return Array.from({ length: Math.min(plan.generators, plan.clients) }, (_, index) => ({
+  return Array.from({ length: blocks }, (_, index) => ({
     cluster,
     // Blocks, not every k-th: each generator has clients at all coordinators.
-    seeds: blockOf(seeds, index, Math.min(plan.generators, plan.clients)).map((seed) =>
-      Buffer.from(seed).toString("hex"),
-    ),
+    seeds: blockOf(seeds, index, blocks).map((seed) => Buffer.from(seed).toString("hex")),
     bundle,
     payloadBytes,
     keys,
     deadlineMillis: DEADLINE_MILLIS,
+    wan: wan && { relayPort: wan.port, regions: blockOf(regions, index, blocks) },
   }));
 }
 

@@ -11,6 +11,8 @@ export interface GeneratorPlan {
   /** Different keys that are written, over all clients. */
   readonly keys: number;
   readonly deadlineMillis: number;
+  /** Under `--wan`: the relay's port, and the region of each client in the order of `seeds`. */
+  readonly wan?: { readonly relayPort: number; readonly regions: readonly number[] } | undefined;
 }
 
 /** What the parent says to a generator. */
@@ -27,6 +29,8 @@ export interface LoadSample {
   readonly commands: number;
   /** One per request, in microseconds from submission to the verified reply. */
   readonly latenciesMicros: Uint32Array;
+  /** Under `--wan`, the region of the client for each latency; else empty. */
+  readonly regions?: readonly number[];
   /** By the error's name. */
   readonly errors: ReadonlyMap<string, number>;
   /** Processor time of the generator. */

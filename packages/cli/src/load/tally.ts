@@ -15,13 +15,18 @@ const LATENCY_MAX = 3_600_000_000;
 
 /** Sums up samples in memory that does not grow, however long it takes. */
 export class Tally {
-  readonly #histogram: RecordableHistogram = createHistogram({ lowest: 1, highest: LATENCY_MAX, figures: 3 });
+  readonly #histogram: RecordableHistogram = newHistogram();
+  readonly #regions: RecordableHistogram[] = [];
   readonly #errors = new Map<string, number>();
   #commands = 0;
   #cpuMicros = 0;
 
   add(sample: LoadSample): void {
     for (const latency of sample.latenciesMicros) this.#histogram.record(Math.max(1, latency));
+    for (const [index, region] of (sample.regions ?? []).entries()) {
+      this.#regions[region] ??= newHistogram();
+      this.#regions[region].record(Math.max(1, sample.latenciesMicros[index] ?? 0));
+    }
     for (const [name, count] of sample.errors) this.#errors.set(name, (this.#errors.get(name) ?? 0) + count);
     this.#commands += sample.commands;
     this.#cpuMicros += sample.cpuMicros;
@@ -48,16 +53,28 @@ export class Tally {
   }
 
   latencies(): Latencies {
-    const { count } = this.#histogram;
-    if (count === 0) return { mean: 0, p50: 0, p90: 0, p99: 0, max: 0 };
-    return {
-      mean: millis(this.#histogram.mean),
-      p50: millis(this.#histogram.percentile(50)),
-      p90: millis(this.#histogram.percentile(90)),
-      p99: millis(this.#histogram.percentile(99)),
-      max: millis(this.#histogram.max),
-    };
+    return latenciesOf(this.#histogram);
   }
+
+  /** Of the clients in one region of a WAN. */
+  latenciesIn(region: number): Latencies {
+    return latenciesOf(this.#regions[region] ?? newHistogram());
+  }
+}
+
+function newHistogram(): RecordableHistogram {
+  return createHistogram({ lowest: 1, highest: LATENCY_MAX, figures: 3 });
+}
+
+function latenciesOf(histogram: RecordableHistogram): Latencies {
+  if (histogram.count === 0) return { mean: 0, p50: 0, p90: 0, p99: 0, max: 0 };
+  return {
+    mean: millis(histogram.mean),
+    p50: millis(histogram.percentile(50)),
+    p90: millis(histogram.percentile(90)),
+    p99: millis(histogram.percentile(99)),
+    max: millis(histogram.max),
+  };
 }
 
 function millis(micros: number): number {

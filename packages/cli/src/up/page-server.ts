@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import type { Placement } from "@destiny/experiments/calibrate/placement";
 import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { refuseConditions } from "@destiny/node/gateway/conditions";
 import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
@@ -11,6 +12,7 @@ import { readBody } from "@destiny/node/gateway/read-body";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { survivalOf } from "@destiny/node/genesis/survival";
 import type { LiveReport, ProcessReport } from "@destiny/node/live/live-report";
+import { regionsOf } from "../wan/regions.ts";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
 import { guard } from "./guard.ts";
@@ -40,6 +42,7 @@ const DONE: Answer = { status: 204, headers: {}, body: "" };
 export class PageServer {
   readonly #cluster: LocalCluster;
   readonly #switches: ReplicaSwitches;
+  readonly #placement: Placement | undefined;
   #gateways: Gateways;
   readonly #key: string = randomBytes(SECRET_BYTES).toString("base64url");
   readonly #server: Server;
@@ -47,7 +50,8 @@ export class PageServer {
   readonly #traffic = new Traffic();
   #clients: Promise<PageClients> | null = null;
 
-  private constructor(cluster: LocalCluster, switches: ReplicaSwitches) {
+  private constructor(cluster: LocalCluster, switches: ReplicaSwitches, placement?: Placement) {
+    this.#placement = placement;
     this.#cluster = cluster;
     this.#switches = switches;
     this.#changes = new MemberChanges(cluster);
@@ -58,8 +62,12 @@ export class PageServer {
   }
 
   /** Listens on any free port. */
-  static async open(cluster: LocalCluster, switches: ReplicaSwitches): Promise<PageServer> {
-    const page = new PageServer(cluster, switches);
+  static async open(
+    cluster: LocalCluster,
+    switches: ReplicaSwitches,
+    placement?: Placement,
+  ): Promise<PageServer> {
+    const page = new PageServer(cluster, switches, placement);
     page.#server.listen(0, "127.0.0.1");
     await once(page.#server, "listening");
     return page;
@@ -167,6 +175,7 @@ export class PageServer {
         processes: this.#switches.reports.map(byMember),
         events: this.#switches.events.map(byMember),
         traffic: this.#traffic.report,
+        regions: regionsOf(genesis, this.#placement),
       },
     };
   }

@@ -3,7 +3,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import type { Parameters } from "@destiny/core/parameters";
+import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import { World } from "@destiny/simulator/cluster/world";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
@@ -83,7 +83,7 @@ export class EvaluationCluster {
         this.services[self] = service;
         const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
         const common = { self, faults, parameters, clientPolicy, service, outbox, hash: fastDigest };
-        return new Replica({ ordering, replies: protocol.replies, ...common });
+        return new Replica({ ordering, replies: repliesOf(protocol, parameters), ...common });
       },
     });
   }

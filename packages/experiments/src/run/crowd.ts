@@ -55,6 +55,8 @@ export interface CrowdScene {
   readonly measurement: Measurement;
   /** Whether all clients have one coordinator, where the protocol lets them choose. */
   readonly together: boolean;
+  /** The coordinator that the clients of a region choose, where every replica is one. */
+  readonly coordinatorOf?: ((region: number) => ReplicaId) | undefined;
 }
 
 interface Population {
@@ -66,9 +68,10 @@ function populate(scene: CrowdScene, region: number): Population {
   const { scenario, cluster, wan, measurement } = scene;
   const { world, faults } = cluster;
   const { load, replicas: n } = scenario;
-  const targets = targetsOf(region, wan, candidatesOf(scene));
+  const chosen = cluster.multiPrimary ? scene.coordinatorOf?.(region) : undefined;
+  const targets = chosen === undefined ? targetsOf(region, wan, candidatesOf(scene)) : [chosen];
   const closed = load.type === "closed";
-  const count = closed ? share(load.clientsPerRegion, region) : targets.length * OPEN_CLIENTS_PER_REPLICA;
+  const count = closed ? clientsIn(load.clientsPerRegion, region) : targets.length * OPEN_CLIENTS_PER_REPLICA;
   // The authors' clients never leave a coordinator that answers. Only the clients of a lagging replica compare
   // coordinators, so that all others behave as in a run without the lag.
   const lagging = scenario.events.flatMap((event) => (event.type === "lag" ? event.replicas : []));
@@ -110,7 +113,7 @@ function populate(scene: CrowdScene, region: number): Population {
 }
 
 /** How many of the clients are in this region: a whole number, and evenly spread. */
-function share(perRegion: number, region: number): number {
+export function clientsIn(perRegion: number, region: number): number {
   return Math.round(perRegion * (region + 1)) - Math.round(perRegion * region);
 }
 

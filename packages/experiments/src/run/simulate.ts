@@ -28,6 +28,8 @@ export interface Setting {
   readonly profile: CostProfile;
   /** Whether all clients have one coordinator, as real clients in one place do. The authors' clients are spread. */
   readonly together: boolean;
+  /** The coordinator that the clients of a region choose; by the rule of the authors' clients if absent. */
+  readonly coordinatorOf?: (region: number) => number;
 }
 
 /**
@@ -41,7 +43,7 @@ export function simulate(scenario: Scenario, onProgress?: (progress: RunProgress
 
 /** The same with a machine at hand, whatever the scenario calls it. */
 export function simulateWith(
-  { profile, together }: Setting,
+  { profile, together, coordinatorOf }: Setting,
   scenario: Scenario,
   onProgress?: (progress: RunProgress) => void,
 ): RunResult {
@@ -53,7 +55,7 @@ export function simulateWith(
   const startedAt = performance.now();
   world.start();
   const measurement = new Measurement(scenario, wan.regions);
-  const crowd = new Crowd({ scenario, cluster, wan, measurement, together });
+  const crowd = new Crowd({ scenario, cluster, wan, measurement, together, coordinatorOf });
   schedule(scenario.events, cluster, crowd);
   const { loadFrom = 0 } = scenario;
   if (loadFrom === 0) crowd.start();

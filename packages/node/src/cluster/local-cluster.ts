@@ -19,6 +19,8 @@ import { type Exit, ReplicaProcess } from "./replica-process.ts";
 export interface LocalClusterOptions {
   /** Options of the runtime for every replica. */
   readonly runtimeOptions?: readonly string[] | undefined;
+  /** Further options of the runtime for the machine with this member number. */
+  readonly runtimeOptionsOf?: ((member: number) => readonly string[]) | undefined;
   /** The program of every replica, which must call `replicaProgram`. The default program runs `service`. */
   readonly program?: string | undefined;
   /**
@@ -126,7 +128,8 @@ export class LocalCluster {
 
   /** Starts the machine of a folder, which need not be a member yet. Messages name the machine by the number `member`. */
   async startMachine(directory: string, member: number): Promise<ReplicaProcess> {
-    const { onLost: _, ...how } = this.#options;
+    const { onLost: _, runtimeOptionsOf, runtimeOptions: common = [], ...others } = this.#options;
+    const how = { ...others, runtimeOptions: [...common, ...(runtimeOptionsOf?.(member) ?? [])] };
     const started = await ReplicaProcess.start({ id: member, directory, ...how }, this.#stopping.signal);
     this.#running.set(directory, started);
     void started.exited.then((exit) => this.#onExit(started, exit));

@@ -83,6 +83,8 @@ export interface LocalReport {
   /** Events of the last minutes, the oldest first. */
   readonly events: readonly ProcessEvent[];
   readonly traffic: TrafficReport;
+  /** Under `--wan`, the region of each replica, by its position. */
+  readonly regions?: readonly string[] | undefined;
 }
 
 /** The properties of a cluster that are constant within an epoch. */

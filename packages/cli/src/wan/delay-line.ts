@@ -1,0 +1,48 @@
+import type { Duplex } from "node:stream";
+
+/** Bytes that one direction of a connection may hold, as a window of TCP does: 8 MiB. The sender then waits. */
+export const HELD_BYTES_MAX = 8_388_608;
+/** What a chunk counts for beside its bytes, so that tiny chunks have a limit too. */
+const CHUNK_BYTES = 256;
+/** Timers count whole milliseconds. A chunk leaves at the nearest one, so that the errors cancel. */
+const EARLY_MILLIS = 0.5;
+
+interface Held {
+  readonly due: number;
+  /** Null for the end of the stream. */
+  readonly chunk: Uint8Array | null;
+}
+
+/** Passes all bytes of `source` to `sink` in their order, each `millis` after its arrival. The sink closes that long after the source. */
+export function delayStream(source: Duplex, sink: Duplex, millis: number): void {
+  const held: Held[] = [];
+  let bytes = 0;
+
+  const write = (chunk: Uint8Array): void => {
+    // The callback also comes if the sink has closed.
+    sink.write(chunk, () => {
+      bytes -= chunk.length + CHUNK_BYTES;
+      if (bytes < HELD_BYTES_MAX && source.isPaused()) source.resume();
+    });
+  };
+  const release = (): void => {
+    const now = performance.now();
+    const waiting = held.findIndex(({ due }) => due > now + EARLY_MILLIS);
+    for (const { chunk } of held.splice(0, waiting < 0 ? held.length : waiting)) {
+      if (chunk === null) sink.end(() => sink.destroy());
+      else write(chunk);
+    }
+    const [next] = held;
+    if (next !== undefined) setTimeout(release, Math.round(next.due - now));
+  };
+  const hold = (chunk: Uint8Array | null): void => {
+    if (held.push({ due: performance.now() + millis, chunk }) === 1) release();
+  };
+
+  source.on("data", (chunk: Uint8Array) => {
+    bytes += chunk.length + CHUNK_BYTES;
+    if (bytes >= HELD_BYTES_MAX) source.pause();
+    hold(chunk);
+  });
+  source.once("close", () => hold(null));
+}

@@ -1,0 +1,63 @@
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import type { Placement } from "@destiny/experiments/calibrate/placement";
+import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import type { Call, Route } from "./relay-protocol.ts";
+
+/** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays their connections. */
+export class LocalWan {
+  readonly placement: Placement;
+  /** The relay's port on the loopback address. */
+  readonly port: number;
+  readonly #relay: Worker;
+  readonly #machines: ClusterMachines;
+
+  private constructor(placement: Placement, machines: ClusterMachines, relay: Worker, port: number) {
+    this.placement = placement;
+    this.port = port;
+    this.#relay = relay;
+    this.#machines = machines;
+    relay.on("message", (call: Call) => relay.postMessage(this.#routeOrNull(call)));
+  }
+
+  /** Starts the relay for the cluster in this folder. Nothing is written there. */
+  static async open(placement: Placement, directory: string): Promise<LocalWan> {
+    const machines = new ClusterMachines(directory);
+    const relay = new Worker(new URL("./relay-main.js", import.meta.url));
+    const [port] = (await once(relay, "message")) as [number];
+    relay.unref();
+    return new LocalWan(placement, machines, relay, port);
+  }
+
+  /** The options of Node with which a member's process dials through the relay. */
+  readonly runtimeOptionsOf = (member: number): readonly string[] => [
+    `--import=${new URL(`./replica-preload.js?relay=${this.port}&member=${member}`, import.meta.url)}`,
+  ];
+
+  async close(): Promise<void> {
+    await this.#relay.terminate();
+  }
+
+  /** Any process of this machine can call the relay, and can send anything. */
+  #routeOrNull(call: Call): Route | null {
+    try {
+      return this.#route(call);
+    } catch {
+      return null;
+    }
+  }
+
+  /** Null for an address that no member has, and for a gateway that dials its own replica. */
+  #route({ from, host, port }: Call): Route | null {
+    const target = this.#machines
+      .epochs()
+      .flatMap(({ replicas }) => replicas)
+      .findLast(({ mesh, client }) => [mesh, client].some((at) => at.host === host && at.port === port));
+    if (target === undefined || ("member" in from && from.member === memberOf(target))) return null;
+    const { placement } = this;
+    const here = "member" in from ? placement.regionOf(from.member) : from.region;
+    const there = placement.regionOf(memberOf(target));
+    return { there: placement.millis(here, there), back: placement.millis(there, here) };
+  }
+}

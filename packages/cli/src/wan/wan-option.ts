@@ -1,0 +1,15 @@
+import { Placement } from "@destiny/experiments/calibrate/placement";
+import { Option } from "commander";
+
+/** `--wan` of the commands that run real processes. */
+export function wanOption(): Option {
+  return new Option(
+    "-w, --wan <name>",
+    "delay the links as between regions, for this run only: azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)",
+  );
+}
+
+/** What the option means. Throws `ConfigurationError` if it names no WAN. */
+export function placementOf(wan: string | undefined): Placement | undefined {
+  return wan === undefined ? undefined : new Placement(wan);
+}

@@ -1,0 +1,64 @@
+import type { Placement } from "@destiny/experiments/calibrate/placement";
+import type { StatusReport } from "@destiny/node/observability/status-report";
+import type { Latencies, Tally } from "../load/tally.ts";
+import { formatPairs, formatTable } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
+
+/** What `bench --wan` reports in addition. */
+export interface WanReport {
+  readonly name: string;
+  /** The region of each replica. */
+  readonly replicas: readonly string[];
+  readonly viewChanges: number;
+  /** The regions that have clients. */
+  readonly regions: readonly {
+    readonly region: string;
+    readonly clients: number;
+    /** The replica that the clients chose. Where the protocol assigns the proposer, they send to that one instead. */
+    readonly chosen: number;
+    readonly latencyMs: Latencies;
+  }[];
+}
+
+interface Seen {
+  readonly clients: number;
+  readonly tally: Tally;
+  /** One for each replica. */
+  readonly statuses: readonly (StatusReport | null)[];
+}
+
+export function wanReport(placement: Placement, { clients, tally, statuses }: Seen): WanReport {
+  const regions = placement.clientRegions(clients);
+  return {
+    name: placement.name,
+    replicas: statuses.map((_, replica) => placement.nameOf(placement.regionOf(replica))),
+    viewChanges: viewChangesOf(statuses),
+    regions: [...new Set(regions)].map((region) => ({
+      region: placement.nameOf(region),
+      clients: regions.filter((each) => each === region).length,
+      chosen: placement.coordinatorOf(region, statuses.length),
+      latencyMs: tally.latenciesIn(region),
+    })),
+  };
+}
+
+/** The view changes since the cluster began, of all instances together, at the replica that has seen most. */
+export function viewChangesOf(statuses: readonly (StatusReport | null)[]): number {
+  return Math.max(
+    0,
+    ...statuses.map((each) => each?.instances.reduce((sum, { view }) => sum + view, 0) ?? 0),
+  );
+}
+
+/** A report as tables for people. */
+export function describeWan({ name, replicas, viewChanges, regions }: WanReport): string {
+  const pairs = formatPairs([
+    ["WAN", printable(name)],
+    ["replicas in", printable(replicas.join(", "))],
+    ["view changes", String(viewChanges)],
+  ]);
+  const rows = regions.map(({ region, clients, chosen, latencyMs: { mean, p50, p99 } }) => {
+    return [printable(region), clients, chosen, mean, p50, p99];
+  });
+  return `${pairs}\n\n${formatTable(["region", "clients", "chosen replica", "mean ms", "p50 ms", "p99 ms"], rows)}`;
+}
