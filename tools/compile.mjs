@@ -75,6 +75,13 @@ const ownUrl = {
   }),
 };
 
+function chunkFileOf({ name, moduleIds }) {
+  if (name.includes("/")) return `${name}.js`;
+  // The bundler asks for a name for the chunk of its own helpers, also when that chunk is empty.
+  if (moduleIds.length === 0) return `core/dist/${name}.js`;
+  return `${outputOf(pathOf(moduleIds.at(-1)))}-shared.js`;
+}
+
 const sources = SHIPPED.flatMap(sourcesOf);
 const { output } = await build({
   input: Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
@@ -91,8 +98,7 @@ const { output } = await build({
     sourcemap: true,
     sourcemapExcludeSources: true,
     minifyInternalExports: false,
-    chunkFileNames: ({ name, moduleIds }) =>
-      name.includes("/") ? `${name}.js` : `${outputOf(pathOf(moduleIds.at(-1)))}-shared.js`,
+    chunkFileNames: chunkFileOf,
     codeSplitting: { groups: [{ name: mergedFileOf }], includeDependenciesRecursively: false },
   },
 });
