@@ -9,7 +9,8 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { jsonOption, protocolOption, replicasOption, repliesOption, slowOption, whole } from "./options.ts";
+import { jsonOption, replicasOption, repliesOption, slowOption, whole } from "./options.ts";
+import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -20,6 +21,7 @@ Examples:
   destiny check --intruder --seeds 1..10
   destiny check --intruder --signers external
   destiny check --protocol single-sbft --replicas 6 --slow 1
+  destiny check --protocol ./my-protocol.ts --compose dqbft
 
 Each seed is one simulation: a cluster, clients, and faults of every kind drawn from the seed, up to f replicas Byzantine,
 with every oracle on. Then the faults end, and all commands must be answered in time. A seed that shows a violation is
@@ -45,10 +47,10 @@ interface CheckOptions {
 
 /** `destiny check`: random simulations with faults, under every oracle. */
 export function checkCommand(): Command {
-  return new Command("check")
+  const command = new Command("check")
     .description("look for violations in random simulations with faults and Byzantine replicas")
     .addOption(replicasOption().default(4))
-    .addOption(protocolOption().default("destiny"))
+    .addOption(protocolOrFileOption().default("destiny"))
     .addOption(slowOption())
     .addOption(repliesOption("as in the protocol's paper"))
     .addOption(
@@ -85,6 +87,7 @@ export function checkCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(check);
+  return takeProtocolFiles(command, "simulation");
 }
 
 async function check(options: CheckOptions): Promise<void> {

@@ -8,12 +8,14 @@ import { Failure } from "../output/failure.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { describeSimulation, simulationReport } from "../output/simulation-report.ts";
-import { decimal, jsonOption, protocolOption, replicasOption, slowOption, whole } from "./options.ts";
+import { decimal, jsonOption, replicasOption, slowOption, whole } from "./options.ts";
+import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny sim --protocol destiny --replicas 97 --wan azure --clients 400 --duration 10 --seed 1
   destiny sim --protocol dqpbft --replicas 19 --without cpu,bandwidth --order-delay 0 --json
+  destiny sim --protocol ./my-protocol.ts --compose dqbft --replicas 7
   destiny sim --replicas 19 --clients 600 --scale combine=0 --scale receive.Commit=0.5
 
 The protocol is the production code; machines and network are modelled. A client sends one request at a time unless
@@ -55,7 +57,7 @@ export function simCommand(): Command {
       "simulate a cluster of any size: the production protocol code on modelled machines and networks",
     )
     .addOption(replicasOption().default(5))
-    .addOption(protocolOption().default("destiny"))
+    .addOption(protocolOrFileOption().default("destiny"))
     .addOption(slowOption())
     .option("-w, --wan <name>", "azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)", "azure")
     .option("--profile <name>", "costs of the machine: paper-2022, modern, or a JSON file", "paper-2022")
@@ -97,7 +99,10 @@ export function simCommand(): Command {
     "how long the replica that orders collects batches for one proposal (default: 50)",
     decimal(0, 10_000),
   );
-  return command.addOption(jsonOption()).addHelpText("after", EXAMPLES).action(sim);
+  return takeProtocolFiles(command, "simulation")
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(sim);
 }
 
 function sim(options: SimOptions): void {

@@ -1,6 +1,7 @@
 import type { CampaignResult } from "@destiny/check/campaign/campaign";
 import { describeFinding, type Replayed } from "@destiny/check/campaign/replay";
 import type { NamedSubject } from "@destiny/check/campaign/subject";
+import { protocolArguments } from "../commands/protocol-options.ts";
 import { formatPairs } from "./print.ts";
 
 /** What a campaign showed: of whom, in how many seconds, and its first violation shrunk; null if there is none. */
@@ -66,5 +67,5 @@ function replayCommand(subject: NamedSubject, seed: number): string {
   const style = replies === undefined ? "" : ` --replies ${replies}`;
   const added = `${applications === true ? " --applications" : ""}${changes === true ? " --changes" : ""}`;
   const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;
-  return `destiny check --protocol ${protocol} --replicas ${n}${beside}${style}${added}${trust} --replay ${seed}`;
+  return `destiny check ${protocolArguments(protocol)} --replicas ${n}${beside}${style}${added}${trust} --replay ${seed}`;
 }

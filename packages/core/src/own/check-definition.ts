@@ -12,7 +12,7 @@ const FIELDS = ["name", "summary", "faults", "replies", "fastPath", "agreement",
 const RESERVED = ["mirbft-static", "dqpbft-signed"];
 const ROLES = ["proposal", "vote", "proof", "view-change", "new-view", "answer"];
 /** A size at which every fault model must bear one fault. */
-const SAMPLE_REPLICAS = 16;
+export const SAMPLE_REPLICAS = 16;
 
 const AGREEMENT_METHODS: readonly (keyof Agreement)[] = [
   ...(["hasDecided", "propose", "receive", "expire", "complete", "reconsider", "pursue", "show"] as const),

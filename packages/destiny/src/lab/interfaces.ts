@@ -64,7 +64,6 @@ export { ANCHOR, Anchor, anchorCheck } from "@destiny/core/wire/anchor";
 export type { Check } from "@destiny/core/wire/check";
 export type { Claim } from "@destiny/core/wire/claim";
 export { CERTIFICATE, LISTED_CERTIFICATE, PROPOSAL, VOTE } from "@destiny/core/wire/common-codecs";
-export * as fields from "@destiny/core/wire/fields";
 export { codecOf, type Field, messageOf } from "@destiny/core/wire/fields";
 export {
   containedOf,

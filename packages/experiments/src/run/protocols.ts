@@ -30,5 +30,5 @@ export const SIMULATED: readonly Protocol[] = [...CATALOGUE, STATIC_MIRBFT, SIGN
 
 /** The protocol of this name, if there is one. */
 export function findSimulated(name: string): Protocol | undefined {
-  return SIMULATED.find((protocol) => protocol.name === name);
+  return SIMULATED.find((protocol) => protocol.name === name) ?? findProtocol(name);
 }

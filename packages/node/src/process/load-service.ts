@@ -32,12 +32,17 @@ export async function loadService(file: string): Promise<ServiceVersion> {
   return definition;
 }
 
-async function importModule(path: string): Promise<Record<string, unknown>> {
+/** Imports a user's module. `describe` may put an error into words. Throws {@link ConfigurationError}. */
+export async function importModule(
+  path: string,
+  describe?: (error: unknown) => string | undefined,
+): Promise<Record<string, unknown>> {
   if (/\.[cm]?ts$/i.test(path)) loadTypeScript();
   try {
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (error) {
-    throw new ConfigurationError(`${path} cannot be loaded: ${String(error)}${placeOf(error, path)}`);
+    const cause = describe?.(error) ?? `${String(error)}${placeOf(error, path)}`;
+    throw new ConfigurationError(`${path} cannot be loaded: ${cause}`);
   }
 }
 

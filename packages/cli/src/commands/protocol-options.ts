@@ -1,0 +1,65 @@
+import { isAbsolute, relative, sep } from "node:path";
+import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { UsageError } from "../output/failure.ts";
+
+/** Whether the text is the path of a protocol's file, and not the name of a protocol. */
+export function isProtocolFile(text: string): boolean {
+  return /\.m?[jt]s$/i.test(text);
+}
+
+/** `--protocol` of a command that also takes a file. The command needs {@link takeProtocolFiles}. */
+export function protocolOrFileOption(): Option {
+  const choices = `one of ${CATALOGUE.map(({ name }) => name).join(", ")}, or your own in a .ts, .js or .mjs file`;
+  return new Option("-p, --protocol <name>", choices).argParser((text) => {
+    if (isProtocolFile(text) || findProtocol(text) !== undefined) return text;
+    throw new InvalidArgumentError(`Choose ${choices}.`);
+  });
+}
+
+/**
+ * Adds `--compose` to a command. Before the command's action runs, the files in the option (`protocol`, or the list `protocols`) are
+ * loaded and replaced by the names of their protocols.
+ */
+export function takeProtocolFiles(
+  command: Command,
+  use: "simulation" | "cluster",
+  option = "protocol",
+): Command {
+  const description =
+    "how the agreement in a protocol's file runs: with one primary, or as the instances of DQBFT or RCC (default: single)";
+  return command
+    .addOption(new Option("--compose <how>", description).choices(COMPOSITIONS))
+    .hook("preAction", async () => {
+      const given: string | readonly string[] | undefined = command.getOptionValue(option);
+      const compose: Composition | undefined = command.getOptionValue("compose");
+      const texts = [given ?? []].flat();
+      if (!texts.some(isProtocolFile)) {
+        if (compose === undefined) return;
+        throw new UsageError(`--compose is for a protocol in a file: add --${option} ./my-protocol.ts`);
+      }
+      const load = await loaderFor(use);
+      const names: string[] = [];
+      for (const text of texts) names.push(isProtocolFile(text) ? (await load(text, compose)).name : text);
+      command.setOptionValueWithSource(option, typeof given === "string" ? names[0] : names, "cli");
+    });
+}
+
+/** What to type to choose the protocol of this name again. */
+export function protocolArguments(name: string): string {
+  const source = findProtocol(name)?.source;
+  if (source === undefined) return `--protocol ${name}`;
+  const near = relative(process.cwd(), source.file);
+  const path = near.startsWith("..") || isAbsolute(near) ? source.file : `.${sep}${near}`;
+  const quoted = /^[\w./@+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const { compose = "single" } = source;
+  return `--protocol ${quoted}${compose === "single" ? "" : ` --compose ${compose}`}`;
+}
+
+async function loaderFor(
+  use: "simulation" | "cluster",
+): Promise<(file: string, compose?: Composition) => Promise<Protocol>> {
+  if (use === "cluster") return (await import("@destiny/node/protocols/load-protocol")).loadProtocol;
+  return (await import("@destiny/node/protocols/load-for-simulation")).loadForSimulation;
+}

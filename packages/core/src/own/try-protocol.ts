@@ -1,0 +1,31 @@
+import { GENESIS_MEMBERS } from "../agreement/agreement.ts";
+import type { Protocol } from "../catalogue.ts";
+import { DIGEST_BYTES } from "../kernel/ids.ts";
+import { defaultParameters } from "../parameters.ts";
+import { SAMPLE_REPLICAS } from "./check-definition.ts";
+
+/** Creates one orderer and drops it, so that a missing method or a constructor that throws shows before any cluster starts. */
+export function tryProtocol({ ordering, faults }: Protocol): void {
+  const ignore = (): void => undefined;
+  ordering.create({
+    self: 0,
+    faults: faults(SAMPLE_REPLICAS, 0),
+    outbox: { push: ignore },
+    hash: () => "\0".repeat(DIGEST_BYTES),
+    parameters: defaultParameters(SAMPLE_REPLICAS),
+    members: GENESIS_MEMBERS,
+    superior: {
+      ...{
+        execute: ignore,
+        assign: ignore,
+        checkpoint: ignore,
+        outrun: ignore,
+        dropped: ignore,
+        moved: ignore,
+      },
+      ...{ wants: () => false, isCheckpointDue: () => false, forward: () => false, behind: false },
+    },
+    silent: new Set(),
+    unheard: new Set(),
+  });
+}

@@ -1,0 +1,95 @@
+import { pathToFileURL } from "node:url";
+import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
+import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
+import { VOTE } from "@destiny/core/wire/common-codecs";
+import type { MessageTable } from "@destiny/core/wire/message-table";
+import { DecodeError } from "@destiny/core/wire/reader";
+
+const METHODS = [
+  "start",
+  "propose",
+  "checks",
+  "receive",
+  "expire",
+  "complete",
+  "pursue",
+  "stabilise",
+  "status",
+];
+
+/** The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it. */
+export const RUNNING_CALL: Int32Array = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+let calls = 0;
+
+const blamed = new WeakSet<Error>();
+
+/** The innermost frame of a stack that lies in one of the files, as `path:line`. */
+export function placeIn(files: readonly string[], stack: string): string | undefined {
+  for (const frame of stack.split("\n").filter((line) => /^\s+at /.test(line))) {
+    const file = files.find(
+      (each) => frame.includes(`${pathToFileURL(each).href}:`) || frame.includes(`${each}:`),
+    );
+    if (file !== undefined) return `${file}:${/:(\d+):\d+\)?$/.exec(frame)?.[1] ?? 1}`;
+  }
+  return undefined;
+}
+
+/** The same ordering. Its errors name the user's file, and the watchdog sees its calls. */
+export function blaming(ordering: OrderingProtocol, files: readonly string[]): OrderingProtocol {
+  blameCodecs(ordering.messages, files);
+  const create: OrderingProtocol["create"] = (context) => {
+    const orderer = ordering.create(context);
+    for (const name of METHODS)
+      Reflect.set(orderer, name, watched(Reflect.get(orderer, name).bind(orderer), files));
+    return orderer;
+  };
+  return { ...ordering, create: watched(create, files) };
+}
+
+/** Adds the place in the user's files to an error, once. The error keeps its class. */
+export function blame(thrown: unknown, files: readonly string[]): Error {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  if (blamed.has(error)) return error;
+  blamed.add(error);
+  const { message, stack = "" } = error;
+  const place = placeIn(files, stack) ?? `in the protocol of ${files[0]}`;
+  const whole = `${message} (${place})`;
+  Reflect.set(error, "message", whole);
+  error.stack = stack.replace(message, () => whole);
+  return error;
+}
+
+/** A peer chooses the bytes that `read` gets, so whatever a user's `read` throws counts as malformed bytes. */
+function blameCodecs(messages: MessageTable, files: readonly string[]): void {
+  for (const [kind, entry] of Object.entries(messages)) {
+    // The checker recognises plain votes by their `read`.
+    if (entry === undefined || Number(kind) < OWN_MESSAGE_KINDS.first || entry.read === VOTE.read) continue;
+    const read = watched(entry.read.bind(entry), files);
+    Reflect.set(entry, "write", watched(entry.write.bind(entry), files));
+    Reflect.set(entry, "read", (...args: Parameters<typeof read>) => {
+      try {
+        return read(...args);
+      } catch (error) {
+        throw error instanceof DecodeError ? error : new DecodeError(`${entry.name}: ${String(error)}`);
+      }
+    });
+  }
+}
+
+function watched<Args extends unknown[], Result>(
+  run: (...args: Args) => Result,
+  files: readonly string[],
+): (...args: Args) => Result {
+  return (...args) => {
+    const outer = RUNNING_CALL[0] ?? 0;
+    calls = (calls % 0x3fff_ffff) + 1;
+    if (outer === 0) RUNNING_CALL[0] = calls;
+    try {
+      return run(...args);
+    } catch (error) {
+      throw error instanceof DecodeError ? error : blame(error, files);
+    } finally {
+      RUNNING_CALL[0] = outer;
+    }
+  };
+}

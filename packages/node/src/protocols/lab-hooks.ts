@@ -1,0 +1,13 @@
+import type { ResolveHook } from "node:module";
+
+const LAB = new URL(
+  import.meta.url.endsWith(".ts") ? "../../../destiny/src/lab.ts" : "../../../destiny/dist/lab.js",
+  import.meta.url,
+).href;
+
+/**
+ * For `module.register`: `destiny/lab` is always that of the running program. A protocol's file therefore needs no `node_modules`
+ * beside it, and never gets the message classes of a second copy, which `instanceof` would not recognise.
+ */
+export const resolve: ResolveHook = (specifier, context, nextResolve) =>
+  nextResolve(specifier === "destiny/lab" ? LAB : specifier, context);
