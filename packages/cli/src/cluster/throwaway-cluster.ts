@@ -90,7 +90,7 @@ async function runIn<T>(
     either.addEventListener("abort", stopStarting, { once: true });
     await startAll(cluster, progress);
     either.removeEventListener("abort", stopStarting);
-    if (wan !== undefined) await allLinked(cluster.genesis, either);
+    if (wan !== undefined) await allLinked(cluster, either);
     const result = await work({ cluster, wan, signal: either, progress });
     either.throwIfAborted();
     return result;

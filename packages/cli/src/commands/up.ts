@@ -230,7 +230,7 @@ async function serve(
   signal.addEventListener("abort", stop, { once: true });
   try {
     await startAll(cluster, progress);
-    if (wan !== undefined) await allLinked(cluster.genesis, signal);
+    if (wan !== undefined) await allLinked(cluster, signal);
     progress.stage("waiting for a first command");
     await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
     progress.clear();

@@ -1,22 +1,26 @@
-import type { Genesis } from "@destiny/node/genesis/genesis";
+import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { fetchStatuses } from "../cluster/statuses.ts";
 import { Failure } from "../output/failure.ts";
 import { pause } from "../output/interruption.ts";
 
 const LOOK_MILLIS = 200;
-const LINKING_SECONDS_MAX = 60;
+const LINKING_SECONDS_MAX = 30;
 
-/** Waits until every replica has links to all others. A link takes several round trips, and a message that is sent before is lost. */
-export async function allLinked(genesis: Genesis, signal: AbortSignal): Promise<void> {
+/** Waits until the replicas that run here have links to each other. A link takes several round trips, and a message that is sent before is lost. */
+export async function allLinked(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
   const end = performance.now() + LINKING_SECONDS_MAX * 1_000;
-  const peers = genesis.replicas.length - 1;
-  while (!(await fetchStatuses(genesis)).every((status) => status?.links.length === peers)) {
+  while (await lacksLinks(cluster)) {
     if (performance.now() > end) {
       throw new Failure(
-        `the replicas have not linked in ${LINKING_SECONDS_MAX} s: a handshake must end within 5 s, so round trips must be below 2 s`,
+        `the replicas have not linked in ${LINKING_SECONDS_MAX} s (round trips must be below 2 s, as a handshake must end within 5 s)`,
       );
     }
     await pause(LOOK_MILLIS, signal);
     signal.throwIfAborted();
   }
+}
+
+async function lacksLinks(cluster: LocalCluster): Promise<boolean> {
+  const statuses = await fetchStatuses(cluster.genesis);
+  return statuses.some((status) => status !== null && status.links.length < cluster.processes.size - 1);
 }

@@ -32,7 +32,7 @@ export class LocalWan {
 
   /** The options of Node with which a member's process dials through the relay. */
   readonly runtimeOptionsOf = (member: number): readonly string[] => [
-    `--import=${new URL(`./replica-preload.js?relay=${this.port}&member=${member}`, import.meta.url)}`,
+    `--import=${new URL("./replica-preload.js", import.meta.url)}?relay=${this.port}&member=${member}`,
   ];
 
   async close(): Promise<void> {

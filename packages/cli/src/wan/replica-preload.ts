@@ -1,9 +1,10 @@
 import { divertConnections } from "@destiny/client/open-tls";
 import { dialRelay } from "./dial-relay.ts";
 
-// Node loads this module before a replica's program, if the replica runs under `--wan`. The module's URL carries the settings.
+// Node loads this module before a replica's program, if the replica runs under `--wan`. The option that names it carries the settings.
 
-const settings = new URL(import.meta.url).searchParams;
+const option = process.execArgv.find((each) => each.includes("/replica-preload.js?")) ?? "";
+const settings = new URLSearchParams(option.split("?").at(-1));
 const relayPort = Number(settings.get("relay"));
 const from = { member: Number(settings.get("member")) };
 
