@@ -36,8 +36,9 @@ export function isPromised(
   { n, parameters, decisions }: Plan,
 ): boolean {
   const { slowReplicas = 0 } = parameters;
-  const { faulty } = majorities(protocol.faults(n, slowReplicas).kind, n, slowReplicas);
-  return faulty > 0 && faultyIn(decisions).size <= faulty;
+  const { kind, c } = protocol.faults(n, slowReplicas);
+  const { faulty } = majorities(kind, n, slowReplicas);
+  return c <= slowReplicas && faulty > 0 && faultyIn(decisions).size <= faulty;
 }
 
 /** Whether a plan that asks no more of the protocol than it promises shows the same. */

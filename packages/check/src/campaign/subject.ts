@@ -63,9 +63,10 @@ export interface SeedResult extends RunResult {
 const TWICE_IN = 20;
 
 export function planOf(subject: Subject, seed: number): Plan {
-  const { protocol, n, slow = 0, replies, permanent = true } = subject;
+  const { protocol, n, replies, permanent = true } = subject;
   const { behaviours = BEHAVIOUR_NAMES, clientBehaviours = CLIENT_BEHAVIOUR_NAMES } = subject;
-  const { kind } = protocol.faults(n, slow);
+  // A user's protocol may derive `c` from n.
+  const { kind, c: slow } = protocol.faults(n, subject.slow ?? 0);
   const plan = drawPlan({
     protocol: protocol.name,
     kind,

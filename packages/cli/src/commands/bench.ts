@@ -22,12 +22,12 @@ import { checkBundle, type LoadOptions, withLoadOptions } from "./load-options.t
 import {
   type Certificates,
   certificatesOption,
-  protocolOption,
   replicasOption,
   repliesOption,
   schemesOf,
   slowOption,
 } from "./options.ts";
+import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -54,14 +54,14 @@ export function benchCommand(): Command {
   const command = new Command("bench")
     .description("measure a throwaway cluster of real processes under closed-loop load")
     .addOption(replicasOption().default(5))
-    .addOption(protocolOption().default("destiny"))
+    .addOption(protocolOrFileOption().default("destiny"))
     .addOption(slowOption())
     .addOption(repliesOption())
     .addOption(certificatesOption())
     .addOption(wanOption())
     .option("--profile <folder>", "write a CPU profile of each process there, for any viewer of V8 profiles")
     .addHelpText("after", EXAMPLES);
-  return withLoadOptions(command).action(bench);
+  return withLoadOptions(takeProtocolFiles(command, "cluster")).action(bench);
 }
 
 async function bench(options: BenchOptions): Promise<void> {

@@ -107,11 +107,21 @@ async function check(options: CheckOptions): Promise<void> {
   if (slow > 0) faultsOf(protocol, replicas, slow);
   const subject = { protocol, n: replicas, slow, replies, applications, changes, signers, intruder };
   checkSignerOptions(subject);
+  checkOwnProtocol(subject);
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);
   else printLine(describeFinding(replayed));
   if (replayed.finding !== null) throw new Failure(`seed ${seed} violates ${replayed.finding.oracle}`);
+}
+
+function checkOwnProtocol({ protocol, n, slow, changes }: NamedSubject): void {
+  if (protocolOf(protocol).source === undefined) return;
+  const { c } = faultsOf(protocol, n, slow);
+  if (changes === true && c !== slow)
+    throw new UsageError(
+      `${protocol} has a fault model of its own, so its clusters keep their size: leave out --changes`,
+    );
 }
 
 function checkSignerOptions({ protocol, n, signers, intruder }: NamedSubject): void {

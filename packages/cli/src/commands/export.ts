@@ -11,6 +11,7 @@ import type { ExportFacts } from "@destiny/node/export/export-reader";
 import { exportSurvivor } from "@destiny/node/export/export-survivor";
 import { fetchExport } from "@destiny/node/export/fetch-export";
 import { openService } from "@destiny/node/export/open-service";
+import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import {
@@ -153,6 +154,7 @@ function fromReplica(folder: string, { out, program, certified }: ExportOptions)
       log: told.log,
     };
     const execution = certified ? null : await openService(configuration.genesis, source);
+    await loadClusterProtocol(configuration);
     return exportSurvivor(configuration, { out, execution, signal: interruption(), ...told });
   });
 }

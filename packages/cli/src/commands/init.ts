@@ -19,12 +19,12 @@ import {
   originOption,
   portOption,
   programOption,
-  protocolOption,
   replicasOption,
   repliesOption,
   schemesOf,
   slowOption,
 } from "./options.ts";
+import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 import {
   fromOption,
   keepEventsMibOption,
@@ -73,10 +73,10 @@ interface InitOptions extends TermsOptions {
 
 /** `destiny init`: genesis, keys, certificates and one folder per replica. */
 export function initCommand(): Command {
-  return new Command("init")
+  const command = new Command("init")
     .description("make a cluster: genesis, keys, certificates and one folder per replica")
     .addOption(replicasOption().default(5))
-    .addOption(protocolOption().default("destiny"))
+    .addOption(protocolOrFileOption().default("destiny"))
     .addOption(slowOption())
     .addOption(repliesOption())
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
@@ -103,6 +103,7 @@ export function initCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(init);
+  return takeProtocolFiles(command, "cluster");
 }
 
 async function init(options: InitOptions, command: Command): Promise<void> {

@@ -4,6 +4,8 @@ import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 
+type Use = "simulation" | "cluster";
+
 /** Whether the text is the path of a protocol's file, and not the name of a protocol. */
 export function isProtocolFile(text: string): boolean {
   return /\.m?[jt]s$/i.test(text);
@@ -22,28 +24,41 @@ export function protocolOrFileOption(): Option {
  * Adds `--compose` to a command. Before the command's action runs, the files in the option (`protocol`, or the list `protocols`) are
  * loaded and replaced by the names of their protocols.
  */
-export function takeProtocolFiles(
-  command: Command,
-  use: "simulation" | "cluster",
-  option = "protocol",
-): Command {
+export function takeProtocolFiles(command: Command, use: Use, option = "protocol"): Command {
   const description =
     "how the agreement in a protocol's file runs: with one primary, or as the instances of DQBFT or RCC (default: single)";
   return command
     .addOption(new Option("--compose <how>", description).choices(COMPOSITIONS))
-    .hook("preAction", async () => {
-      const given: string | readonly string[] | undefined = command.getOptionValue(option);
-      const compose: Composition | undefined = command.getOptionValue("compose");
-      const texts = [given ?? []].flat();
-      if (!texts.some(isProtocolFile)) {
-        if (compose === undefined) return;
-        throw new UsageError(`--compose is for a protocol in a file: add --${option} ./my-protocol.ts`);
-      }
-      const load = await loaderFor(use);
-      const names: string[] = [];
-      for (const text of texts) names.push(isProtocolFile(text) ? (await load(text, compose)).name : text);
-      command.setOptionValueWithSource(option, typeof given === "string" ? names[0] : names, "cli");
-    });
+    .hook("preAction", () => loadFiles(command, use, option));
+}
+
+async function loadFiles(command: Command, use: Use, option: string): Promise<void> {
+  const given: string | readonly string[] | undefined = command.getOptionValue(option);
+  const compose: Composition | undefined = command.getOptionValue("compose");
+  const texts = [given ?? []].flat();
+  if (!texts.some(isProtocolFile)) {
+    if (compose === undefined) return;
+    throw new UsageError(`--compose is for a protocol in a file: add --${option} ./my-protocol.ts`);
+  }
+  const load = await loaderFor(use);
+  const names: string[] = [];
+  for (const text of texts) names.push(isProtocolFile(text) ? (await load(text, compose)).name : text);
+  command.setOptionValueWithSource(option, typeof given === "string" ? names[0] : names, "cli");
+  if (option === "protocol") fitReplicas(command);
+}
+
+/** The smallest cluster from this size on in which one replica may fail. */
+export function fewestReplicas(name: string, least: number): number {
+  let n = least;
+  while (findProtocol(name)?.faults(n, 0).f === 0) n += 1;
+  return n;
+}
+
+/** A user's protocol may need more replicas than a command has by default. */
+function fitReplicas(command: Command): void {
+  if (command.getOptionValueSource("replicas") !== "default") return;
+  const { protocol, replicas } = command.opts<{ protocol: string; replicas: number }>();
+  command.setOptionValueWithSource("replicas", fewestReplicas(protocol, replicas), "default");
 }
 
 /** What to type to choose the protocol of this name again. */
@@ -57,9 +72,7 @@ export function protocolArguments(name: string): string {
   return `--protocol ${quoted}${compose === "single" ? "" : ` --compose ${compose}`}`;
 }
 
-async function loaderFor(
-  use: "simulation" | "cluster",
-): Promise<(file: string, compose?: Composition) => Promise<Protocol>> {
+async function loaderFor(use: Use): Promise<(file: string, compose?: Composition) => Promise<Protocol>> {
   if (use === "cluster") return (await import("@destiny/node/protocols/load-protocol")).loadProtocol;
   return (await import("@destiny/node/protocols/load-for-simulation")).loadForSimulation;
 }

@@ -20,6 +20,10 @@ export function startCommand(): Command {
     .addOption(
       programOption().default(undefined, "the one that the folder remembers, else a key-value store"),
     )
+    .option(
+      "--protocol <file>",
+      "where the file of a cluster's own protocol is (default: where the folder remembers)",
+    )
     .addOption(acceptChangedResultsOption())
     .addHelpText("after", EXAMPLES)
     .action(start);
@@ -28,11 +32,12 @@ export function startCommand(): Command {
 interface StartOptions {
   readonly config: string;
   readonly program?: string;
+  readonly protocol?: string;
   readonly acceptChangedResults?: true;
 }
 
 /** This process becomes the replica: a process of its own could outlive the one that people know, and would get each signal twice. */
-async function start({ config, program, acceptChangedResults }: StartOptions): Promise<void> {
+async function start({ config, program, protocol, acceptChangedResults }: StartOptions): Promise<void> {
   const directory = resolve(config);
   if (!existsSync(directory)) {
     throw new UsageError(`${config} does not exist: name a folder replica-N that destiny init made`);
@@ -40,6 +45,7 @@ async function start({ config, program, acceptChangedResults }: StartOptions): P
   restartWithRuntimeOptions();
   const entry = entryPath();
   const more = program === undefined ? [] : ["--program", resolve(program)];
+  if (protocol !== undefined) more.push("--protocol", resolve(protocol));
   if (acceptChangedResults) more.push("--accept-changed-results");
   process.argv.splice(1, process.argv.length, entry, "--config", directory, ...more);
   await import(pathToFileURL(entry).href);

@@ -34,6 +34,7 @@ import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { followEpochs } from "../up/follow-epochs.ts";
 import { localAdviceOf } from "../up/local-advice.ts";
 import { PageServer } from "../up/page-server.ts";
+import { adoptProtocolFile } from "../up/protocol-file.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import { allLinked } from "../wan/all-linked.ts";
 import { LocalWan } from "../wan/local-wan.ts";
@@ -53,17 +54,18 @@ import {
   originOption,
   portOption,
   programOption,
-  protocolOption,
   replicasOption,
   repliesOption,
   slowOption,
 } from "./options.ts";
+import { fewestReplicas, protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny up
   destiny up --replicas 3 --dir cluster     the same again starts the same cluster, with its data
   destiny up --program ledger.js            a service of your own
+  destiny up --protocol ./my-protocol.ts    a protocol of your own
   destiny up --http 8000                    replica 0 at port 8000, replica 1 at 8003, and so on
   destiny up --wan azure                    the replicas as far apart as regions of Azure
 
@@ -93,12 +95,12 @@ interface UpOptions extends FoundingOptions {
 
 /** `destiny up`: a whole cluster on this machine, until Ctrl-C. */
 export function upCommand(): Command {
-  return new Command("up")
+  const command = new Command("up")
     .description("run a whole cluster on this machine until Ctrl-C")
     .addOption(
       withUsual(replicasOption(), `${REPLICAS}, or ${BYZANTINE_REPLICAS} without trusted subsystems`),
     )
-    .addOption(withUsual(protocolOption(), PROTOCOL))
+    .addOption(withUsual(protocolOrFileOption(), PROTOCOL))
     .addOption(withUsual(slowOption(), "0"))
     .addOption(repliesOption())
     .option("--dir <folder>", "where the cluster lives; made if it is not there")
@@ -116,6 +118,7 @@ export function upCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(up);
+  return takeProtocolFiles(command, "cluster");
 }
 
 /** Says what a new cluster gets, without giving that for chosen: a cluster that is there may have something else. */
@@ -156,7 +159,7 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
   const { protocol = PROTOCOL, slow = 0, http, program, origin: origins } = options;
   const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;
-  const { replicas = usual } = options;
+  const { replicas = fewestReplicas(protocol, usual) } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
   const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
@@ -191,6 +194,7 @@ function checkExisting(directory: string, options: UpOptions): void {
       `the cluster in ${directory} ${genesis.epoch === undefined ? "was made with" : "now has"} ${name} ${fact}: leave ${name} out, or take a new --dir`,
     );
   }
+  if (protocol !== undefined) adoptProtocolFile(directory, genesis);
 }
 
 async function serve(

@@ -11,7 +11,7 @@ import { openBls } from "@destiny/crypto/bls/open";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { toJsonText, writeNewFile } from "../files/secret-file.ts";
-import { faultsOf, tryParameters } from "../genesis/check-genesis.ts";
+import { faultsOf, protocolOf, tryParameters } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import {
   type EpochStart,
@@ -20,6 +20,7 @@ import {
   instanceCountOf,
   preambleOf,
 } from "../genesis/genesis.ts";
+import { protocolFileOf } from "../genesis/own-protocol.ts";
 import { parseGenesis } from "../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type HttpExposure, hostsOf, planAddresses, type ReplicaAddresses } from "./addresses.ts";
@@ -27,6 +28,7 @@ import { CLUSTER_FILES } from "./cluster-files.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { writeClientKey, writeReplicaKey } from "./key-files.ts";
 import { checkEmpty, makeDraft, moveContent } from "./new-folder.ts";
+import { writeProtocolMemory } from "./protocol-memory.ts";
 import { FILES } from "./replica-configuration.ts";
 import { type LogLevel, newSettings } from "./replica-settings.ts";
 import { writeServiceMemory } from "./service-memory.ts";
@@ -154,7 +156,12 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
       plan.administrators,
     ),
   );
-  const genesis = { ...cluster.genesis, ...(plan.start && { start: plan.start.at }) };
+  const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
+  const genesis = {
+    ...cluster.genesis,
+    ...(protocolFile && { protocolFile }),
+    ...(plan.start && { start: plan.start.at }),
+  };
   // Validate the genesis now, as every replica will at startup.
   parseGenesis(genesis);
   return { cluster: { ...cluster, genesis }, addresses };
@@ -201,6 +208,8 @@ async function writeCluster(
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
   const genesisText = toJsonText(genesis);
   writePublicFiles(directory, genesis);
+  const { source } = protocolOf(genesis.protocol);
+  if (source !== undefined) writeProtocolMemory(directory, source.file);
   writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
   if (adminSeed !== undefined) writeClientKey(join(directory, CLUSTER_FILES.adminKey), adminSeed);
   for (const [id, replica] of replicas.entries()) {
@@ -217,6 +226,7 @@ async function writeCluster(
     }
     if (program !== undefined)
       writeServiceMemory(folder, { service: service ?? null, program: resolve(program) });
+    if (source !== undefined) writeProtocolMemory(folder, source.file);
     writeSecrets(folder, genesis, id, replica);
   }
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { fromHex, toHex } from "@destiny/client/hex";
 import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
@@ -18,6 +19,8 @@ export function flawOfChange(present: Genesis, next: Genesis, required: readonly
     return `the description is of epoch ${next.epoch}, and the next epoch is ${epoch}`;
   if (next.protocol !== present.protocol)
     return `the description names the protocol ${next.protocol}, and the cluster runs ${present.protocol}`;
+  if (!isDeepStrictEqual(next.protocolFile, present.protocolFile))
+    return "the description names another file of the protocol than the cluster runs";
   if (!required.every((key) => next.replicas.some(({ hostKey }) => hostKey === key)))
     return "the change requires a machine that the description does not name";
   const { n, available } = faultsOfGenesis(next);

@@ -13,7 +13,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { protocolOf } from "../genesis/check-genesis.ts";
+import { protocolOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf, firstStateOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { Frames } from "../host/frames.ts";
@@ -87,7 +87,7 @@ class LoneReplica {
     known: number,
     options: Pick<ReplicaOptions, "self" | "service" | "convert" | "onResults">,
   ) {
-    const { ordering, replies } = protocolOf(genesis.protocol);
+    const { ordering, replies } = protocolOfGenesis(genesis);
     const execution = executionOptionsOf(genesis);
     this.#treeFrom = Math.min(execution.parameters.treeFrom ?? Number.POSITIVE_INFINITY, known + 1);
     const create: OrderingProtocol["create"] = (context) => {

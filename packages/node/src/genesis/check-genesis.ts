@@ -12,12 +12,14 @@ import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import { checkAccessRules } from "./access-rules.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
+import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
 
 /**
  * Throws {@link ConfigurationError} if the fields of a genesis are inconsistent. Scheme keys and proofs of
  * possession need curve arithmetic and are checked by `openSchemes`.
  */
 export function checkGenesis(genesis: Genesis): void {
+  checkProtocolFile(genesis);
   const faults = faultsOfGenesis(genesis);
   if (genesis.identity !== undefined && genesis.format !== 1 && genesis.epoch === undefined) {
     throw new ConfigurationError(
@@ -48,12 +50,17 @@ export function protocolOf(name: string): Protocol {
   throw new ConfigurationError(`no protocol is called "${name}"${hint}: choose one of ${names.join(", ")}`);
 }
 
+/** The protocol of a genesis, built in or a user's. */
+export function protocolOfGenesis({ protocol, protocolFile }: Genesis): Protocol {
+  return protocolFile === undefined ? protocolOf(protocol) : ownProtocolOf(protocol, protocolFile);
+}
+
 /**
  * The fault model of n replicas that run this protocol and allow for `slow` slow replicas. Throws
  * {@link ConfigurationError} if the protocol does not support these numbers or would tolerate no fault.
  */
-export function faultsOf(protocolName: string, n: number, slow: number): FaultModel {
-  const protocol = protocolOf(protocolName);
+export function faultsOf(named: string | Protocol, n: number, slow: number): FaultModel {
+  const protocol = typeof named === "string" ? protocolOf(named) : named;
   if (slow > 0 && protocol.fastPath !== true) {
     throw new ConfigurationError(`${protocol.name} has no fast path for the slow: leave slowReplicas at 0`);
   }
@@ -69,8 +76,8 @@ export function faultsOf(protocolName: string, n: number, slow: number): FaultMo
 }
 
 /** The fault model of the cluster that a genesis describes. */
-export function faultsOfGenesis({ protocol, replicas, parameters }: Genesis): FaultModel {
-  return faultsOf(protocol, replicas.length, parameters.slowReplicas);
+export function faultsOfGenesis(genesis: Genesis): FaultModel {
+  return faultsOf(protocolOfGenesis(genesis), genesis.replicas.length, genesis.parameters.slowReplicas);
 }
 
 /** Refuses, with a {@link ConfigurationError}, parameters that do not go together. */
@@ -87,13 +94,13 @@ export function tryParameters(parameters: Parameters): void {
 }
 
 /** Whether the cluster of this genesis answers its clients with proofs of execution. */
-export function provesReplies({ protocol, parameters }: Genesis): boolean {
-  return repliesOf(protocolOf(protocol), parameters) === "proven";
+export function provesReplies(genesis: Genesis): boolean {
+  return repliesOf(protocolOfGenesis(genesis), genesis.parameters) === "proven";
 }
 
 function checkProvable(genesis: Genesis): void {
-  const { protocol, replicas, parameters } = genesis;
-  const entries = entriesMaxOf(protocolOf(protocol).ordering, replicas.length, parameters);
+  const { replicas, parameters } = genesis;
+  const entries = entriesMaxOf(protocolOfGenesis(genesis).ordering, replicas.length, parameters);
   if (entries <= ENTRIES || !provesReplies(genesis)) return;
   throw new ConfigurationError(
     `a slot could have ${entries} batches, and proofs can name ${ENTRIES}: lower disseminationWindow`,
@@ -160,8 +167,9 @@ function keysOf(scheme: SchemeKeys | undefined): readonly string[] {
   return scheme === undefined ? [] : shareKeysOf(scheme);
 }
 
-function checkFastScheme({ protocol, schemes }: Genesis, faults: FaultModel): void {
-  const wanted = protocolOf(protocol).fastPath === true;
+function checkFastScheme(genesis: Genesis, faults: FaultModel): void {
+  const { schemes } = genesis;
+  const wanted = protocolOfGenesis(genesis).fastPath === true;
   if (wanted !== (schemes.fast !== undefined)) {
     const remedy = wanted ? "deal keys for it" : "drop it";
     throw new ConfigurationError(`schemes.fast is for protocols with a fast path only: ${remedy}`);

@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Composition } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
 import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -69,6 +70,18 @@ export interface EpochStart {
   readonly exportedFrom?: string | undefined;
 }
 
+/** A user's protocol: which code the replicas must run, and what programs without that code need to know of it. */
+export interface ProtocolFile {
+  /** SHA-256, in hex, over the file and the files that it imports by relative paths. */
+  readonly digest: string;
+  readonly compose?: Composition | undefined;
+  readonly faults: "byzantine" | "hybrid";
+  /** The cluster's size and `c`, if the protocol derives `c` from the size by a function of its own. */
+  readonly fixed?: { readonly n: number; readonly c: number } | undefined;
+  readonly replies: "proven" | "plain";
+  readonly fastPath?: true | undefined;
+}
+
 /** The cluster's configuration in one epoch: the genesis itself, or the description of a later epoch, which has the same format. */
 export interface Genesis {
   readonly format: 1 | typeof GENESIS_FORMAT;
@@ -82,8 +95,10 @@ export interface Genesis {
   readonly administrators?: { readonly keys: readonly string[]; readonly threshold: number } | undefined;
   /** The cluster's human-readable name, which appears in TLS certificates. */
   readonly name: string;
-  /** Name of a recipe in the core's catalogue. */
+  /** Name of a recipe in the core's catalogue, or of the protocol in {@link protocolFile}. */
   readonly protocol: string;
+  /** Absent for a built-in protocol. */
+  readonly protocolFile?: ProtocolFile | undefined;
   readonly parameters: Parameters;
   /**
    * The replicated service. A replica with another service refuses to start. Absent if no service was named

@@ -1,5 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -149,6 +150,16 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
     .optional(),
   name: z.string().regex(/^[\x20-\x7e]{1,64}$/, "must be 1 to 64 printable ASCII characters"),
   protocol: z.string(),
+  protocolFile: z
+    .strictObject({
+      digest: hexOf(32),
+      compose: z.enum(COMPOSITIONS).optional(),
+      faults: z.enum(["byzantine", "hybrid"]),
+      fixed: z.strictObject({ n: whole(1, REPLICAS_MAX), c: whole(0, REPLICAS_MAX) }).optional(),
+      replies: z.enum(["proven", "plain"]),
+      fastPath: z.literal(true).optional(),
+    })
+    .optional(),
   parameters,
   service: serviceId.optional(),
   founding: z.custom<Json>().optional(),

@@ -4,11 +4,14 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
 import { type Compaction, compactStore } from "../store/compaction.ts";
 import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
 
 /** Compacts the store of a stopped replica. Its signer runs meanwhile, because after a crash it may hold the newest records. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
+  // The store must know which of a user's messages it keeps below the watermark.
+  await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, member } = configuration;
   let signer: Awaited<ReturnType<typeof openKeeper>>;
   const keeper = async (): Promise<typeof signer> => {

@@ -24,7 +24,7 @@ import { standbyKeyOf } from "../epochs/folder/machine-keys.ts";
 import { guestsOf, outsidersOf } from "../epochs/guests.ts";
 import type { KnownEpochs } from "../epochs/known-epochs.ts";
 import { ExportServer } from "../export/export-server.ts";
-import { faultsOfGenesis, protocolOf, provesReplies } from "../genesis/check-genesis.ts";
+import { faultsOfGenesis, protocolOfGenesis, provesReplies } from "../genesis/check-genesis.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
@@ -232,7 +232,7 @@ export class EpochRun {
       },
     };
     const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
-    const { ordering, replies } = protocolOf(epoch.protocol);
+    const { ordering, replies } = protocolOfGenesis(epoch);
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
       ...{ observer: observerOf?.(configuration), convert: services.convert },

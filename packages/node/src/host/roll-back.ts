@@ -6,6 +6,7 @@ import { Anchor } from "@destiny/core/wire/anchor";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
 import { discardResults } from "../store/log/result-log.ts";
 import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
@@ -25,6 +26,8 @@ export interface RolledBack {
  * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
  */
 export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
+  // The store must know which of a user's messages it keeps below the watermark.
+  await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, limits } = configuration;
   if (!existsSync(dataPath(dataDirectory)) || !hasSignerRun(configuration)) {
     throw new ConfigurationError(`${directory} has no data or no signer that has run: nothing to roll back`);

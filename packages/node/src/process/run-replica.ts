@@ -14,6 +14,7 @@ import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
 import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/folder/removal.ts";
 import { StoppedWhileWaiting } from "../host/external-signer.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
+import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
@@ -61,11 +62,12 @@ const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 const OPTIONS = {
   config: { type: "string" },
   program: { type: "string" },
+  protocol: { type: "string" },
   [EXIT_WITH_STDIN]: { type: "boolean" },
   [ACCEPT_CHANGED_RESULTS]: { type: "boolean" },
 } as const;
 const USAGE =
-  "usage: node process/main.js --config DIRECTORY [--program FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
+  "usage: node process/main.js --config DIRECTORY [--program FILE] [--protocol FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";
 
 /** What a replica's program adds to {@link runReplica}. */
 export interface ProgramParts {
@@ -87,7 +89,11 @@ export async function runReplica(
     return log;
   };
   const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
-  const run: Start = (configuration, own) => start({ ...configuration, acceptsChangedResults }, own);
+  const run: Start = async (configuration, own) => {
+    const { protocol } = parseArgs({ args: [...surroundings.args], options: OPTIONS }).values;
+    await loadClusterProtocol(configuration, protocol);
+    return start({ ...configuration, acceptsChangedResults }, own);
+  };
   try {
     checkPlatform();
     const directory = resolve(configFolder(surroundings.args));

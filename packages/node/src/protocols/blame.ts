@@ -1,6 +1,6 @@
 import { pathToFileURL } from "node:url";
-import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
+import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import { VOTE } from "@destiny/core/wire/common-codecs";
 import type { MessageTable } from "@destiny/core/wire/message-table";
 import { DecodeError } from "@destiny/core/wire/reader";

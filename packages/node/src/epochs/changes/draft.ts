@@ -6,7 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
-import { protocolOf } from "../../genesis/check-genesis.ts";
+import { protocolOfGenesis } from "../../genesis/check-genesis.ts";
 import { encodeDescription } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "../../genesis/genesis.ts";
@@ -83,9 +83,10 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   );
 }
 
-function withoutSeat({ protocol, parameters }: Genesis, seats: readonly Seat[], position: number): Seat[] {
+function withoutSeat(genesis: Genesis, seats: readonly Seat[], position: number): Seat[] {
+  const { protocol, parameters } = genesis;
   const rest = seats.with(position, present(seats.at(-1), "a last member")).slice(0, -1);
-  if (protocolOf(protocol).faults(rest.length, parameters.slowReplicas).f >= 1) return rest;
+  if (protocolOfGenesis(genesis).faults(rest.length, parameters.slowReplicas).f >= 1) return rest;
   throw new ConfigurationError(
     `${rest.length} replicas cannot run ${protocol}, because none of them could fail: add a member first, or use destiny replace`,
   );

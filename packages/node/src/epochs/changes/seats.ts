@@ -6,7 +6,7 @@ import { bitmapBytes } from "@destiny/crypto/certificates/bitmap";
 import { type MultisigMember, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
-import { faultsOf } from "../../genesis/check-genesis.ts";
+import { faultsOf, protocolOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 
@@ -51,7 +51,7 @@ export function keysOfSeat(seat: Seat): string[] {
  * otherwise becomes a multi-signature. Throws {@link ConfigurationError} if the protocol or a scheme cannot have so many members.
  */
 export function withSeats(genesis: Genesis, seats: readonly Seat[]): Genesis {
-  const faults = faultsOf(genesis.protocol, seats.length, genesis.parameters.slowReplicas);
+  const faults = faultsOf(protocolOfGenesis(genesis), seats.length, genesis.parameters.slowReplicas);
   const { commits, replies, fast } = genesis.schemes;
   const column = (name: "commitKey" | "replyKey" | "fastKey"): MultisigMember[] =>
     seats.map((seat) => present(seat[name], "every member has a key in every scheme"));

@@ -1,0 +1,25 @@
+import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { readJsonFile } from "../files/json-file.ts";
+import { toJsonText } from "../files/secret-file.ts";
+
+/** Name of the file in the folder of a replica or of a cluster. */
+const FILE = "protocol.json";
+const FORMAT = 1;
+const REMEDY = "correct it, or remove the file and start with --protocol FILE";
+
+const shape = z.strictObject({ format: z.literal(FORMAT), file: z.string() });
+
+/** The path of the user's protocol that a folder remembers; undefined if it remembers none. */
+export function readProtocolMemory(directory: string): string | undefined {
+  const path = join(directory, FILE);
+  return existsSync(path) ? readJsonFile(path, shape, REMEDY).file : undefined;
+}
+
+/** Makes a folder remember the absolute path of a user's protocol. */
+export function writeProtocolMemory(directory: string, file: string): void {
+  const path = join(directory, FILE);
+  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT, file }), { mode: 0o644 });
+  renameSync(`${path}.new`, path);
+}
