@@ -267,6 +267,7 @@ export default defineProtocol({
         roles: ["proof"],
         log: "proof",
         evidence: "certificate",
+        costsLike: "SbftFast", // For the simulator: verifying one aggregate signature.
         fixedSize: true,
       },
     }),
