@@ -2,22 +2,23 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Counter } from "@destiny/core/wire/statement";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { SignerCosts } from "@destiny/experiments/calibrate/modern-profile";
 import { resourceUse } from "@destiny/node/cluster/resource-use";
-import type { CertifyRequest } from "@destiny/signer/counters/request";
+import { requestOfClaim } from "@destiny/signer/counters/request";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
-import { cpuMicrosEach, loneMicros } from "./timing.ts";
+import { restedMicros } from "./timing.ts";
 
-const SIGNATURES = 2_000;
-/** Asked for at once, as a loaded replica does. */
-const BATCH = 8;
-const WARM_UP = 50;
-const MILLION = 1_000_000;
+const SIGNATURES = 1_000;
+const MESSAGE = randomBytes(60);
 
-/** What a signature of the trusted signer's process costs here: its processor time and ours, and the wait beside it. */
-export async function signerCosts(): Promise<SignerCosts> {
+/** What a lone Ed25519 signature of the trusted signer's process costs here: its processor time and ours. */
+export function signerCosts(): Promise<SignerCosts> {
+  return withSigner(measure);
+}
+
+/** Has work done with a new signer and a temporary folder, and removes both. */
+export async function withSigner<T>(work: (signer: SpawnedSigner, folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), "destiny-signer-"));
   const directory = join(folder, "signer");
   createSignerDirectory(directory, {
@@ -28,28 +29,25 @@ export async function signerCosts(): Promise<SignerCosts> {
   });
   const signer = await spawnSigner(directory, { socketPath: join(folder, "signer.sock") });
   try {
-    return await measure(signer);
+    return await work(signer, folder);
   } finally {
     await signer.close();
     rmSync(folder, { recursive: true });
   }
 }
 
+/** The requests move no counter: a counter becomes durable with the record before it, whose flush the store's probe measures. */
 async function measure(signer: SpawnedSigner): Promise<SignerCosts> {
-  let seq = 0;
-  const next = (): CertifyRequest => {
-    seq += 1;
-    const value = { view: 0, seq };
-    return { kind: "independent", instance: 0, counter: Counter.Order, value, message: randomBytes(60) };
-  };
-  const batch = (): CertifyRequest[] => Array.from({ length: BATCH }, next);
+  const sign = (): Promise<unknown> =>
+    signer.certify([requestOfClaim({ type: "statement", instance: 0, message: MESSAGE })]);
   // Until the runtime has compiled what it does.
-  for (let i = 0; i < WARM_UP; i += 1) await signer.certify(batch());
-  const before = resourceUse(signer.pid)?.cpuSeconds ?? 0;
-  const hostMicros = await cpuMicrosEach(SIGNATURES, async () => {
-    for (let i = 0; i < SIGNATURES; i += BATCH) await signer.certify(batch());
-  });
-  const signerMicros = (((resourceUse(signer.pid)?.cpuSeconds ?? 0) - before) * MILLION) / SIGNATURES;
-  const lone = await loneMicros(() => signer.certify([next()]));
-  return { hostMicros, signerMicros, delayMicros: Math.max(0, lone - signerMicros - hostMicros) };
+  for (let i = 0; i < SIGNATURES; i += 1) await sign();
+  const before = signerMicros(signer);
+  const { cpu } = await restedMicros(SIGNATURES, sign);
+  return { hostMicros: cpu, signerMicros: (signerMicros(signer) - before) / SIGNATURES };
+}
+
+/** The processor time that a signer has used so far. */
+export function signerMicros({ pid }: SpawnedSigner): number {
+  return (resourceUse(pid)?.cpuSeconds ?? 0) * 1_000_000;
 }

@@ -1,62 +1,85 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import type { SpawnedSigner } from "@destiny/crypto/trusted/spawn";
 import type { StoreCosts } from "@destiny/experiments/calibrate/modern-profile";
 import { Store } from "@destiny/node/store/store";
-import { cpuMicrosEach, loneMicros } from "./timing.ts";
+import { signerMicros, withSigner } from "./signer-probe.ts";
+import { cpuMicrosEach, restedMicros } from "./timing.ts";
 
 const SMALL_BYTES = 200;
 const LARGE_BYTES = 106_000;
 const SMALL_RECORDS = 4_000;
+const LONE_RECORDS = 1_000;
 const LARGE_RECORDS = 400;
 /** Records that become durable together, as under load. */
 const GROUP = 8;
 const RETIRED_EVERY = 128;
 
-/** What a record costs the store here, in time of the processor, and how long one waits for it. */
-export async function storeCosts(): Promise<StoreCosts> {
-  const dir = mkdtempSync(join(tmpdir(), "destiny-store-"));
-  const failed = (failure: Error): never => {
-    throw failure;
-  };
-  const store = await Store.open({
-    ...{ dir, cluster: "c".repeat(32), replica: 0, failed },
-    historyBytesMax: 64 * 1024 * 1024,
+/** What a record costs here in time of the processor, and how long one waits for it. As in a replica, the signer's journal takes it first. */
+export function storeCosts(): Promise<StoreCosts> {
+  return withSigner(async (signer, folder) => {
+    const failed = (failure: Error): never => {
+      throw failure;
+    };
+    const dir = join(folder, "data");
+    mkdirSync(dir);
+    const store = await Store.open({
+      ...{ dir, cluster: "c".repeat(32), replica: 0, failed, keeper: async () => signer },
+      historyBytesMax: 64 * 1024 * 1024,
+    });
+    try {
+      return await measure(new Log(store, signer));
+    } finally {
+      await store.close();
+    }
   });
-  try {
-    const log = new Log(store);
-    await log.write(SMALL_BYTES, SMALL_RECORDS / 10);
-    const small = await log.write(SMALL_BYTES, SMALL_RECORDS);
-    const large = await log.write(LARGE_BYTES, LARGE_RECORDS);
-    const nanosPerByte = (Math.max(0, large - small) * 1_000) / (LARGE_BYTES - SMALL_BYTES);
-    const delayMicros = await loneMicros(() => log.append(new Uint8Array(SMALL_BYTES), 1));
-    const lone = await log.write(SMALL_BYTES, SMALL_RECORDS / GROUP, 1);
-    const syncMicros = (Math.max(0, lone - small) * GROUP) / (GROUP - 1);
-    return { micros: Math.max(0, small - syncMicros / GROUP), nanosPerByte, syncMicros, delayMicros };
-  } finally {
-    await store.close();
-    rmSync(dir, { recursive: true });
-  }
+}
+
+async function measure(log: Log): Promise<StoreCosts> {
+  // Until the runtime has compiled the code, and the files have begun to grow.
+  await log.inGroups(SMALL_BYTES, SMALL_RECORDS);
+  await log.inGroups(LARGE_BYTES, LARGE_RECORDS / 4);
+  const large = await log.inGroups(LARGE_BYTES, LARGE_RECORDS);
+  const small = await log.inGroups(SMALL_BYTES, SMALL_RECORDS);
+  const lone = await log.alone();
+  const syncMicros = (Math.max(0, lone.cpu - small) * GROUP) / (GROUP - 1);
+  return {
+    micros: Math.max(0, small - syncMicros / GROUP),
+    nanosPerByte: (Math.max(0, large - small) * 1_000) / (LARGE_BYTES - SMALL_BYTES),
+    syncMicros,
+    delayMicros: Math.max(0, lone.elapsed - lone.cpu),
+  };
 }
 
 class Log {
   readonly #store: Store;
+  readonly #signer: SpawnedSigner;
   #seq = 0;
 
-  constructor(store: Store) {
+  constructor(store: Store, signer: SpawnedSigner) {
     this.#store = store;
+    this.#signer = signer;
   }
 
-  /** Micros of the processor per record. */
-  write(bytes: number, records: number, group = GROUP): Promise<number> {
+  /** Micros of the processors of both processes for each record, where records come in groups without a pause. */
+  async inGroups(bytes: number, records: number): Promise<number> {
     const value = new Uint8Array(bytes);
-    return cpuMicrosEach(records, async () => {
-      for (let written = 0; written < records; written += group) await this.append(value, group);
+    const before = signerMicros(this.#signer);
+    const own = await cpuMicrosEach(records, async () => {
+      for (let written = 0; written < records; written += GROUP) await this.#write(value, GROUP);
     });
+    return own + (signerMicros(this.#signer) - before) / records;
   }
 
-  /** Resolves when they are durable. */
-  async append(value: Uint8Array, count: number): Promise<void> {
+  /** The same for a small record that comes alone, and the micros until it is durable. */
+  async alone(): Promise<{ cpu: number; elapsed: number }> {
+    const value = new Uint8Array(SMALL_BYTES);
+    const before = signerMicros(this.#signer);
+    const { cpu, elapsed } = await restedMicros(LONE_RECORDS, () => this.#write(value, 1));
+    return { cpu: cpu + (signerMicros(this.#signer) - before) / LONE_RECORDS, elapsed };
+  }
+
+  async #write(value: Uint8Array, count: number): Promise<void> {
     for (let i = 0; i < count; i += 1) this.#append(value);
     await this.#store.whenDurable(this.#store.barrier());
   }

@@ -19,6 +19,7 @@ import { formatTable, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { watchExperiment } from "../output/watch-experiment.ts";
 import { calibrateCommand } from "./calibrate.ts";
+import { wanCommand } from "./experiment-wan.ts";
 import { jsonOption, whole } from "./options.ts";
 
 const EXAMPLES = `
@@ -82,7 +83,8 @@ export function experimentCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)
-    .addCommand(calibrateCommand());
+    .addCommand(calibrateCommand())
+    .addCommand(wanCommand());
 }
 
 async function experiment(figure: FigureName | typeof ABLATIONS, options: ExperimentOptions): Promise<void> {

@@ -9,7 +9,8 @@ export interface WanReport {
   readonly name: string;
   /** The region of each replica. */
   readonly replicas: readonly string[];
-  readonly viewChanges: number;
+  /** Null for HotStuff, in which every block has a view of its own. */
+  readonly viewChanges: number | null;
   /** The regions that have clients. */
   readonly regions: readonly {
     readonly region: string;
@@ -43,7 +44,8 @@ export function wanReport(placement: Placement, { clients, tally, statuses }: Se
 }
 
 /** The view changes since the cluster began, of all instances together, at the replica that has seen most. */
-export function viewChangesOf(statuses: readonly (StatusReport | null)[]): number {
+function viewChangesOf(statuses: readonly (StatusReport | null)[]): number | null {
+  if (statuses.some((each) => each?.protocol === "chained-hotstuff")) return null;
   return Math.max(
     0,
     ...statuses.map((each) => each?.instances.reduce((sum, { view }) => sum + view, 0) ?? 0),
@@ -55,7 +57,7 @@ export function describeWan({ name, replicas, viewChanges, regions }: WanReport)
   const pairs = formatPairs([
     ["WAN", printable(name)],
     ["replicas in", printable(replicas.join(", "))],
-    ["view changes", String(viewChanges)],
+    ["view changes", String(viewChanges ?? "one for each block")],
   ]);
   const rows = regions.map(({ region, clients, chosen, latencyMs: { mean, p50, p99 } }) => {
     return [printable(region), clients, chosen, mean, p50, p99];

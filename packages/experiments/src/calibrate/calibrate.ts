@@ -1,17 +1,8 @@
-import { writeFileSync } from "node:fs";
-import { loadavg } from "node:os";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
-import { profilePath } from "../profiles/open-profile.ts";
 import { codeCosts } from "./code-costs.ts";
-import {
-  type Comparison,
-  type Configuration,
-  compare,
-  type Measured,
-  overheadOf,
-  type RealBench,
-} from "./compare.ts";
+import { overheadOf } from "./compare.ts";
 import { cryptoCosts } from "./crypto-costs.ts";
+import { medians } from "./measurements.ts";
 import {
   type Costs,
   modernProfile,
@@ -19,52 +10,48 @@ import {
   type StoreCosts,
   type TransportCosts,
 } from "./modern-profile.ts";
+import { compareAll, measureInTurns, notMeasured, type Row, type TurnPlan } from "./turns.ts";
 
-/** What a calibration needs that only a whole installation has, and whom it tells. */
-export interface CalibrationTools {
+/** The measurements that only a whole installation can make. */
+export interface Probes {
   readonly transport: () => Promise<TransportCosts>;
   readonly signer: () => Promise<SignerCosts>;
   readonly store: () => Promise<StoreCosts>;
-  readonly bench: RealBench;
-  readonly configurations: readonly Configuration[];
-  /** What is being done now. */
-  readonly stage: (text: string) => void;
-  /** Whether the profile that comes with the project is replaced by what is measured. */
-  readonly write: boolean;
 }
 
 /** What a calibration found. */
 export interface Calibration {
   readonly costs: Costs;
   readonly profile: CostProfile;
-  readonly comparisons: readonly Comparison[];
-  /** Processes that wanted a processor in the minute before: others disturb what is measured. */
-  readonly loadBefore: number;
+  readonly comparisons: readonly Row[];
 }
 
-/** Measures what things cost here, makes the `modern` profile of it, and says how far the model is from real clusters. */
-export async function calibrate(tools: CalibrationTools): Promise<Calibration> {
-  const loadBefore = loadavg()[0] ?? 0;
-  tools.stage("measuring cryptography");
+const COSTS = "the costs of the pieces";
+
+/** Measures what things cost here, makes the `modern` profile of the medians, and says how far the model is from real clusters. */
+export async function calibrate(plan: TurnPlan, probes: Probes): Promise<Calibration> {
+  const { measurements, stage } = plan;
+  const real = await measureInTurns(plan, (turn) =>
+    measurements.complete(COSTS, turn, () => measureCosts(probes, stage)),
+  );
+  const turns = measurements.of<Costs>(COSTS);
+  const origin = turns.at(-1)?.origin;
+  if (origin === undefined) throw notMeasured(COSTS, measurements);
+  const costs = medians(turns.map(({ value }) => value));
+  stage("simulating the same clusters");
+  const pieces = modernProfile(costs, `${origin.processor}, Node ${origin.node}`);
+  const profile = withOverhead(pieces, overheadOf(pieces, real));
+  return { costs, profile, comparisons: compareAll(profile, real) };
+}
+
+async function measureCosts(probes: Probes, stage: TurnPlan["stage"]): Promise<Costs> {
+  stage("measuring cryptography");
   const crypto = await cryptoCosts();
-  tools.stage("measuring our code");
+  stage("measuring our code");
   const code = await codeCosts();
-  tools.stage("measuring transport, trusted signer and store");
-  const transport = await tools.transport();
-  const costs = { crypto, code, transport, signer: await tools.signer(), store: await tools.store() };
-  const diskMicros = costs.store.delayMicros;
-  const measure = async (configuration: Configuration): Promise<Measured> => {
-    const { protocol, replicas, clients, bundle } = configuration;
-    tools.stage(`${protocol}, ${replicas} replicas, ${clients} clients, bundles of ${bundle}`);
-    return { configuration, real: await tools.bench(configuration), diskMicros };
-  };
-  const measured: Measured[] = [];
-  for (const configuration of tools.configurations) measured.push(await measure(configuration));
-  tools.stage("simulating the same clusters");
-  const pieces = modernProfile(costs);
-  const profile = withOverhead(pieces, overheadOf(pieces, measured));
-  if (tools.write) writeFileSync(profilePath("modern"), `${JSON.stringify(profile, undefined, 2)}\n`);
-  return { costs, profile, comparisons: measured.map((each) => compare(profile, each)), loadBefore };
+  stage("measuring transport, trusted signer and store");
+  const transport = await probes.transport();
+  return { crypto, code, transport, signer: await probes.signer(), store: await probes.store() };
 }
 
 function withOverhead(profile: CostProfile, factor: number): CostProfile {

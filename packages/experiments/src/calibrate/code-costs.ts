@@ -1,17 +1,13 @@
-import { randomBytes } from "node:crypto";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
-import { ClientTable } from "@destiny/core/replica/client-table";
-import { Executor } from "@destiny/core/replica/executor";
-import { Membership } from "@destiny/core/replica/membership";
-import { encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
 import { MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
-import { Request } from "@destiny/core/wire/request";
+import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Scenario } from "../run/scenario.ts";
 import { simulate } from "../run/simulate.ts";
+import { PAYLOAD_BYTES } from "./configurations.ts";
 import { cpuMicros } from "./cpu-time.ts";
+import { COMMANDS, executionMicros, requestsIn } from "./execution-costs.ts";
 
 /** What our own code costs here. Micros of one processor, nanos where it says so. */
 export interface CodeCosts {
@@ -28,8 +24,6 @@ export interface CodeCosts {
   readonly executePerRequest: number;
 }
 
-const PAYLOAD_BYTES = 512;
-const COMMANDS = 200;
 const NOTHING = new Uint8Array(0);
 const DIGEST = "\0".repeat(32);
 const SECOND = 1_000_000;
@@ -74,37 +68,7 @@ async function batchCosts(requests: number): Promise<BatchCosts> {
     return proposal;
   };
   const reading = await cpuMicros(1, read);
-  const { value } = read();
-  if (value === null) return { bytes: frame.length, writing, reading, executing: 0 };
-  for (const request of requestsOf(value, digestOf)) request.valid = true;
-  let seq = 0;
-  const executing = await cpuMicros(1, () => {
-    seq += 1;
-    executor().execute({ seq, entry: 0, coordinator: 0, value });
-  });
-  return { bytes: frame.length, writing, reading, executing };
-}
-
-function executor(): Executor {
-  return new Executor({
-    ...{ self: 0, n: 4, partitioned: false, replies: "proven", hash: digestOf },
-    clientPolicy: { type: "anyone", clientsMax: 1_000 },
-    service: new KeyValue(),
-    clients: new ClientTable(4, 16),
-    members: new Membership({ self: 0, hash: digestOf, identities: null, push: () => undefined }),
-  });
-}
-
-function requestsIn(requests: number): Request[] {
-  const each = COMMANDS / requests;
-  return Array.from({ length: requests }, (_, index) => {
-    const operations = Array.from({ length: each }, (_, command) => {
-      const put = encodePut(`load-${index * each + command}`, randomBytes(PAYLOAD_BYTES));
-      return encodeOperation(OperationKind.Command, put);
-    });
-    const client = String.fromCharCode(...randomBytes(32));
-    return Request.create({ client, timestamp: 1, operations }, digestOf, () => new Uint8Array(64));
-  });
+  return { bytes: frame.length, writing, reading, executing: executionMicros(requests) };
 }
 
 function proposalOf(requests: readonly Request[]): Proposal {

@@ -1,18 +1,24 @@
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { openProfile } from "../profiles/open-profile.ts";
-import { type Configuration, compare, type Measured, overheadOf } from "./compare.ts";
+import { compare, type Measured, overheadOf, type Shown } from "./compare.ts";
+import { acrossWan, briefly, type Configuration } from "./configurations.ts";
+import { Placement } from "./placement.ts";
 
 const CONFIGURATION: Configuration = {
-  ...{ protocol: "single-hybster", replicas: 3, clients: 4, bundle: 50, payloadBytes: 512 },
+  ...{ protocol: "single-hybster", replicas: 3, certificates: "list", clients: 4, bundle: 50 },
+  ...{ warmUp: 1, duration: 1 },
 };
 const PIECES = openProfile("modern");
+const NOTHING: Shown = { throughput: 1, latencyMs: { mean: 1, p50: 1, max: 1 }, cpuPerCommand: 1 };
+
+function simulated(configuration: Configuration, factor: number): Shown {
+  const profile = { ...PIECES, overhead: { ...PIECES.overhead, factor } };
+  return compare(profile, { configuration, processors: 2, real: NOTHING }).simulated;
+}
 
 function measured(factor: number): Measured {
-  const machine = { configuration: CONFIGURATION, diskMicros: 300 };
-  const profile = { ...PIECES, overhead: { ...PIECES.overhead, factor } };
-  const nothing = { throughput: 1, latencyMs: { mean: 1, p50: 1 }, cpuPerCommand: 1 };
-  return { ...machine, real: compare(profile, { ...machine, real: nothing }).simulated };
+  return { configuration: CONFIGURATION, processors: 2, real: simulated(CONFIGURATION, factor) };
 }
 
 test("the overhead is found of machines that have it, one in the middle for all", () => {
@@ -20,6 +26,26 @@ test("the overhead is found of machines that have it, one in the middle for all"
   expect(overheadOf(PIECES, [1.2, 6, 2.5].map(measured))).toBeCloseTo(2.5, 0);
 });
 
-test("pieces that add up to more than a real cluster takes have no overhead", () => {
-  expect(overheadOf(PIECES, [measured(0.5)])).toBe(1);
+test("pieces that add up to more than a real cluster takes have an overhead below 1", () => {
+  expect(overheadOf(PIECES, [measured(0.7)])).toBeCloseTo(0.7, 1);
+});
+
+test("lists of signatures take small clusters less of the processor than BLS", () => {
+  const [list, bls] = (["list", "bls"] as const).map(
+    (certificates) =>
+      simulated({ ...CONFIGURATION, protocol: "destiny", certificates }, 1).cpuPerCommand ?? 0,
+  );
+  expect(list).toBeLessThan(0.8 * (bls ?? 0));
+});
+
+test("real and simulated clients are in the same regions, and choose as the client library does", () => {
+  const placement = new Placement("azure");
+  const configuration = briefly(
+    acrossWan({ protocol: "destiny", replicas: 4, certificates: "list" }, "azure"),
+  );
+  const regions = placement.clientRegions(configuration.clients);
+  const { regionsMs = {} } = simulated(configuration, 0);
+  expect(Object.keys(regionsMs)).toEqual(regions.map((region) => placement.nameOf(region)));
+  // Replica 0 is 18 ms from the first client, which counts as near, and has the lowest id.
+  expect(regions.map((region) => placement.coordinatorOf(region, 4))).toEqual([0, 3, 0]);
 });

@@ -1,124 +1,114 @@
-import { availableParallelism } from "node:os";
+import { findProtocol } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { REQUEST_BYTES } from "../load/null-service.ts";
-import type { Scenario } from "../run/scenario.ts";
+import { closedLoad, type Scenario } from "../run/scenario.ts";
 import { simulateWith } from "../run/simulate.ts";
+import { type Configuration, PAYLOAD_BYTES } from "./configurations.ts";
+import { withListCertificates } from "./list-certificates.ts";
+import { median } from "./measurements.ts";
+import { Placement } from "./placement.ts";
 
-/** A small cluster under closed-loop load, for real and simulated. */
-export interface Configuration {
-  readonly protocol: string;
-  readonly replicas: number;
-  readonly clients: number;
-  readonly bundle: number;
-  readonly payloadBytes: number;
-}
-
-/** What either showed. */
+/** What a real or a simulated cluster showed. */
 export interface Shown {
   /** Commands per second. */
   readonly throughput: number;
-  readonly latencyMs: { readonly mean: number; readonly p50: number };
+  readonly latencyMs: { readonly mean: number; readonly p50: number; readonly max: number };
   /** Micros of replicas' processors per command; null if nobody knows. */
   readonly cpuPerCommand: number | null;
+  /** Across a WAN, the median latency in each region that has clients. */
+  readonly regionsMs?: Readonly<Record<string, number>>;
+  /** Of a real cluster across a WAN; null if its protocol changes the view with every block. */
+  readonly viewChanges?: number | null;
 }
 
-/** Runs a configuration on real processes of this machine. */
-export type RealBench = (configuration: Configuration) => Promise<Shown>;
+/** How a real cluster did, on a machine with so many processors. */
+export interface Measured {
+  readonly configuration: Configuration;
+  readonly real: Shown;
+  readonly processors: number;
+}
 
 /** What the model says, and by how much it is off: 0.1 is 10 % too much. */
 export interface Comparison {
-  readonly configuration: Configuration;
-  readonly real: Shown;
   readonly simulated: Shown;
   readonly errors: { readonly throughput: number; readonly latency: number; readonly cpu: number | null };
 }
-
-/** From idle to loaded, all kinds of protocol. */
-export const CONFIGURATIONS: readonly Configuration[] = [
-  { protocol: "destiny", replicas: 3, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "destiny", replicas: 3, clients: 1, bundle: 1, payloadBytes: 512 },
-  { protocol: "destiny", replicas: 5, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "destiny", replicas: 7, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "single-linear-hybster", replicas: 5, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "single-hybster", replicas: 3, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "dqhybster", replicas: 5, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "single-pbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "dqpbft", replicas: 4, clients: 1, bundle: 1, payloadBytes: 512 },
-  { protocol: "dqpbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "dqpbft", replicas: 7, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "single-sbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
-  { protocol: "dqsbft", replicas: 4, clients: 16, bundle: 50, payloadBytes: 512 },
-  ...["mirbft", "prime", "dispel"].flatMap((protocol) =>
-    [4, 7].map((replicas) => ({ protocol, replicas, clients: 16, bundle: 50, payloadBytes: 512 })),
-  ),
-];
 
 const SECOND = 1_000_000;
 /** There and back between two processes of one machine, in milliseconds. */
 const LOOPBACK = "uniform:0.1";
 
-/** Simulates what the real cluster was: replicas, signers and clients on this machine's processors, with a disk. */
-function simulated(configuration: Configuration, profile: CostProfile, diskMicros: number): Shown {
-  const processors = availableParallelism();
-  const here: CostProfile = {
-    ...profile,
-    processors: { count: processors, workers: processors, shared: true, source: "this machine" },
-    disk: { micros: Math.round(diskMicros), source: "measured by destiny experiment calibrate" },
-  };
-  const scenario = scenarioOf(configuration);
-  const outcome = simulateWith({ profile: here, together: true }, scenario);
+/** Simulates what the real cluster was: replicas, signers and clients on one machine's processors, with one disk. */
+function simulated({ configuration, processors }: Measured, profile: CostProfile): Shown {
+  const { wan, replicas } = configuration;
+  const placement = wan === undefined ? undefined : new Placement(wan);
+  const outcome = simulateWith(
+    {
+      profile: machineOf(profile, configuration, processors),
+      together: true,
+      ...(placement && { coordinatorOf: (region: number) => placement.coordinatorOf(region, replicas) }),
+    },
+    scenarioOf(configuration),
+  );
   const cpu = outcome.roles.reduce((sum, { replicas, cpuSeconds }) => {
     return sum + replicas * Object.values(cpuSeconds).reduce((a, b) => a + b, 0);
   }, 0);
   const { throughput, latencyMs, executed } = outcome;
-  return { throughput, latencyMs, cpuPerCommand: executed === 0 ? null : (cpu * SECOND) / executed };
+  const regions = Object.entries(outcome.regions).filter(([, region]) => region.throughput > 0);
+  return {
+    ...{ throughput, latencyMs, cpuPerCommand: executed === 0 ? null : (cpu * SECOND) / executed },
+    ...(placement && {
+      regionsMs: Object.fromEntries(regions.map(([name, each]) => [name, each.latencyMs.p50])),
+    }),
+  };
 }
 
-/** How a configuration did for real, and how the model does. */
-export interface Measured {
-  readonly configuration: Configuration;
-  readonly real: Shown;
-  readonly diskMicros: number;
+function machineOf(profile: CostProfile, configuration: Configuration, processors: number): CostProfile {
+  const { protocol, replicas, certificates } = configuration;
+  const faults = present(findProtocol(protocol), "a protocol of the catalogue").faults(replicas);
+  const { lanes } = profile;
+  return {
+    ...(certificates === "list" ? withListCertificates(profile, faults) : profile),
+    processors: { count: processors, workers: processors, shared: true, source: "the measured machine" },
+    // One flush of the signer's journal makes a record and its counter durable (docs/adr/write-ahead.md), so a replica waits only once.
+    disk: { micros: Math.max(1, lanes.delayMicros), source: lanes.source },
+    lanes: { ...lanes, delayMicros: 0 },
+  };
 }
 
-/** Between 1 and this the overhead is sought, by halves. */
-const OVERHEAD_MAX = 8;
-const TRIALS = 8;
+/** Between these the overhead is sought, by halves. It is below 1 where loaded replicas share more work than the model knows. */
+const OVERHEAD_MIN = 0.5;
+const OVERHEAD_MAX = 4;
+const TRIALS = 7;
 
 /**
  * How much more processor time real clusters take than their pieces do, each measured alone: collection of garbage, cold caches and
  * code, switching between processes. One number for all of them: with it, the model is too fast for half of them and too slow for the others.
  */
 export function overheadOf(profile: CostProfile, measured: readonly Measured[]): number {
-  let [low, high] = [1, OVERHEAD_MAX];
+  let [low, high] = [OVERHEAD_MIN, OVERHEAD_MAX];
   for (let trial = 0; trial < TRIALS; trial += 1) {
-    const factor = trial === 0 ? low : (low + high) / 2;
+    const factor = Math.sqrt(low * high);
     const overhead = { ...profile.overhead, factor };
     const errors = measured.map((each) => compare({ ...profile, overhead }, each).errors.throughput);
     if (median(errors) > 0) low = factor;
-    else if (trial === 0) return low;
     else high = factor;
   }
-  return (low + high) / 2;
+  return Math.sqrt(low * high);
 }
 
-function median(numbers: readonly number[]): number {
-  const ascending = [...numbers].sort((a, b) => a - b);
-  return ascending[Math.floor(ascending.length / 2)] ?? 0;
-}
-
-/** Both, and the difference. */
-export function compare(profile: CostProfile, { configuration, real, diskMicros }: Measured): Comparison {
-  const model = simulated(configuration, profile, diskMicros);
+/** The model's answer for a real cluster, and the difference. */
+export function compare(profile: CostProfile, measured: Measured): Comparison {
+  const { real } = measured;
+  const model = simulated(measured, profile);
   const error = (mine: number, theirs: number): number => mine / theirs - 1;
   const cpu =
     model.cpuPerCommand === null || real.cpuPerCommand === null
       ? null
       : error(model.cpuPerCommand, real.cpuPerCommand);
   return {
-    configuration,
-    real,
     simulated: model,
     errors: {
       throughput: error(model.throughput, real.throughput),
@@ -128,21 +118,17 @@ export function compare(profile: CostProfile, { configuration, real, diskMicros 
   };
 }
 
-/** The parameters are those of a real cluster; a batch is full at the same number of commands. */
-function scenarioOf({ protocol, replicas, clients, bundle, payloadBytes }: Configuration): Scenario {
-  const parameters = defaultParameters(replicas);
-  const requests = Math.max(1, Math.floor(parameters.batchBytes / (bundle * (payloadBytes + 18))));
+/** The parameters are those of a new real cluster; a batch is full at the same number of commands. */
+function scenarioOf({ protocol, replicas, clients, bundle, wan, warmUp, duration }: Configuration): Scenario {
+  const parameters = defaultParameters(replicas, { replies: "proven" });
+  const requests = Math.max(1, Math.floor(parameters.batchBytes / (bundle * (PAYLOAD_BYTES + 18))));
+  // Across a WAN, protocols adapt their waiting over seconds, so the simulation lasts as long as the real run.
+  const [from, to] = wan === undefined ? [1, 1 + Math.min(duration, 4)] : [warmUp, warmUp + duration];
   return {
-    ...{ protocol, replicas, seed: 1, duration: 6 * SECOND, warmUp: 2 * SECOND, wan: LOOPBACK },
-    ...{
-      profile: "modern",
-      without: ["bandwidth", "jitter"],
-      batch: bundle * requests,
-      bundle,
-      payloadBytes,
-    },
-    load: { type: "closed", clientsPerRegion: clients, inFlight: 1 },
-    ...{ events: [], exact: true },
+    ...{ protocol, replicas, seed: 1, warmUp: from * SECOND, duration: to * SECOND, wan: wan ?? LOOPBACK },
+    ...{ profile: "modern", without: ["bandwidth", "jitter"], events: [], exact: true },
+    ...{ batch: bundle * requests, bundle, payloadBytes: PAYLOAD_BYTES },
+    load: closedLoad(clients, 1, wan ?? LOOPBACK),
     parameters: { ...parameters, batchBytes: requests * REQUEST_BYTES },
   };
 }

@@ -8,7 +8,7 @@ const COSTS: Costs = {
     ...{ sendMicros: 1, receiveMicros: 2, sendNanosPerByte: 3, receiveNanosPerByte: 4 },
     ...{ wakeMicros: 50, readMicros: 6, flushMicros: 7 },
   },
-  signer: { hostMicros: 1, signerMicros: 1, delayMicros: 1 },
+  signer: { hostMicros: 1, signerMicros: 1 },
   store: { micros: 1, nanosPerByte: 1, syncMicros: 8, delayMicros: 1 },
   crypto: {
     ...{ sign: 10, verify: 20, share: 30, certificate: 40 },
@@ -21,7 +21,7 @@ const COSTS: Costs = {
 };
 
 test("what a lone frame costs is a price of the loop's rounds, and of clients, who are alone", () => {
-  const prices = priceList(parseProfile(modernProfile(COSTS)), true);
+  const prices = priceList(parseProfile(modernProfile(COSTS, "a machine")), true);
   expect(prices.rounds).toEqual({ wake: 50, read: 6, flush: 7, sync: 8 });
   expect(prices.sign.beside.ofBytes(0)).toBe(10 + 1 + 7);
   expect(prices.verify.beside.ofBytes(0)).toBe(40 + 2 + 6 + 50);

@@ -1,4 +1,3 @@
-import { cpus } from "node:os";
 import type { Charge, Cost, CostProfile } from "@destiny/simulator/machine/cost-profile";
 import type { CodeCosts } from "./code-costs.ts";
 import type { CryptoCosts } from "./crypto-costs.ts";
@@ -17,19 +16,19 @@ export interface TransportCosts {
   readonly flushMicros: number;
 }
 
-/** What the trusted signer's process costs per signature, and for how long one waits besides. */
+/** What the trusted signer's process costs for a lone request with one Ed25519 signature. */
 export interface SignerCosts {
   readonly hostMicros: number;
   readonly signerMicros: number;
-  readonly delayMicros: number;
 }
 
-/** What a record for the disk costs, and how long until it is durable. */
+/** What a record for the disk costs the replica and its signer, whose journal takes the record first. */
 export interface StoreCosts {
   readonly micros: number;
   readonly nanosPerByte: number;
   /** Once for all records that become durable together. */
   readonly syncMicros: number;
+  /** How long a lone record waits for the disk, beside the time of processors. */
   readonly delayMicros: number;
 }
 
@@ -45,12 +44,12 @@ export interface Costs {
 const SOURCE = "measured by destiny experiment calibrate";
 
 /** A profile of our own code on processors like the ones here, eight of them, with the paper's network. */
-export function modernProfile(costs: Costs): CostProfile {
+export function modernProfile(costs: Costs, machine: string): CostProfile {
   const lanes: CostProfile["lanes"] = {
-    ...{ per: "replica", payloadInside: false, delayMicros: Math.round(costs.signer.delayMicros) },
-    source: `our trusted signer is one process that signs in order; ${SOURCE}: the way there, and its disk`,
+    ...{ per: "replica", payloadInside: false, delayMicros: Math.round(costs.store.delayMicros) },
+    source: `our trusted signer is one process that signs in order; ${SOURCE}: a flush of its journal`,
   };
-  const about = `Our code on ${processor()}, Node ${process.versions.node}; eight processors, the paper's network.`;
+  const about = `Our code on ${machine}; eight processors, the paper's network.`;
   return {
     ...MACHINE,
     about,
@@ -78,10 +77,6 @@ const MACHINE: Pick<CostProfile, "name" | "processors" | "overhead" | "network" 
   },
 };
 
-function processor(): string {
-  return cpus()[0]?.model ?? "an unknown processor";
-}
-
 function messageCharges({
   transport,
   crypto,
@@ -100,6 +95,10 @@ function messageCharges({
     loop,
     before: { micros: rounded(crypto.certificate) },
   });
+  const block = charge("as a batch, with a certificate in the place of the proposer's signature", {
+    ...batch,
+    before: { micros: rounded(crypto.certificate), microsPerRequest: rounded(crypto.verify) },
+  });
   const signed = charge("a frame; a worker verifies the signature", {
     loop,
     before: { micros: rounded(crypto.verify) },
@@ -111,7 +110,7 @@ function messageCharges({
     receive: {
       default: charge("a frame, read, and the protocol's own work", { loop }),
       ...{ Prepare: batch, PrePrepare: batch, Body: batch, HybsterCommit: signed, PrimeSummary: signed },
-      ...{ Commit: certificate, CheckpointProof: certificate },
+      ...{ CommitStatement: signed, HotStuffBlock: block, Commit: certificate, CheckpointProof: certificate },
       ...{ SbftPrepare: certificate, SbftFast: certificate, SbftSlow: certificate },
     },
     send: { default: charge("a frame, encrypted, for each receiver", { loop: frameOf(transport) }) },
@@ -128,19 +127,19 @@ function jobCharges({ crypto, signer }: Costs): Pick<CostProfile, "certify" | "c
     "the trusted signer's process, which signs with BLS and Ed25519; and our end of the way",
     {
       loop: { micros: rounded(signer.hostMicros) },
-      before: { micros: rounded(signer.signerMicros) },
+      before: { micros: rounded(signer.signerMicros + crypto.share) },
     },
   );
   const alone = charge("the same without the share of BLS", {
     loop: { micros: rounded(signer.hostMicros) },
-    before: { micros: rounded(Math.max(crypto.sign, signer.signerMicros - crypto.share)) },
+    before: { micros: rounded(signer.signerMicros) },
   });
   return {
     certify: {
       default: counted,
       ...{ statement: alone, unique: alone },
       ...{ execution: charge("a share of BLS, by a worker", own), checkpoint: charge("the same", own) },
-      ...{ vote: charge("the same", own), fast: charge("the same", own) },
+      fast: charge("the same", own),
     },
     combine: {
       default: charge("shares are combined, and the result is verified", {
@@ -164,13 +163,13 @@ function otherCharges({ transport, crypto, code, store }: Costs): CostProfile["o
       before: { micros: rounded(crypto.verify) },
     }),
     reply: charge("a frame", { loop: frameOf(transport) }),
-    execute: charge("commands of the key-value store, and their results", {
+    execute: charge("commands of the key-value store on the state tree, their results, and checkpoints", {
       loop: {
         microsPerCommand: rounded(code.executePerCommand),
         microsPerRequest: rounded(code.executePerRequest),
       },
     }),
-    record: charge("the store", {
+    record: charge("the signer's journal, and later the store", {
       loop: { micros: rounded(store.micros), nanosPerByte: rounded(store.nanosPerByte) },
     }),
     sync: charge("what a lone record costs more than one of a group", {

@@ -37,7 +37,7 @@ import { writeServiceMemory } from "./service-memory.ts";
 export { CLUSTER_FILES };
 
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
-const LIST_REPLICAS_MAX = 9;
+export const LIST_REPLICAS_MAX = 9;
 
 /** The specification of a new cluster. Every optional field has a default. */
 export interface ClusterPlan {

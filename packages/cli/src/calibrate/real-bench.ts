@@ -1,0 +1,57 @@
+import type { Shown } from "@destiny/experiments/calibrate/compare";
+import { type Configuration, KEYS, PAYLOAD_BYTES } from "@destiny/experiments/calibrate/configurations";
+import { fetchStatuses } from "../cluster/statuses.ts";
+import { type ThrowawayScene, withThrowawayCluster } from "../cluster/throwaway-cluster.ts";
+import { schemesOf } from "../commands/options.ts";
+import { ClusterUse } from "../load/cluster-use.ts";
+import { LoadRun } from "../load/load-run.ts";
+import { measure } from "../load/measurement.ts";
+import { Failure } from "../output/failure.ts";
+import { placementOf } from "../wan/wan-option.ts";
+import { wanReport } from "../wan/wan-report.ts";
+
+const COMPILING_CLIENTS = 40;
+
+/** Runs a configuration on processes of this machine, as `destiny bench` does. Rejects if a command fails, or none is answered. */
+export function realBench(
+  configuration: Configuration,
+  scene: Pick<ThrowawayScene, "signal" | "progress">,
+): Promise<Shown> {
+  const { protocol, replicas, certificates, wan } = configuration;
+  const plan = { protocol, replicas, schemes: schemesOf(certificates), placement: placementOf(wan) };
+  return withThrowawayCluster(plan, scene, (started) => underLoad(configuration, started));
+}
+
+async function underLoad(
+  configuration: Configuration,
+  { cluster, wan, signal }: ThrowawayScene,
+): Promise<Shown> {
+  const { clients, bundle, warmUp: warmupSeconds, duration: durationSeconds } = configuration;
+  const { compiling = 0 } = configuration;
+  const shape = {
+    cluster: cluster.description,
+    generators: 1,
+    bundle,
+    payloadBytes: PAYLOAD_BYTES,
+    keys: KEYS,
+    wan,
+  };
+  const plan = { intervalSeconds: 1, onAbort: "abandon", use: ClusterUse.of(cluster) } as const;
+  if (compiling > 0) {
+    const first = await LoadRun.open({ ...shape, name: "compiling", clients: COMPILING_CLIENTS }, signal);
+    await measure(first, { ...plan, warmupSeconds: 0, durationSeconds: compiling }, signal);
+  }
+  const run = await LoadRun.open({ ...shape, name: "calibrate", clients }, signal);
+  const { tally, seconds, use } = await measure(run, { ...plan, warmupSeconds, durationSeconds }, signal);
+  if (tally.commands === 0 || tally.errorCount > 0) {
+    throw new Failure(`the real cluster answered ${tally.commands} commands, and ${tally.errorCount} failed`);
+  }
+  const cpu = use.reduce((sum, each) => sum + each.cpuSeconds + each.signerCpuSeconds, 0);
+  const cpuPerCommand = use.length === 0 ? null : (cpu * 1_000_000) / tally.commands;
+  const shown = { throughput: tally.commands / seconds, latencyMs: tally.latencies(), cpuPerCommand };
+  if (wan === undefined) return shown;
+  const statuses = await fetchStatuses(cluster.genesis);
+  const { viewChanges, regions } = wanReport(wan.placement, { clients, tally, statuses });
+  const regionsMs = Object.fromEntries(regions.map(({ region, latencyMs }) => [region, latencyMs.p50]));
+  return { ...shown, viewChanges, regionsMs };
+}

@@ -1,0 +1,86 @@
+import { CATALOGUE } from "@destiny/core/catalogue";
+import { acrossWan, type Configuration, WAN_SIZES } from "@destiny/experiments/calibrate/configurations";
+import { Placement } from "@destiny/experiments/calibrate/placement";
+import { wanTable } from "@destiny/experiments/calibrate/tables";
+import { compareAll, measureInTurns } from "@destiny/experiments/calibrate/turns";
+import { openProfile } from "@destiny/experiments/profiles/open-profile";
+import { LIST_REPLICAS_MAX } from "@destiny/node/configuration/init-cluster";
+import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { Command } from "commander";
+import { UsageError } from "../output/failure.ts";
+import { printJson, printLine } from "../output/print.ts";
+import { Progress } from "../output/progress.ts";
+import {
+  type ComparisonOptions,
+  describeTable,
+  turnPlanOf,
+  withComparisonOptions,
+  writeToPage,
+} from "./comparison-options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny experiment wan
+  destiny experiment wan --protocols destiny,dqpbft --replicas 4 --quick
+
+Runs real clusters at low load with delayed links, as destiny bench --wan does, and the same clusters in the simulator with
+the profile modern. The machine should have nothing else to do. What this code has measured on this machine is not measured
+again, so the command goes on after Ctrl-C.`;
+
+const NAME = "wan";
+const TURNS = 1;
+const WAN = "azure";
+
+/** The command above has parsed the lists. */
+interface WanOptions extends ComparisonOptions {
+  readonly wan?: string;
+  readonly protocols?: readonly string[];
+  readonly replicas?: readonly number[];
+}
+
+/** `destiny experiment wan`: the simulator's latency beside that of real processes across a WAN. */
+export function wanCommand(): Command {
+  const command = new Command(NAME)
+    .description("compare the simulator's latency with that of real clusters whose links are delayed")
+    .option("-w, --wan <name>", `azure, aws, lan, uniform:<ms>, or a file (CSV or JSON) (default: ${WAN})`)
+    .option("--protocols <names>", "these alone, separated by commas")
+    .option(
+      "--replicas <sizes>",
+      `sizes of the clusters, separated by commas (default: ${WAN_SIZES.join(",")})`,
+    );
+  return withComparisonOptions(command, TURNS).addHelpText("after", EXAMPLES).action(run);
+}
+
+async function run(options: WanOptions): Promise<void> {
+  const { wan, protocols, replicas, quick, json } = options;
+  const profile = openProfile("modern");
+  const progress = new Progress();
+  const plan = turnPlanOf(
+    { name: NAME, configurations: configurationsOf(options), turns: TURNS },
+    options,
+    progress,
+  );
+  const real = await measureInTurns(plan);
+  plan.stage("simulating the same clusters");
+  const comparisons = compareAll(profile, real);
+  const table = wanTable(comparisons);
+  if ([wan, protocols, replicas, quick].every((choice) => choice === undefined)) writeToPage(NAME, table);
+  if (json) printJson({ comparisons });
+  else printLine(describeTable(table, plan));
+}
+
+/** Throws before any cluster starts if one of them cannot. */
+function configurationsOf(options: WanOptions): Configuration[] {
+  const names = CATALOGUE.map(({ name }) => name);
+  const { wan = WAN, protocols = names, replicas: sizes = WAN_SIZES } = options;
+  const placement = new Placement(wan);
+  return protocols.flatMap((protocol) => {
+    if (!names.includes(protocol))
+      throw new UsageError(`${protocol} cannot be compared: choose from ${names.join(", ")}`);
+    return sizes.map((replicas) => {
+      faultsOf(protocol, replicas, 0);
+      const certificates = replicas <= LIST_REPLICAS_MAX ? "list" : "bls";
+      return acrossWan({ protocol, replicas, certificates }, placement.name);
+    });
+  });
+}
