@@ -29,6 +29,7 @@ import { Memberships } from "./memberships.ts";
 import { Memory } from "./memory.ts";
 import type { ModelEpoch } from "./model-epoch.ts";
 import { NewViews } from "./new-views.ts";
+import { OwnProofs } from "./own-proofs.ts";
 import { SequentialModel } from "./sequential-model.ts";
 import { SignedProofs } from "./signed-proofs.ts";
 import { Views } from "./views.ts";
@@ -70,7 +71,8 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
   const votes = new VoteLedger(n, quorum, members, faults.kind === "hybrid");
   const certified = { n, faulty, votes, quorum, vouched, stable };
   const collected = new CollectedProofs({ ...certified, fast });
-  const order = expectedOrder(harness, votes, collected);
+  const own = new OwnProofs(certified);
+  const order = expectedOrder(harness, votes, [collected, own]);
   const grown = (entry: LogEntry, replica: ReplicaId): void => {
     if (hasOwnSigner(harness)) return;
     order.grow(entry, replica);
@@ -98,6 +100,7 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
     new Certificates(certified),
     new SignedProofs(certified),
     collected,
+    own,
     new Counters({ faulty, durable: (...slot) => harness.durableProposals(...slot) }),
     new Durability((replica) => world.host(replica).disk),
     amplification,
@@ -138,11 +141,11 @@ function modelOf(
 function expectedOrder(
   harness: Harness,
   votes: VoteLedger,
-  collected: CollectedProofs,
+  proofs: readonly (CollectedProofs | OwnProofs)[],
 ): ExpectedOrder | ProtocolRules {
   const { faults, parameters, ordering } = harness;
   const certified: RulebookContext["certified"] = (instance, seq, replica) => {
-    collected.executed(replica, instance, seq);
+    for (const each of proofs) each.executed(replica, instance, seq);
     return votes.certifiedTo(replica, instance, seq);
   };
   const rulebook = ordering.rulebook?.({ faults, hash: digestOf, certified });
