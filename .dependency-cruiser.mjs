@@ -27,7 +27,7 @@ const packageMayImport = {
     "experiments",
     "destiny",
   ],
-  destiny: ["core", "system", "signer", "crypto", "client", "node"],
+  destiny: ["core", "system", "signer", "crypto", "client", "node", "check", "experiments"],
   testkit: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node", "experiments"],
 };
 
@@ -114,6 +114,13 @@ export default {
       severity: "error",
       from: { path: `${NODE}(clients|mesh|store|configuration|genesis)/`, pathNot: TESTS },
       to: { path: `${NODE}(observability|host|gateway|live|process)/` },
+    },
+    {
+      name: "only-the-lab-simulates",
+      comment: "A program that imports destiny must not load the simulator: only destiny/lab does.",
+      severity: "error",
+      from: { path: "^packages/destiny/src/", pathNot: [TESTS, "^packages/destiny/src/lab(/|\\.ts$)"] },
+      to: { path: "^packages/(check|experiments|destiny/src/lab)(/|\\.ts$)" },
     },
     {
       name: "testkit-for-tests-only",

@@ -37,6 +37,7 @@ const WORKSPACE_MODULES = [
 const MODULES = [
   ["destiny", "destiny/index"],
   ["destiny/browser", "destiny/browser/index"],
+  ["destiny/lab", "destiny/lab"],
   ["destiny/testing", "destiny/testing"],
   ["destiny/typescript", "destiny/typescript"],
   ...WORKSPACE_MODULES.map((path) => [`@destiny/${path}`, path]),

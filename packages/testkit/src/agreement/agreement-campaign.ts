@@ -1,8 +1,8 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { AgreementCluster } from "./agreement-cluster.ts";
 
 const SECOND: Micros = 1_000_000;
 const STEPS = 60;

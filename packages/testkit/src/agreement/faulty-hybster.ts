@@ -1,3 +1,4 @@
+import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import { commitClaim, prepareClaim } from "@destiny/core/agreement/hybster/claims";
 import { hybster } from "@destiny/core/agreement/hybster/hybster";
@@ -17,7 +18,6 @@ import { type CounterStep, NewView, ViewChange } from "@destiny/core/wire/view-c
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { World } from "@destiny/simulator/cluster/world";
-import type { AgreementCluster } from "./agreement-cluster.ts";
 
 const INSTANCE: InstanceId = 0;
 

@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { GENESIS_MEMBERS, type InstanceAddress } from "@destiny/core/agreement/agreement";
 import { checks } from "@destiny/core/agreement/linear-hybster/checks";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
@@ -20,7 +21,6 @@ import { Value } from "@destiny/core/wire/value";
 import { type CounterStep, FIRST_VIEW_DIGEST, NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assert, test } from "vitest";
-import { AgreementCluster } from "../agreement/agreement-cluster.ts";
 
 // Attacks on the view change of Linear Hybster that the broken variants of hybster.md 14 let through. Every certificate in them
 // is one that a sound trusted subsystem grants.

@@ -1,9 +1,9 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { Body, FIRST_VIEW_DIGEST, NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 import {
   type Dialect,
   FaultyHybster,

@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import {
   FIRST_VIEW_DIGEST,
@@ -7,7 +8,6 @@ import {
   ViewState,
 } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 import { type Dialect, FaultyHybster, LINEAR, sentBy, TWO_PHASE } from "./faulty-hybster.ts";
 
 const SECOND = 1_000_000;

@@ -1,3 +1,4 @@
+import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import {
@@ -15,7 +16,6 @@ import { Reader } from "@destiny/core/wire/reader";
 import { NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
 import { CAMPAIGN_WINDOW, runAgreementCampaign } from "./agreement-campaign.ts";
-import type { AgreementCluster } from "./agreement-cluster.ts";
 
 const SEEDS = 8;
 

@@ -1,8 +1,8 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 
 const SECOND = 1_000_000;
 const open = (n: number): AgreementCluster => new AgreementCluster(hybster, { faults: FaultModel.hybrid(n) });

@@ -1,8 +1,7 @@
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/messages";
-import { agreementSuite } from "./agreement-suite.ts";
-import { viewChangeSuite } from "./view-change-suite.ts";
+import { agreementSuite, viewChangeSuite } from "./suites.ts";
 
 const words = {
   proposal: MessageKind.Prepare,

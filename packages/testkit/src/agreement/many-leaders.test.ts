@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import type { Agreement, AgreementProtocol, Leadership } from "@destiny/core/agreement/agreement";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { makeShare } from "@destiny/core/agreement/shared/signed-share";
@@ -11,7 +12,6 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 
 const NOTHING = new Uint8Array(0);
 

@@ -1,3 +1,4 @@
+import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
 import { PbftViewChange, PbftViewChangeForward } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { claimOf } from "@destiny/core/agreement/pbft/retransmitter";
@@ -13,7 +14,6 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster, type AgreementLetter } from "./agreement-cluster.ts";
 
 // Numbers are those of pbft.md 12.
 

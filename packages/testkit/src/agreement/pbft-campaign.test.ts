@@ -1,3 +1,4 @@
+import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -7,7 +8,6 @@ import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
 import { runAgreementCampaign } from "./agreement-campaign.ts";
-import type { AgreementCluster } from "./agreement-cluster.ts";
 
 // The invariants of pbft.md 13 that can be seen from outside, over all that correct replicas ever sent.
 

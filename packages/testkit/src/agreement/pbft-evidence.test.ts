@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { GENESIS_MEMBERS } from "@destiny/core/agreement/agreement";
 import { decodeStatements, encodeStatements } from "@destiny/core/agreement/pbft/codec";
 import { CommitStatement } from "@destiny/core/agreement/pbft/messages";
@@ -7,7 +8,6 @@ import { present } from "@destiny/core/kernel/invariant";
 import { Certificate, MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 
 // Committed(j, s) of dqbft.md 2 where nothing is transferable by itself: H4, H15, H30.
 

@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/messages";
@@ -5,7 +6,6 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster } from "./agreement-cluster.ts";
 
 const both = [
   ["mac", 4],

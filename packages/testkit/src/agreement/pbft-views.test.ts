@@ -1,7 +1,7 @@
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/messages";
-import { viewChangeSuite } from "./view-change-suite.ts";
+import { viewChangeSuite } from "./suites.ts";
 
 const words = {
   proposal: MessageKind.PrePrepare,

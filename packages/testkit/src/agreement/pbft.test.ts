@@ -1,7 +1,7 @@
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/messages";
-import { agreementSuite } from "./agreement-suite.ts";
+import { agreementSuite } from "./suites.ts";
 
 const words = {
   proposal: MessageKind.PrePrepare,

@@ -1,3 +1,4 @@
+import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
 import { proposalClaim, viewChangeClaim } from "@destiny/core/agreement/sbft/claims";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
 import { SbftShare, SbftViewChange } from "@destiny/core/agreement/sbft/messages";
@@ -14,7 +15,6 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster, type AgreementLetter } from "./agreement-cluster.ts";
 
 // Numbers are those of sbft.md 10.
 

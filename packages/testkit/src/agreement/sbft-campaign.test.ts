@@ -1,3 +1,4 @@
+import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import type { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
@@ -8,7 +9,6 @@ import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
 import { runAgreementCampaign } from "./agreement-campaign.ts";
-import type { AgreementCluster } from "./agreement-cluster.ts";
 
 // The invariants of sbft.md 11 that can be seen from outside, over all that correct replicas ever sent.
 

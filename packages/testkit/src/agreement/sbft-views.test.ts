@@ -1,3 +1,4 @@
+import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
 import { SbftViewChange } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
@@ -14,7 +15,6 @@ import { Value } from "@destiny/core/wire/value";
 import { Body } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { AgreementCluster, type AgreementLetter } from "./agreement-cluster.ts";
 
 // What a faulty primary may do to a view change of sbft.md 7, and who takes over from a collector of sbft.md 1 and 8.
 

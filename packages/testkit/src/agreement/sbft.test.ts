@@ -2,8 +2,7 @@ import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind, type Vote } from "@destiny/core/wire/messages";
-import { agreementSuite } from "./agreement-suite.ts";
-import { viewChangeSuite } from "./view-change-suite.ts";
+import { agreementSuite, viewChangeSuite } from "./suites.ts";
 
 const words = {
   proposal: MessageKind.PrePrepare,

@@ -1,3 +1,4 @@
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { viewChangeContent } from "@destiny/core/agreement/pbft/codec";
 import { PbftViewChange } from "@destiny/core/agreement/pbft/messages";
@@ -13,7 +14,6 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assert, test } from "vitest";
-import { AgreementCluster } from "../agreement/agreement-cluster.ts";
 
 // Replicas that run one instance and nothing else, brought to a moment at which a bug matters.
 

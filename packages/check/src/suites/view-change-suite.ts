@@ -2,10 +2,9 @@ import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId, View } from "@destiny/core/kernel/ids";
 import type { MessageKind } from "@destiny/core/wire/messages";
-import { expect } from "vitest";
-import { sampleOf } from "../test-scope.ts";
 import type { AgreementCluster } from "./agreement-cluster.ts";
-import { AgreementStage, texts } from "./agreement-stage.ts";
+import { AgreementStage, type SuiteTest, texts } from "./agreement-stage.ts";
+import { expect } from "./expect.ts";
 
 /** What the suite must know of a protocol to break its view changes. */
 export interface ViewChangeWords {
@@ -18,6 +17,8 @@ export interface ViewChangeWords {
   readonly newView: MessageKind;
   /** How long after it is proposed a value survives every view change, when nothing is lost: one phase, or two. */
   readonly preparedMicros?: Micros;
+  /** Chooses the moments at which replicas crash in a cluster of n; all of them if absent. */
+  readonly sample?: (moments: readonly Micros[], n: number) => readonly Micros[];
 }
 
 const MINUTE: Micros = 60_000_000;
@@ -77,12 +78,12 @@ function expectProgress(cluster: AgreementCluster, ...values: readonly string[])
 }
 
 /** Contract C1, C4, C6, C8 and C10 of dqbft.md 1 across views: any agreement passes it. */
-export function viewChangeSuite(
+export function viewChangeTests(
   protocol: AgreementProtocol,
   words: ViewChangeWords,
   faultModel: (n: number) => FaultModel,
   sizes: readonly number[],
-): void {
+): readonly SuiteTest[] {
   const stage = new AgreementStage(protocol, faultModel, sizes);
   const open = stage.open.bind(stage);
   const contract = stage.contract.bind(stage);
@@ -330,9 +331,7 @@ export function viewChangeSuite(
       ...Array.from({ length: 14 }, (_, i) => 10_030 + 50 * i),
       ...Array.from({ length: 10 }, (_, i) => 20_030 + 50 * i),
     ];
-    // Destiny and DQPBFT are built on these two protocols.
-    const isWhole = ["linear-hybster", "pbft"].includes(protocol.name) && cluster.n === sizes[0];
-    for (const moment of sampleOf(moments, isWhole ? 1 : 8)) {
+    for (const moment of words.sample?.(moments, cluster.n) ?? moments) {
       for (const victims of [[0], [1], [2], cluster.replicas]) {
         const run = open(cluster.n, moment);
         run.propose(...texts(2));
@@ -385,6 +384,7 @@ export function viewChangeSuite(
     expect(cluster.settle()).toBe(true);
     expect(cluster.timersRunning).toBe(0);
   });
+  return stage.tests;
 }
 
 function crashBriefly(cluster: AgreementCluster, victims: readonly ReplicaId[]): void {

@@ -5,24 +5,25 @@ import { Certificate, type Message, Proposal, Pull, Status, Vote } from "@destin
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { expect } from "vitest";
 import {
   AgreementStage,
   type AgreementWords,
   expectEverywhere,
   ROOM,
+  type SuiteTest,
   texts,
   WINDOW,
 } from "./agreement-stage.ts";
+import { expect } from "./expect.ts";
 import { recoverySuite } from "./recovery-suite.ts";
 
 /** Contract C1 to C5 and C8 to C10 of dqbft.md 1, as far as the first view goes: any agreement passes it. */
-export function agreementSuite(
+export function agreementTests(
   protocol: AgreementProtocol,
   words: AgreementWords,
   faultModel: (n: number) => FaultModel,
   sizes: readonly number[],
-): void {
+): readonly SuiteTest[] {
   const stage = new AgreementStage(protocol, faultModel, sizes);
   const contract = stage.contract.bind(stage);
 
@@ -212,6 +213,7 @@ export function agreementSuite(
   );
 
   recoverySuite(stage, words);
+  return stage.tests;
 }
 
 /** What holds of shares that are collected: they are checked together, and cost whoever sends bad ones. */

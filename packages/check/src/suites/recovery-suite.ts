@@ -1,5 +1,4 @@
 import { type MessageKind, Proposal } from "@destiny/core/wire/messages";
-import { expect, test } from "vitest";
 import { AgreementCluster } from "./agreement-cluster.ts";
 import {
   type AgreementStage,
@@ -8,10 +7,11 @@ import {
   ROOM,
   texts,
 } from "./agreement-stage.ts";
+import { expect } from "./expect.ts";
 
 /** Losses, silence, catching up and restarts in the first view: contract C3 and C8 of dqbft.md 1, part of the agreement suite. */
 export function recoverySuite(stage: AgreementStage, words: AgreementWords): void {
-  const { protocol, faultModel, sizes } = stage;
+  const { protocol, faultModel } = stage;
   const contract = stage.contract.bind(stage);
 
   contract("a lost proposal is pulled (gap rule)", (cluster) => {
@@ -122,7 +122,7 @@ export function recoverySuite(stage: AgreementStage, words: AgreementWords): voi
     expect(cluster.timersRunning).toBe(0);
   });
 
-  test.each(sizes)(`${protocol.name}, n = %i: catching up takes a round trip per range, not a timer`, (n) => {
+  contract("catching up takes a round trip per range, not a timer", ({ n }) => {
     const cluster = new AgreementCluster(protocol, { faults: faultModel(n), window: 1024 });
     const late = n - 1;
     cluster.crash(late);

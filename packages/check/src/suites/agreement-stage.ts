@@ -2,8 +2,8 @@ import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { proposalWindowOf } from "@destiny/core/kernel/slot-ring";
 import type { Message, MessageKind, Vote } from "@destiny/core/wire/messages";
-import { expect, test } from "vitest";
 import { AgreementCluster } from "./agreement-cluster.ts";
+import { expect } from "./expect.ts";
 
 /** What the suite must know of a protocol to break it. */
 export interface AgreementWords {
@@ -25,6 +25,12 @@ export interface AgreementWords {
   readonly unordered?: boolean;
   /** Makes a replica's share, if that is no Vote. */
   readonly share?: (fields: Omit<Vote, "kind">) => Message;
+}
+
+/** A test for any runner. `run` throws if the test fails. */
+export interface SuiteTest {
+  readonly name: string;
+  readonly run: () => void;
 }
 
 /** Slots of the window in which the suites run. */
@@ -50,6 +56,8 @@ export class AgreementStage {
   readonly protocol: AgreementProtocol;
   readonly faultModel: (n: number) => FaultModel;
   readonly sizes: readonly number[];
+  /** The tests that {@link contract} has added. */
+  readonly tests: SuiteTest[] = [];
 
   constructor(protocol: AgreementProtocol, faultModel: (n: number) => FaultModel, sizes: readonly number[]) {
     this.protocol = protocol;
@@ -64,8 +72,9 @@ export class AgreementStage {
 
   /** A test of what the protocol promises, in a fresh cluster of each size. */
   contract(says: string, check: (cluster: AgreementCluster, faults: FaultModel) => void): void {
-    test.each(this.sizes)(`${this.protocol.name}, n = %i: ${says}`, (n) => {
-      check(this.open(n), this.faultModel(n));
-    });
+    for (const n of this.sizes) {
+      const run = (): void => check(this.open(n), this.faultModel(n));
+      this.tests.push({ name: `${this.protocol.name}, n = ${n}: ${says}`, run });
+    }
   }
 }
