@@ -60,6 +60,7 @@ export interface HarnessOptions {
   readonly shared?: Pick<WorldOptions, "timeline" | "trust" | "disks" | "seed">;
   /** The clients of an earlier epoch. The plan's clients are made if absent. */
   readonly clients?: readonly SessionClient[] | undefined;
+  readonly probe?: WorldOptions["probe"];
 }
 
 /** One epoch of a simulated cluster of real replicas, seen from outside and open to interference. */
@@ -98,7 +99,7 @@ export class Harness {
   readonly #halted = new Set<ReplicaId>();
   protected told: Required<Observer> = tellAll([]);
 
-  constructor({ plan, protocol, faulty, shared, clients }: HarnessOptions) {
+  constructor({ plan, protocol, faulty, shared, clients, probe }: HarnessOptions) {
     this.plan = plan;
     this.faulty = faulty;
     this.protocol = protocol;
@@ -116,6 +117,7 @@ export class Harness {
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
       create: (...given) => this.create(...given),
       tap: this.#tap(),
+      probe,
       hasExternalSigners: plan.signers === "external",
       ...shared,
     });

@@ -229,6 +229,8 @@ export class SessionClient {
     if (settlement.ok) {
       const { timestamp, outcomes } = settlement.reply;
       call.answer = { at: this.#cluster.world.engine.now, timestamp, results: outcomes.map(encodeOutcome) };
+      const span = { from: call.submittedAt, to: call.answer.at };
+      this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
     } else call.failure = String(settlement.error);
   }
 

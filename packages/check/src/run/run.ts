@@ -3,6 +3,7 @@ import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
@@ -60,12 +61,13 @@ export interface RunOptions {
   readonly protocol: Protocol;
   /** Who else is to watch; none if absent. */
   readonly watchers?: (harness: Harness) => readonly Observer[];
+  readonly probe?: Probe;
 }
 
 /** Plays a plan to its end, or to the first violation. */
-export function run({ plan, protocol, watchers }: RunOptions): RunResult {
+export function run({ plan, protocol, watchers, probe }: RunOptions): RunResult {
   const tally = new Tally();
-  const harness = new Harness({ plan, protocol, faulty: faultyIn(plan.decisions) });
+  const harness = new Harness({ plan, protocol, probe, faulty: faultyIn(plan.decisions) });
   const oracles = setUpOracles(harness);
   const applications = oracles.applications && new Applications(() => harness, oracles.applications, tally);
   const counting: Observer = {

@@ -1,21 +1,30 @@
 import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
+import { recordPlan } from "@destiny/check/campaign/record-plan";
 import { describeFinding, replay } from "@destiny/check/campaign/replay";
 import { type NamedSubject, subjectOf } from "@destiny/check/campaign/subject";
 import { missingIn } from "@destiny/check/campaign/vacuity";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { checkReport, describeCheck } from "../output/check-report.ts";
+import { checkReport, describeCheck, viewAdvice } from "../output/check-report.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { jsonOption, replicasOption, repliesOption, slowOption, whole } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
+import {
+  addTraceOptions,
+  saveTrace,
+  type TraceOptions,
+  type WantedTrace,
+  wantedTrace,
+} from "./trace-options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny check --seeds 1..500
   destiny check --protocol destiny --replicas 4 --replay 17
+  destiny check --protocol destiny --replicas 4 --replay 17 --trace seed-17.trace
   destiny check --protocol dqpbft --applications
   destiny check --changes --seeds 1..300
   destiny check --intruder --seeds 1..10
@@ -30,7 +39,7 @@ shrunk to the few events that matter. Exit status 1 if there is any.`;
 const SEED_MAX = 0xffff_ffff;
 const JOBS_MAX = 256;
 
-interface CheckOptions {
+interface CheckOptions extends TraceOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly slow: number;
@@ -87,6 +96,7 @@ export function checkCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(check);
+  addTraceOptions(command, "the start of the run, or as long before a violation as fits");
   return takeProtocolFiles(command, "simulation");
 }
 
@@ -108,10 +118,13 @@ async function check(options: CheckOptions): Promise<void> {
   const subject = { protocol, n: replicas, slow, replies, applications, changes, signers, intruder };
   checkSignerOptions(subject);
   checkOwnProtocol(subject);
+  const trace = traceOf(options);
   if (seed === undefined) return campaign(subject, options);
   const replayed = replay(subjectOf(subject), seed);
   if (json) printJson(replayed);
   else printLine(describeFinding(replayed));
+  if (trace !== null) saveTrace(trace, recordPlan(subjectOf(subject), replayed.plan, trace));
+  else if (replayed.finding !== null && !json) for (const line of viewAdvice(subject, seed)) printLine(line);
   if (replayed.finding !== null) throw new Failure(`seed ${seed} violates ${replayed.finding.oracle}`);
 }
 
@@ -122,6 +135,16 @@ function checkOwnProtocol({ protocol, n, slow, changes }: NamedSubject): void {
     throw new UsageError(
       `${protocol} has a fault model of its own, so its clusters keep their size: leave out --changes`,
     );
+}
+
+function traceOf(options: CheckOptions): WantedTrace | null {
+  const trace = wantedTrace(options);
+  if (trace === null) return null;
+  if (options.replay === undefined) throw new UsageError("--trace records one seed: add --replay SEED");
+  if (options.changes !== true) return trace;
+  throw new UsageError(
+    "--trace cannot record --changes: a trace has one epoch with fixed members. --replay alone lists the events",
+  );
 }
 
 function checkSignerOptions({ protocol, n, signers, intruder }: NamedSubject): void {

@@ -12,10 +12,10 @@ export function isProtocolFile(text: string): boolean {
 }
 
 /** `--protocol` of a command that also takes a file. The command needs {@link takeProtocolFiles}. */
-export function protocolOrFileOption(): Option {
-  const choices = `one of ${CATALOGUE.map(({ name }) => name).join(", ")}, or your own in a .ts, .js or .mjs file`;
+export function protocolOrFileOption(named: readonly Protocol[] = CATALOGUE): Option {
+  const choices = `one of ${named.map(({ name }) => name).join(", ")}, or your own in a .ts, .js or .mjs file`;
   return new Option("-p, --protocol <name>", choices).argParser((text) => {
-    if (isProtocolFile(text) || findProtocol(text) !== undefined) return text;
+    if (isProtocolFile(text) || named.some(({ name }) => name === text)) return text;
     throw new InvalidArgumentError(`Choose ${choices}.`);
   });
 }

@@ -1,21 +1,26 @@
 import type { Factors } from "@destiny/experiments/profiles/scale-profile";
 import { readEvents } from "@destiny/experiments/run/events-file";
+import { SIMULATED } from "@destiny/experiments/run/protocols";
+import { recordRun } from "@destiny/experiments/run/record-run";
 import { closedLoad, type ModelPart, type Scenario } from "@destiny/experiments/run/scenario";
 import { type RunProgress, simulate } from "@destiny/experiments/run/simulate";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { Failure } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { describeSimulation, simulationReport } from "../output/simulation-report.ts";
+import { addFaultOptions, type FaultOptions, faultEvents } from "./fault-options.ts";
 import { decimal, jsonOption, replicasOption, slowOption, whole } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
+import { addTraceOptions, saveTrace, type TraceOptions, type WantedTrace, wantedTrace } from "./trace-options.ts";
 
 const EXAMPLES = `
 Examples:
   destiny sim --protocol destiny --replicas 97 --wan azure --clients 400 --duration 10 --seed 1
   destiny sim --protocol dqpbft --replicas 19 --without cpu,bandwidth --order-delay 0 --json
   destiny sim --protocol ./my-protocol.ts --compose dqbft --replicas 7
+  destiny sim --protocol rcc --replicas 4 --lag 3=200 --trace slow.trace
   destiny sim --replicas 19 --clients 600 --scale combine=0 --scale receive.Commit=0.5
 
 The protocol is the production code; machines and network are modelled. A client sends one request at a time unless
@@ -27,7 +32,7 @@ const PARTS: readonly ModelPart[] = ["cpu", "bandwidth", "jitter"];
 const SECOND = 1_000_000;
 const HOUR_SECONDS = 3_600;
 
-interface SimOptions {
+interface SimOptions extends TraceOptions, FaultOptions {
   readonly protocol: string;
   readonly replicas: number;
   readonly slow: number;
@@ -57,7 +62,7 @@ export function simCommand(): Command {
       "simulate a cluster of any size: the production protocol code on modelled machines and networks",
     )
     .addOption(replicasOption().default(5))
-    .addOption(protocolOrFileOption().default("destiny"))
+    .addOption(protocolOrFileOption(SIMULATED).default("destiny"))
     .addOption(slowOption())
     .option("-w, --wan <name>", "azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)", "azure")
     .option("--profile <name>", "costs of the machine: paper-2022, modern, or a JSON file", "paper-2022")
@@ -69,6 +74,16 @@ export function simCommand(): Command {
     .option("--faults <file>", "what happens during the run: a JSON list of events")
     .option("--scale <part=factor>", "multiply a part of the profile; may be repeated", factors)
     .option("--exact", "simulate every message as an event of its own, on one clock: slower");
+  addFaultOptions(command);
+  addTraceOptions(command, "0.5 s before the first fault, else the end of the warm-up");
+  addNumericOptions(command);
+  return takeProtocolFiles(command, "simulation")
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(sim);
+}
+
+function addNumericOptions(command: Command): void {
   const numeric = (flags: string, text: string, read: (text: string) => number, value?: number): void => {
     const option = new Option(flags, text).argParser(read);
     command.addOption(value === undefined ? option : option.default(value));
@@ -99,22 +114,28 @@ export function simCommand(): Command {
     "how long the replica that orders collects batches for one proposal (default: 50)",
     decimal(0, 10_000),
   );
-  return takeProtocolFiles(command, "simulation")
-    .addOption(jsonOption())
-    .addHelpText("after", EXAMPLES)
-    .action(sim);
 }
 
 function sim(options: SimOptions): void {
   const progress = new Progress();
   const startedAt = performance.now();
-  const outcome = simulate(scenarioOf(options), (at) => progress.update(progressLine(at, startedAt)));
+  const [scenario, trace] = [scenarioOf(options), wantedTrace(options)];
+  if (trace !== null) announceTrace(trace, scenario);
+  const onProgress = (at: RunProgress): void => progress.update(progressLine(at, startedAt));
+  const recorded = trace === null ? null : recordRun(scenario, trace, onProgress);
+  const outcome = recorded?.outcome ?? simulate(scenario, onProgress);
   progress.clear();
   const clients = options.rate === undefined ? options.clients : null;
   if (options.json) printJson(simulationReport(outcome, clients));
   else printLine(describeSimulation(outcome, clients));
+  if (trace !== null && recorded !== null) saveTrace(trace, recorded.recording);
   for (const violation of outcome.violations) note(`destiny: ${violation}`);
   if (outcome.violations.length > 0) throw new Failure(`${outcome.violations.length} violations of safety`);
+}
+
+function announceTrace({ from = 0 }: WantedTrace, { duration, exact }: Scenario): void {
+  if (from >= duration) throw new UsageError(`--trace-from: the run ends at ${duration / SECOND} s`);
+  if (!exact) note("--trace switches --exact on: the results and the trace hash are those of the run with --exact.");
 }
 
 function scenarioOf(options: SimOptions): Scenario {
@@ -131,7 +152,10 @@ function scenarioOf(options: SimOptions): Scenario {
       rate === undefined
         ? closedLoad(clients, inFlight, wan)
         : { type: "open", requestsPerSecond: rate / bundle },
-    events: faults === undefined ? [] : readEvents(faults, replicas),
+    events: [
+      ...(faults === undefined ? [] : readEvents(faults, replicas)),
+      ...faultEvents(options, replicas, duration),
+    ],
     ...(options.scale !== undefined && { scale: options.scale }),
     exact: options.exact ?? false,
     parameters: {

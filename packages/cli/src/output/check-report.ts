@@ -57,7 +57,22 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
     ({ seed, finding }) =>
       `seed ${seed}: ${finding?.oracle}: ${finding?.message.split("\n")[0]}\n  ${replayCommand(subject, seed)}`,
   );
-  return [summary, ...found, ...(shrunk === null ? [] : [`\n${describeFinding(shrunk)}`])].join("\n");
+  return [
+    summary,
+    ...found,
+    ...(shrunk === null ? [] : [`\n${describeFinding(shrunk)}`, ...viewAdvice(subject, shrunk.seed)]),
+  ].join("\n");
+}
+
+/** The lines that say how to record a failing seed and look at it; none for a run with changes, which cannot be recorded. */
+export function viewAdvice(subject: NamedSubject, seed: number): readonly string[] {
+  if (subject.changes === true) return [];
+  const file = `seed-${seed}.trace`;
+  return [
+    "\nTo see the violation in a diagram:",
+    `  ${replayCommand(subject, seed)} --trace ${file}`,
+    `  destiny view ${file}`,
+  ];
 }
 
 /** What to type to see one seed again. */

@@ -240,6 +240,8 @@ export interface OrderingProtocol {
   readonly name: string;
   /** The messages of the ordering and of its agreement protocols. */
   readonly messages: MessageTable;
+  /** By id: what recordings call the timers of {@link COMPOSITION}. Timers without a name show their number. */
+  readonly timerNames?: Readonly<Record<TimerId, string>>;
   /** Windows of slots that a correct replica may have executed above the last stable checkpoint; one if absent. */
   readonly windowsMax?: number;
   /** The most entries that one slot can have, if that can be more than `orderEntriesMax` and more than n. */

@@ -8,3 +8,12 @@ export const HELP_TIMER: TimerId = 2;
 export const BATCH_TIMER: TimerId = 3;
 export const TRANSFER_TIMER: TimerId = 4;
 export const TAKING_TIMER: TimerId = 5;
+
+/** By id: what recordings call these timers. */
+export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
+  [STATUS_TIMER]: "status",
+  [HELP_TIMER]: "help",
+  [BATCH_TIMER]: "batch delay",
+  [TRANSFER_TIMER]: "state transfer",
+  [TAKING_TIMER]: "checkpoint",
+};

@@ -97,8 +97,9 @@ export class LoadClient implements Party {
     const due = this.#waiting.shift();
     if (due !== undefined) this.#send(due);
     const { clientProcessor, world, listener } = this.#options;
+    const done = clientProcessor?.verify(world.engine.now) ?? world.engine.now;
+    world.probe?.answered(this.address, reply.timestamp, { from: request.due, to: Math.ceil(done) });
     if (clientProcessor === null) return listener.answered(this, request.due);
-    const done = clientProcessor.verify(world.engine.now);
     world.engine.after(Math.ceil(done - world.engine.now), () => listener.answered(this, request.due));
   }
 

@@ -15,6 +15,7 @@ import { type Jitter, Links, type LinksOptions } from "@destiny/simulator/networ
 import { suitsTimeSlices } from "@destiny/simulator/network/time-slices";
 import { Traffic } from "@destiny/simulator/network/traffic";
 import type { Wan } from "@destiny/simulator/network/wan";
+import type { Recorder } from "@destiny/simulator/recording/recorder";
 import { CrashTrust } from "@destiny/simulator/trust/crash-trust";
 import { fastDigest } from "@destiny/simulator/trust/fast-digest";
 import { ClientProcessor } from "../load/client-processor.ts";
@@ -28,6 +29,12 @@ const JITTER: Jitter = { pairShare: 0.02, messageShare: 0.01 };
 
 /** Chance on links has a generator of its own. */
 const LINKS = 3;
+
+/** Where a cluster runs, and what records it. */
+interface Surroundings {
+  readonly wan: Wan;
+  readonly recorder?: Recorder | undefined;
+}
 
 /** The cluster of one run: the production protocol code on modelled machines and a modelled network. */
 export class EvaluationCluster {
@@ -46,7 +53,7 @@ export class EvaluationCluster {
   readonly #scenario: Scenario;
   readonly #clients = new Map<ReplicaId, number>();
 
-  constructor(scenario: Scenario, protocol: Protocol, profile: CostProfile, wan: Wan) {
+  constructor(scenario: Scenario, protocol: Protocol, profile: CostProfile, { wan, recorder }: Surroundings) {
     const { replicas: n, seed } = scenario;
     this.#scenario = scenario;
     this.profile = profile;
@@ -61,7 +68,7 @@ export class EvaluationCluster {
     this.clientProcessor = profile.processors.shared
       ? new ClientProcessor(profile, common, requestBytes)
       : null;
-    const ordering = this.order.watch(protocol.ordering);
+    const ordering = this.order.watch(recorder?.watch(protocol.ordering) ?? protocol.ordering);
     this.links = new Links({ ...this.#network(wan), n, random: new Random(seed).fork(LINKS) });
     this.world = new World({
       faults: this.faults,
@@ -69,6 +76,7 @@ export class EvaluationCluster {
       instances: n + 1,
       trust: new CrashTrust(this.faults, profile.sizes),
       links: () => this.links,
+      probe: recorder,
       sizes: this.sizes,
       machine: (self) => present(this.machines[self], "a machine for every replica"),
       durable: profile.disk !== undefined,

@@ -3,6 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { openWan } from "@destiny/simulator/network/wan";
+import type { Recorder } from "@destiny/simulator/recording/recorder";
 import { Measurement } from "../measure/measurement.ts";
 import { bottleneckOf, RoleMeter } from "../measure/roles.ts";
 import { openProfile } from "../profiles/open-profile.ts";
@@ -28,6 +29,8 @@ export interface Setting {
   readonly profile: CostProfile;
   /** Whether all clients have one coordinator, as real clients in one place do. The authors' clients are spread. */
   readonly together: boolean;
+  /** Records the run, whose scenario must be exact. */
+  readonly recorder?: Recorder;
   /** The coordinator that the clients of a region choose; by the rule of the authors' clients if absent. */
   readonly coordinatorOf?: (region: number) => number;
 }
@@ -43,14 +46,14 @@ export function simulate(scenario: Scenario, onProgress?: (progress: RunProgress
 
 /** The same with a machine at hand, whatever the scenario calls it. */
 export function simulateWith(
-  { profile, together, coordinatorOf }: Setting,
+  { profile, together, coordinatorOf, recorder }: Setting,
   scenario: Scenario,
   onProgress?: (progress: RunProgress) => void,
 ): RunResult {
   const protocol = protocolOf(scenario);
   const wan = openWan(scenario.wan);
   check(scenario);
-  const cluster = new EvaluationCluster(scenario, protocol, profile, wan);
+  const cluster = new EvaluationCluster(scenario, protocol, profile, { wan, recorder });
   const { world, order, faults } = cluster;
   const startedAt = performance.now();
   world.start();

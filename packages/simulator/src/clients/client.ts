@@ -128,6 +128,10 @@ export class SimulatedClient implements Party {
     submission.results = reply.results;
     submission.proven = reply.type === "proven";
     submission.answeredAt = this.#engine.now;
+    this.#options.world.probe?.answered(this.#address, reply.timestamp, {
+      from: submission.submittedAt,
+      to: this.#engine.now,
+    });
     this.#answered += 1;
     this.#request = null;
     if (this.#retry !== null) this.#engine.cancel(this.#retry);

@@ -13,6 +13,7 @@ import type { Server } from "../machine/processors.ts";
 import type { Network } from "../network/network.ts";
 import type { Sizes } from "../network/shipment.ts";
 import type { ClusterTrust } from "../trust/trust.ts";
+import type { HostProbe } from "./probe.ts";
 import type { TimerName } from "./timers.ts";
 
 /** What one machine of a simulated cluster is given: who it is, what it runs, and the world around it. */
@@ -31,6 +32,7 @@ export interface HostSurroundings {
   readonly disk?: SimulatedDisk | undefined;
   readonly sizes: Sizes;
   readonly machine: Machine;
+  readonly probe?: HostProbe | undefined;
   /** How long its disk takes. */
   readonly diskMicros: Micros;
   /** The disk's queue, if others share it ({@link DiskOptions}). */

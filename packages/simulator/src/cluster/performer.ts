@@ -34,11 +34,13 @@ export class Performer {
 
   perform(effect: Effect, at: Instant): void {
     this.#at = at;
-    const { disk, timers, engine, durable, report, self, trust } = this.#options;
+    const { disk, timers, engine, durable, report, self, trust, probe } = this.#options;
+    probe?.perform(effect, at);
     switch (effect.type) {
       case "persist":
         if (!durable) return;
         disk.append(effect.record);
+        probe?.persist(effect.record, disk);
         return this.#gate.close();
       case "note":
         return durable ? disk.append(effect.record) : undefined;
@@ -64,6 +66,7 @@ export class Performer {
   /** More is durable: it leaves now. */
   open(): void {
     this.#at = this.#options.engine.now;
+    this.#options.probe?.durable(this.#options.disk);
     this.#gate.open();
   }
 
@@ -75,6 +78,7 @@ export class Performer {
   /** Performs what had to wait until it was durable. */
   #leave(effect: Effect): void {
     if (!this.#options.leaving(effect)) return;
+    this.#options.probe?.leave(effect);
     switch (effect.type) {
       case "send":
         return this.#send(effect.to, effect.instance, effect.message);
@@ -117,14 +121,18 @@ export class Performer {
 
   /** Has something signed or combined, now. That is always done by an event of its own, however soon. */
   ask(effect: Effect): void {
-    const { machine, engine, certify, trust, errands } = this.#options;
+    const { machine, engine, certify, trust, errands, probe } = this.#options;
     if (effect.type === "certify") {
       const result = certify(effect);
-      errands.done(machine.certify(effect.claim, engine.now), effect.job, result);
+      const end = machine.certify(effect.claim, engine.now);
+      probe?.ask(effect, end);
+      errands.done(end, effect.job, result);
     } else if (effect.type === "combine") {
       const { job, claim, shares } = effect;
       const result = trust.combine(claim, shares);
-      errands.done(machine.combine(claim, shares.length, engine.now), job, result);
+      const end = machine.combine(claim, shares.length, engine.now);
+      probe?.ask(effect, end);
+      errands.done(end, job, result);
     }
   }
 

@@ -18,6 +18,7 @@ import { Network } from "../network/network.ts";
 import { type Deliver, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
 import { type ClusterTrust, Trust } from "../trust/trust.ts";
 import type { CreateDriven } from "./host-surroundings.ts";
+import type { Probe } from "./probe.ts";
 import { CLIENT_INSTANCE, type HostTap, ReplicaHost } from "./replica-host.ts";
 import type { TimerName } from "./timers.ts";
 import { printOf, TraceKind } from "./trace-message.ts";
@@ -33,6 +34,8 @@ export interface WorldOptions {
   /** Whether a timer runs even at rest. */
   readonly isBackground?: (timer: TimerName) => boolean;
   readonly tap?: HostTap;
+  /** Watches a world without {@link aggregated} and {@link sliced}. */
+  readonly probe?: Probe | undefined;
   /** The cluster's keys; model cryptography if absent. */
   readonly trust?: ClusterTrust;
   /** Whether the signers of the model cryptography are external. */
@@ -98,6 +101,7 @@ export class World {
   readonly trust: ClusterTrust;
   readonly hosts: readonly ReplicaHost[];
   readonly reports: Report[] = [];
+  readonly probe: Probe | undefined;
   readonly #options: WorldOptions;
   readonly #n: number;
   readonly #sharedDisk: Server | undefined;
@@ -112,13 +116,17 @@ export class World {
     this.#options = options;
     this.engine = options.timeline?.engine ?? new Engine();
     this.trace = options.timeline?.trace ?? new Trace();
+    this.probe = options.probe;
+    this.probe?.attach(this.engine);
     this.#n = faults.n;
     this.#sharedDisk = options.oneDisk === true ? new Server() : undefined;
     this.random = new Random(seed);
     this.trust = options.trust ?? new Trust({ faults, instances, seed, hasExternalSigners });
     const latency = options.latency?.(this.random.fork(1)) ?? constantLatency(LATENCY);
     this.#sizes = options.sizes ?? WEIGHTLESS;
+    const arrive: Deliver = (shipment, from, to) => this.#deliver(shipment, from, to);
     this.network = new Network({
+      probe: this.probe?.network,
       engine: this.engine,
       latency,
       n: faults.n,
@@ -127,7 +135,7 @@ export class World {
       }),
       ...(options.links !== undefined && { links: options.links(this.random.fork(2)), printOf }),
       ...(options.aggregated === true && { ballots: new Ballots(faults.n, voteThresholds(faults)) }),
-      deliver: (shipment, from, to) => this.#deliver(shipment, from, to),
+      deliver: this.probe?.network.delivering(arrive) ?? arrive,
     });
     const deliver: Deliver = (shipment, from, to) => this.host(to).onPeer(shipment, from);
     this.guestNetwork = new Network({ engine: this.engine, latency, n: faults.n, deliver });
@@ -141,6 +149,8 @@ export class World {
     const options = this.#options;
     const { trace, trust, network } = this;
     const delays = { ...DELAYS, ...options.delays };
+    const probe = this.probe?.host(self);
+    const machine = options.machine?.(self) ?? new FixedDelays(delays);
     // Spreads last: else every host has options of a shape of its own, and each access to them costs a search.
     return new ReplicaHost({
       self,
@@ -150,10 +160,11 @@ export class World {
       network,
       guestNetwork: this.guestNetwork,
       disk,
-      create,
+      probe,
+      create: probe === undefined ? create : (...given) => probe.driven(create(...given)),
       n: this.#n,
       sizes: this.#sizes,
-      machine: options.machine?.(self) ?? new FixedDelays(delays),
+      machine: probe?.machine(machine) ?? machine,
       diskMicros: delays.diskMicros,
       sharedDisk: this.#sharedDisk,
       durable: options.durable ?? true,
@@ -203,6 +214,7 @@ export class World {
     const address = this.#n + this.#parties.length;
     this.#parties.push(party);
     this.#addresses.set(party.key, address);
+    this.probe?.joined(address, party.key);
     return address;
   }
 

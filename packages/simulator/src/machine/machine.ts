@@ -31,6 +31,8 @@ export type OwnEvent = "start" | "expiry" | "completion";
  * message costs one event, unless a worker has to look at it first.
  */
 export interface Machine {
+  /** Of the last message or job that the machine was given: how long it is worked on, without its wait. Absent if nothing queues. */
+  readonly lastWork?: number;
   /**
    * A peer's message is off the wire. When it may enter the loop: `now` if no worker has to look at it before; never before `now`.
    */

@@ -33,6 +33,7 @@ export interface ModelledMachineOptions {
  * served, and exact: what a job takes and what it waits for is added up, nothing is drawn or averaged.
  */
 export class ModelledMachine implements Machine {
+  lastWork = 0;
   readonly #options: ModelledMachineOptions;
   readonly #account = new Account();
   readonly #loop = new Server();
@@ -129,6 +130,7 @@ export class ModelledMachine implements Machine {
     const duration = prices.certify(claim.type).before.of(this.#quantity(this.#boundBy(claim), n - 1));
     this.#spend(Activity.Certify, duration);
     if (duration === 0) return now;
+    this.lastWork = isCounted(claim) ? duration + this.#options.lanes.delayMicros : duration;
     const end = this.#workers.serve(now, duration);
     if (!isCounted(claim)) return end;
     const done = this.#lane(claim.instance).follow(now, duration, end) + this.#options.lanes.delayMicros;
@@ -289,6 +291,7 @@ export class ModelledMachine implements Machine {
 
   #work(activity: Activity, duration: number, now: Micros): Instant {
     if (duration === 0) return now;
+    this.lastWork = duration;
     this.#spend(activity, duration);
     return this.#workers.serve(now, duration);
   }

@@ -42,6 +42,8 @@ const BITS = 8;
  */
 export class Links {
   readonly n: number;
+  /** Is told, of each message that is not lost, when its first bit leaves and when its last bit arrives. */
+  onCrossing: ((to: Address, left: Instant, arrival: Micros) => void) | null = null;
   readonly #wan: Wan;
   readonly #random: Random;
   readonly #loss: number;
@@ -233,6 +235,7 @@ export class Links {
     if (this.#messageJitter > 0) delay *= 1 + this.#messageJitter * (this.#random.next() / 2 ** 32);
     const arrival = Math.max(Math.floor(sent + delay + lag), (this.#lastArrival[pair] as number) + 1);
     this.#lastArrival[pair] = arrival;
+    this.onCrossing?.(to, first, arrival);
     return arrival;
   }
 
@@ -246,12 +249,17 @@ export class Links {
   #toOrFromClient(from: Address, to: Address, bytes: number, at: Instant): Micros {
     const [row, column] = [this.regionOf(from), this.regionOf(to)];
     const distance = present(this.#wan.delays[row]?.[column], "a square matrix");
-    if (from >= this.n) return Math.floor(at + distance + (this.#lags[to] as number));
+    if (from >= this.n) return this.#crossed(to, at, at + distance + (this.#lags[to] as number));
     const first = Math.max(at, this.#egressFree[from] as number);
     const sent = first + bytes * this.#interfaceCost;
     this.#egressFree[from] = sent;
     this.#traffic?.onEgress(from, bytes, first - at, { from: first, to: sent });
-    return Math.floor(sent + distance + (this.#lags[from] as number));
+    return this.#crossed(to, first, sent + distance + (this.#lags[from] as number));
+  }
+
+  #crossed(to: Address, left: Instant, arrival: Instant): Micros {
+    this.onCrossing?.(to, left, Math.floor(arrival));
+    return Math.floor(arrival);
   }
 
   #distances(pairShare: number): Int32Array {

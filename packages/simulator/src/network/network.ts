@@ -7,6 +7,7 @@ import type { Ballot, Ballots } from "./ballots.ts";
 import { Flights } from "./flights.ts";
 import type { Address, LatencyModel } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
+import type { NetworkProbe } from "./network-probe.ts";
 import type { ChargeVotes, Deliver, Sending, Shipment, Way } from "./shipment.ts";
 import { TimeSlices } from "./time-slices.ts";
 
@@ -72,6 +73,7 @@ export interface NetworkOptions {
   readonly ballots?: Ballots;
   /** Makes the print of what one replica tells another; shipments have none if absent. */
   readonly printOf?: (instance: InstanceId, content: object) => number;
+  readonly probe?: NetworkProbe | undefined;
 }
 
 const UNCHANGED = (parcel: Parcel): Parcel => parcel;
@@ -94,6 +96,7 @@ export class Network {
   constructor(options: NetworkOptions) {
     this.#options = options;
     const { engine, links, deliver, sliced } = options;
+    if (links !== undefined) options.probe?.watch(links);
     if (links === undefined) this.#flights = null;
     else if (sliced === undefined) this.#flights = new Flights(engine, links, deliver);
     else this.#flights = new TimeSlices(engine, links, deliver, sliced.chargeVotes);
@@ -141,14 +144,17 @@ export class Network {
   replay(parcel: Parcel, delay: Micros): void {
     const { engine } = this.#options;
     const own = this.#transcribe(parcel);
-    if (own !== null) this.#land(own, 0, engine.now + delay);
+    if (own !== null) this.#land(own, 0, engine.now + delay, parcel);
   }
 
   /** Sends something of so many bytes that is ready to leave at an instant, not in the past: now, if none is given. */
   send(parcel: Parcel, bytes = 0, at: Instant = this.#options.engine.now): void {
     if (this.#flights !== null && this.#isPlain) {
-      return this.#flights.send(this.#shipment(parcel, bytes, parcel), parcel, at);
+      const shipment = this.#shipment(parcel, bytes, parcel);
+      this.#options.probe?.ship(shipment, parcel.from, parcel.to, at);
+      return this.#flights.send(shipment, parcel, at);
     }
+    this.#options.probe?.send(parcel, bytes, at);
     for (const watcher of this.#watchers) watcher(parcel);
     this.#pass({ parcel, bytes, at });
   }
@@ -157,7 +163,9 @@ export class Network {
   broadcast(from: ReplicaId, sending: Sending, at: Instant = this.#options.engine.now): void {
     if (this.#flights !== null && this.#isPlain) {
       const ballot = this.#options.ballots?.cast(from, sending.instance, sending.content) ?? null;
-      return this.#flights.broadcast(this.#shipmentToAll(from, sending, ballot), from, at);
+      const shipment = this.#shipmentToAll(from, sending, ballot);
+      this.#options.probe?.ship(shipment, from, null, at);
+      return this.#flights.broadcast(shipment, from, at);
     }
     const { instance, content, bytes } = sending;
     const { n, links } = this.#options;
@@ -209,10 +217,11 @@ export class Network {
     const last = this.#lastArrival.get(link) ?? 0;
     const landing = overtakes ? soonest : Math.max(soonest, last);
     this.#lastArrival.set(link, Math.max(landing, last));
-    this.#land(parcel, bytes, landing);
+    this.#land(parcel, bytes, landing, sent);
   }
 
-  #land(parcel: Parcel, bytes: number, at: Micros): void {
+  /** `parcel` is what the receiver gets in the place of `sent`. */
+  #land(parcel: Parcel, bytes: number, at: Micros, sent: Parcel): void {
     const { links, deliver } = this.#options;
     const life = links?.lifeOf(parcel.from) ?? 0;
     const departure = links?.departure(parcel.from) ?? 0;
@@ -225,6 +234,7 @@ export class Network {
             if (links?.isTakenBack(from, life, departure) !== true) flights.arrive(shipment, from, to);
           };
     const shipment = this.#shipment(parcel, bytes, parcel);
+    this.#options.probe?.land(sent, shipment, at);
     this.#options.engine.schedule(at, new Arrival(shipment, parcel, arrive));
   }
 

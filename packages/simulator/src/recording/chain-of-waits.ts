@@ -91,7 +91,8 @@ class Walk {
     const stages = stagesOfCause(cause, step.at);
     const before = this.stepOf(cause.step);
     if (cause.party < this.#recording.header.replicas) {
-      if (before !== undefined) return { stages, before: before.id > this.#command.id ? before : undefined };
+      if (before !== undefined)
+        return { stages, before: before.end >= this.#command.at ? before : undefined };
       return {
         stages: [stageOf(cause, ["unknown", cause.at, "no recorded step led here"]), ...stages],
         before,

@@ -11,7 +11,7 @@ export class OwnEvents {
   readonly #recording: Recording;
   readonly #command: EventId;
   readonly #slots = new Set<string>();
-  #execution: Mark | null = null;
+  readonly #execution: Mark | undefined;
   /** By party, in order: the steps that took the command further. */
   readonly #progress = new Map<number, Step[]>();
 
@@ -19,10 +19,12 @@ export class OwnEvents {
     this.#recording = recording;
     this.#command = command.id;
     const events = recording.events.slice(command.id, (command.answer ?? command.id) + 1);
+    this.#execution = events.find(
+      (event): event is Mark => event.type === "mark" && event.commands.includes(command.id),
+    );
     const fruitful = new Set<EventId | null>();
     for (const event of events) {
       if (event.type === "message" && event.commands.includes(command.id)) this.#addCarrier(event);
-      if (event.type === "mark" && event.commands.includes(command.id)) this.#execution ??= event;
       if (event.type === "message" || event.type === "job" || event.type === "mark") fruitful.add(event.step);
     }
     for (const event of events) if (event.type === "step") this.#addStep(event, fruitful.has(event.id));

@@ -253,6 +253,14 @@ export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
   return {
     name: `dqbft(${recipe.disseminate.name},${recipe.order.name})`,
     messages: mergeTables(DQBFT_MESSAGES, recipe.disseminate.messages, recipe.order.messages),
+    timerNames: {
+      [Timer.OrderBatch]: "order delay",
+      [Timer.Blame]: "suspicion",
+      [Timer.Relay]: "relay",
+      [Timer.Grace]: "grace",
+      [Timer.Rejoin]: "rejoin",
+      [Timer.Pace]: "pace",
+    },
     create: (context) => new Dqbft(recipe, context),
   };
 }

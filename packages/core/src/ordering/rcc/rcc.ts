@@ -341,6 +341,7 @@ export function rcc(protocol: AgreementProtocol): OrderingProtocol {
     name: `rcc(${protocol.name})`,
     messages: mergeTables(REINSTATEMENT_MESSAGES, protocol.messages),
     rulebook: (context) => new RoundRules(context),
+    timerNames: { [Timer.Blame]: "suspicion", [Timer.Rejoin]: "rejoin" },
     create: (context) => new Rcc(protocol, context),
   };
 }

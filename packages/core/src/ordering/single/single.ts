@@ -271,5 +271,10 @@ class Single implements Orderer {
 /** An agreement as its own orderer: `single(linearHybster)`. */
 export function single(protocol: AgreementProtocol): OrderingProtocol {
   const { name, messages } = protocol;
-  return { name, messages, create: (context) => new Single(protocol, context) };
+  return {
+    name,
+    messages,
+    timerNames: { [BLAME_TIMER]: "suspicion" },
+    create: (context) => new Single(protocol, context),
+  };
 }

@@ -1,0 +1,174 @@
+import { type Digest, type InstanceId, type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { COMPOSITION, type Delivery, type OrderingProtocol } from "@destiny/core/ordering/orderer";
+import type { Driven } from "@destiny/core/replica/driven";
+import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
+import { ROOT_TIMER_NAMES } from "@destiny/core/replica/root-timers";
+import type { HostProbe, Probe } from "../cluster/probe.ts";
+import type { TimerName } from "../cluster/timers.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Address } from "../network/latency.ts";
+import { Commands } from "./commands.ts";
+import { type Draft, EventLog, type Window } from "./event-log.ts";
+import { shortDigest } from "./fields.ts";
+import {
+  EVENTS_MAX,
+  type EventId,
+  type Header,
+  type Party,
+  type Recording,
+  type Transmission,
+} from "./format.ts";
+import { HostRecorder } from "./host-recorder.ts";
+import { intercept } from "./intercept.ts";
+import { WireRecorder } from "./wire-recorder.ts";
+
+export interface RecorderOptions {
+  readonly replicas: number;
+  readonly window: Window;
+  /** The status of a replica that runs. */
+  readonly status: (replica: ReplicaId, driven: Driven) => ReplicaStatus;
+}
+
+/** What only the maker of a run knows of it. */
+export interface RunFacts extends Pick<Header, "command" | "protocol" | "seed" | "traceHash"> {
+  readonly byzantine?: ReadonlySet<ReplicaId>;
+}
+
+/** Records a window of a run. It is the probe of the run's world, and its {@link watch} wraps the run's ordering. */
+export class Recorder implements Probe {
+  readonly network: WireRecorder;
+  readonly #options: RecorderOptions;
+  readonly #log: EventLog;
+  readonly #commands: Commands;
+  readonly #faults: { readonly at: Micros; readonly party: number | null; readonly text: string }[] = [];
+  #timerNames: OrderingProtocol["timerNames"];
+  #clients = 0;
+  #step: EventId | null = null;
+
+  constructor(options: RecorderOptions) {
+    this.#options = options;
+    this.#log = new EventLog(options.window);
+    this.#commands = new Commands(this.#log);
+    this.network = new WireRecorder(this.#log, this.#commands, options.replicas);
+  }
+
+  /** The last step of a replica that began; null if it lies outside the window. */
+  get lastStep(): EventId | null {
+    return this.#step;
+  }
+
+  attach(engine: Engine): void {
+    this.#log.engine = engine;
+  }
+
+  host(self: ReplicaId): HostProbe {
+    return new HostRecorder({
+      ...{ self, log: this.#log, wire: this.network },
+      status: (driven) => this.#options.status(self, driven),
+      timerName: (timer) => this.#timerName(timer),
+      stepping: (step) => {
+        this.#step = step;
+      },
+    });
+  }
+
+  joined(client: Address, key: Digest): void {
+    this.#clients += 1;
+    this.#commands.addresses.set(key, client);
+  }
+
+  answered(...answer: Parameters<Probe["answered"]>): void {
+    this.#commands.answered(...answer);
+  }
+
+  /** The same ordering, whose executions are recorded. */
+  watch(ordering: OrderingProtocol): OrderingProtocol {
+    this.#timerNames = ordering.timerNames;
+    return {
+      ...ordering,
+      create: (context) => {
+        const execute = (delivery: Delivery): void => {
+          this.#onExecution(context.self, delivery);
+          context.superior.execute(delivery);
+        };
+        return ordering.create({ ...context, superior: intercept(context.superior, { execute }) });
+      },
+    };
+  }
+
+  /** Notes what the run does to a replica, or to the cluster. A fault before the window is marked at the window's start. */
+  fault(at: Micros, party: ReplicaId | null, text: string): void {
+    this.#faults.push({ at, party, text });
+  }
+
+  /** The recording, once the run has ended. */
+  finish({ byzantine, ...facts }: RunFacts): Recording {
+    const { window, cutAt, now } = this.#log;
+    const { replicas } = this.#options;
+    const to = cutAt ?? Math.min(window.to, now);
+    const from = Math.min(window.from, to);
+    const events = [...this.#log.events];
+    const faults = this.#faults.filter((fault) => fault.at <= to).slice(0, EVENTS_MAX - events.length);
+    for (const { at, party, text } of faults) {
+      const empty = { step: null, instance: null, slot: null, fields: {}, commands: [] };
+      const timed = at < from ? { at: from, text: `before the window: ${text}` } : { at, text };
+      events.push({ type: "mark", id: events.length, kind: "fault", party, ...timed, ...empty });
+    }
+    settleFates(this.#log);
+    const parties = Array.from({ length: replicas + this.#clients }, (_, party): Party => {
+      const name = party < replicas ? `replica ${party}` : `client ${party - replicas}`;
+      return { name, region: this.network.regionOf(party), isByzantine: byzantine?.has(party) ?? false };
+    });
+    const used = new Set(events.flatMap((event) => ("instance" in event ? (event.instance ?? []) : [])));
+    const instances = [...used]
+      .sort((a, b) => a - b)
+      .map((instance) => ({ instance, name: this.#instanceName(instance) }));
+    const header = {
+      ...facts,
+      replicas,
+      from,
+      to,
+      isCut: cutAt !== null,
+      parties,
+      instances,
+      violation: null,
+    };
+    return { header, events };
+  }
+
+  #onExecution(party: ReplicaId, { seq, entry, coordinator, value }: Delivery): void {
+    if (!this.#log.isOpen) return;
+    const fields = { entry, coordinator, digest: shortDigest(value.digest) };
+    const text = `executes slot ${seq}.${entry} of coordinator ${coordinator}`;
+    const commands = this.#commands.within(value);
+    this.#log.mark({ kind: "execution", party, step: this.#step, slot: seq, text, fields, commands });
+  }
+
+  #instanceName(instance: InstanceId): string {
+    if (instance === ROOT) return "replica";
+    if (instance === COMPOSITION) return "composition";
+    return instance === this.#options.replicas ? "O-instance" : `instance ${instance}`;
+  }
+
+  #timerName({ instance, timer }: TimerName): string {
+    const names =
+      instance === ROOT ? ROOT_TIMER_NAMES : instance === COMPOSITION ? this.#timerNames : undefined;
+    return names?.[timer] ?? `${timer} of ${this.#instanceName(instance)}`;
+  }
+}
+
+/** A crash takes back what has not left, and the end of the run stops what is under way. */
+function settleFates({ events, now }: EventLog): void {
+  const crashes = events.filter((event) => event.type === "mark" && event.kind === "crash");
+  for (const event of events) {
+    if (event.type !== "message" || event.fate === "handled") continue;
+    const copy: Draft<Transmission> = event;
+    const { party: sender, arrived, received, verified } = event;
+    if ((verified ?? -1) >= now) copy.fate = "open";
+    if (arrived === null || received !== null) continue;
+    if (arrived > now) copy.arrived = null;
+    else if (crashes.some(({ party, at }) => party === sender && at <= arrived)) {
+      Object.assign(copy, { arrived: null, fate: "lost" });
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { InstanceStatus } from "@destiny/core/ordering/orderer";
+import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
+import type { Draft, EventLog } from "./event-log.ts";
+import type { Mark, Step } from "./format.ts";
+import { StateChanges } from "./state-changes.ts";
+
+/** Records how a replica's status changes in its steps, and marks its decisions and view changes. */
+export class StatusRecorder {
+  readonly #log: EventLog;
+  readonly #self: ReplicaId;
+  readonly #changes = new StateChanges();
+  #instances: readonly InstanceStatus[] = [];
+
+  constructor(log: EventLog, self: ReplicaId) {
+    this.#log = log;
+    this.#self = self;
+  }
+
+  /** Notes the status before the first recorded step of a life, so that this step has its marks too. */
+  begin(status: () => ReplicaStatus): void {
+    if (this.#instances.length === 0) this.#instances = status().instances;
+  }
+
+  /** What a replica takes back from its disk is no new decision. */
+  crash(): void {
+    this.#instances = [];
+  }
+
+  after(step: Draft<Step>, status: ReplicaStatus): void {
+    step.state = this.#changes.next(status);
+    for (const [place, before] of this.#instances.entries()) {
+      const now = status.instances[place];
+      if (now?.instance === before.instance) this.#compare(before, now, step);
+    }
+    this.#instances = status.instances;
+  }
+
+  #compare(before: InstanceStatus, now: InstanceStatus, step: Step): void {
+    const { instance, view, primary, active, decided } = now;
+    const mark = (kind: Mark["kind"], text: string, slot: number | null): void =>
+      this.#log.mark({
+        kind,
+        party: this.#self,
+        at: step.end,
+        step: step.id,
+        instance,
+        slot,
+        text,
+        fields: { view, primary },
+      });
+    if (!active && (before.active || view !== before.view))
+      mark("view-change", `changes to view ${view}`, null);
+    // Without a view change in between, a protocol only passes the lead on, as HotStuff does in every view.
+    if (active && (!before.active || now.viewChanges > before.viewChanges)) {
+      mark(
+        "new-view",
+        `enters view ${view}${primary === null ? "" : `, whose primary is replica ${primary}`}`,
+        null,
+      );
+    }
+    if (decided <= before.decided) return;
+    const slots =
+      decided === before.decided + 1 ? `slot ${decided}` : `slots ${before.decided + 1} to ${decided}`;
+    mark("decision", `decides ${slots}`, decided);
+  }
+}

@@ -1,0 +1,142 @@
+import type { Mark, RecordedEvent, RecordedViolation, Recording, Transmission } from "./format.ts";
+import { type Cause, nameOf } from "./waits.ts";
+
+type Found = RecordedViolation["causes"][number];
+
+/** Of so many different proposals for one slot, the first copy is named. */
+const PROPOSALS_MAX = 4;
+
+/**
+ * The recording with a violation and the events behind it: two executions that disagree, with their decisions and proposals; else
+ * the proposals and decisions of the slot that the oracle names; else a command without an answer; and the step of the violation.
+ */
+export function withViolation(recording: Recording, seen: Omit<RecordedViolation, "causes">): Recording {
+  const { header, events } = recording;
+  const isLiveness = /^L[12] /.test(seen.oracle);
+  const step = isLiveness ? null : seen.step;
+  const disagreement = isLiveness ? [] : causesOfDisagreement(recording);
+  const found = [
+    ...(disagreement.length > 0 ? disagreement : causesInNamedSlot(events, seen.message)),
+    ...(isLiveness ? unanswered(recording) : []),
+    ...noticed(recording, step),
+  ];
+  const causes = found.filter(
+    (cause, place) => found.findIndex(({ event }) => event === cause.event) === place,
+  );
+  causes.sort((a, b) => a.event - b.event);
+  return { header: { ...header, violation: { ...seen, step, causes } }, events };
+}
+
+function causesOfDisagreement({ header, events }: Recording): readonly Found[] {
+  const first = new Map<string, Mark>();
+  for (const mark of marksOf(events, "execution")) {
+    if (header.parties[mark.party ?? 0]?.isByzantine === true) continue;
+    const place = `${mark.slot}.${mark.fields["entry"]}`;
+    const other = first.get(place) ?? mark;
+    first.set(place, other);
+    if (other.fields["digest"] === mark.fields["digest"]) continue;
+    const orders = proposalsFor(events, header.replicas, mark.slot);
+    const ordered = orders.length > 1 ? causesInSlot(events, header.replicas, mark.slot) : [];
+    return [...causesOfExecution(events, other), ...causesOfExecution(events, mark), ...ordered];
+  }
+  return [];
+}
+
+function causesOfExecution(events: readonly RecordedEvent[], execution: Mark): readonly Found[] {
+  const { id, party, text, fields } = execution;
+  const executed = { event: id, text: `replica ${party} ${text}, value ${fields["digest"]}` };
+  const earlier = events.slice(0, id);
+  const carriers = earlier
+    .filter(isProposal)
+    .filter((each) => each.fields["value.digest"] === fields["digest"]);
+  const proposal =
+    carriers.findLast(({ to, fate }) => to === party && fate === "handled") ??
+    carriers.findLast((each) => each.party === party) ??
+    carriers[0];
+  if (proposal === undefined) return [executed];
+  return [proposed(proposal), ...decisionsOf(events, proposal, (replica) => replica === party), executed];
+}
+
+function causesInNamedSlot(events: readonly RecordedEvent[], message: string): readonly Found[] {
+  const [, instance] = /\binstance (\d+)/.exec(message) ?? [];
+  const [, slot] = /\bslot (\d+)/.exec(message) ?? [];
+  return instance === undefined || slot === undefined
+    ? []
+    : causesInSlot(events, Number(instance), Number(slot));
+}
+
+function causesInSlot(
+  events: readonly RecordedEvent[],
+  instance: number,
+  slot: number | null,
+): readonly Found[] {
+  const decisions = decisionsOf(events, { instance, slot }, () => true);
+  return [...proposalsFor(events, instance, slot).map(proposed), ...decisions];
+}
+
+/** The first copy of each different proposal. */
+function proposalsFor(
+  events: readonly RecordedEvent[],
+  instance: number,
+  slot: number | null,
+): readonly Transmission[] {
+  const copies = events.filter(isProposal).filter((each) => each.instance === instance && each.slot === slot);
+  const digests = [...new Set(copies.map(digestIn))].slice(0, PROPOSALS_MAX);
+  return digests.flatMap((digest) => copies.find((each) => digestIn(each) === digest) ?? []);
+}
+
+/** The first mark of each chosen replica that covers the slot. */
+function decisionsOf(
+  events: readonly RecordedEvent[],
+  { instance, slot }: Pick<Transmission, "instance" | "slot">,
+  isChosen: (replica: number | null) => boolean,
+): readonly Found[] {
+  const first = new Map<number | null, Found>();
+  for (const mark of marksOf(events, "decision")) {
+    const covers = slot !== null && mark.instance === instance && (mark.slot ?? 0) >= slot;
+    if (!covers || !isChosen(mark.party) || first.has(mark.party)) continue;
+    first.set(mark.party, {
+      event: mark.id,
+      text: `replica ${mark.party} ${mark.text} of instance ${instance}`,
+    });
+  }
+  return [...first.values()];
+}
+
+function proposed(proposal: Transmission): Found {
+  const { id, party, to, kind, instance, slot, fields } = proposal;
+  const view = fields["view"] === undefined ? "" : ` in view ${fields["view"]}`;
+  const place = slot === null ? "" : ` for slot ${slot} of instance ${instance}`;
+  return {
+    event: id,
+    text: `replica ${party} sends replica ${to} a ${kind}${place}${view}, value ${digestIn(proposal)}`,
+  };
+}
+
+function unanswered({ header, events }: Recording): readonly Found[] {
+  const command = events.find((event) => event.type === "command" && event.end === null);
+  if (command === undefined) return [];
+  const name = header.parties[command.party ?? 0]?.name;
+  return [{ event: command.id, text: `${name} sends a request to which it accepts no answer` }];
+}
+
+function noticed({ header, events }: Recording, id: number | null): readonly Found[] {
+  const step = id === null ? undefined : events[id];
+  if (step?.type !== "step") return [];
+  const input = step.cause === null ? undefined : (events[step.cause] as Cause);
+  const sender = input?.type === "message" ? ` from ${header.parties[input.party]?.name}` : "";
+  const what = input === undefined ? "takes a step" : `handles ${nameOf(input)}${sender}`;
+  return [{ event: step.id, text: `replica ${step.party} ${what}: the last step before the oracle objects` }];
+}
+
+function marksOf(events: readonly RecordedEvent[], kind: Mark["kind"]): readonly Mark[] {
+  return events.filter((event): event is Mark => event.type === "mark" && event.kind === kind);
+}
+
+function isProposal(event: RecordedEvent): event is Transmission {
+  return event.type === "message" && event.role === "proposal";
+}
+
+function digestIn({ fields }: Transmission): unknown {
+  return fields["value.digest"] ?? fields["digest"];
+}
