@@ -17,6 +17,7 @@ import {
   withComparisonOptions,
   writeToPage,
 } from "./comparison-options.ts";
+import { whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -30,10 +31,13 @@ again, so the command goes on after Ctrl-C.`;
 const NAME = "wan";
 const TURNS = 1;
 const WAN = "azure";
+/** All replicas share this machine. With three clients, ten of them need more than two processors. */
+const CLIENTS = 1;
 
 /** The command above has parsed the lists. */
 interface WanOptions extends ComparisonOptions {
   readonly wan?: string;
+  readonly clients?: number;
   readonly protocols?: readonly string[];
   readonly replicas?: readonly number[];
 }
@@ -43,6 +47,7 @@ export function wanCommand(): Command {
   const command = new Command(NAME)
     .description("compare the simulator's latency with that of real clusters whose links are delayed")
     .option("-w, --wan <name>", `azure, aws, lan, uniform:<ms>, or a file (CSV or JSON) (default: ${WAN})`)
+    .option("--clients <n>", `clients, spread over the regions (default: ${CLIENTS})`, whole(1, 1_000))
     .option("--protocols <names>", "these alone, separated by commas")
     .option(
       "--replicas <sizes>",
@@ -52,7 +57,7 @@ export function wanCommand(): Command {
 }
 
 async function run(options: WanOptions): Promise<void> {
-  const { wan, protocols, replicas, quick, json } = options;
+  const { wan, clients, protocols, replicas, quick, json } = options;
   const profile = openProfile("modern");
   const progress = new Progress();
   const plan = turnPlanOf(
@@ -64,7 +69,8 @@ async function run(options: WanOptions): Promise<void> {
   plan.stage("simulating the same clusters");
   const comparisons = compareAll(profile, real);
   const table = wanTable(comparisons);
-  if ([wan, protocols, replicas, quick].every((choice) => choice === undefined)) writeToPage(NAME, table);
+  if ([wan, clients, protocols, replicas, quick].every((choice) => choice === undefined))
+    writeToPage(NAME, table);
   if (json) printJson({ comparisons });
   else printLine(describeTable(table, plan));
 }
@@ -72,7 +78,7 @@ async function run(options: WanOptions): Promise<void> {
 /** Throws before any cluster starts if one of them cannot. */
 function configurationsOf(options: WanOptions): Configuration[] {
   const names = CATALOGUE.map(({ name }) => name);
-  const { wan = WAN, protocols = names, replicas: sizes = WAN_SIZES } = options;
+  const { wan = WAN, clients = CLIENTS, protocols = names, replicas: sizes = WAN_SIZES } = options;
   const placement = new Placement(wan);
   return protocols.flatMap((protocol) => {
     if (!names.includes(protocol))
@@ -80,7 +86,7 @@ function configurationsOf(options: WanOptions): Configuration[] {
     return sizes.map((replicas) => {
       faultsOf(protocol, replicas, 0);
       const certificates = replicas <= LIST_REPLICAS_MAX ? "list" : "bls";
-      return acrossWan({ protocol, replicas, certificates }, placement.name);
+      return acrossWan({ protocol, replicas, certificates }, placement.name, clients);
     });
   });
 }

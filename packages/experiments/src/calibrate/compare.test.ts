@@ -41,7 +41,7 @@ test("lists of signatures take small clusters less of the processor than BLS", (
 test("real and simulated clients are in the same regions, and choose as the client library does", () => {
   const placement = new Placement("azure");
   const configuration = briefly(
-    acrossWan({ protocol: "destiny", replicas: 4, certificates: "list" }, "azure"),
+    acrossWan({ protocol: "destiny", replicas: 4, certificates: "list" }, "azure", 3),
   );
   const regions = placement.clientRegions(configuration.clients);
   const { regionsMs = {} } = simulated(configuration, 0);

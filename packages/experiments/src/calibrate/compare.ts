@@ -5,8 +5,8 @@ import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { REQUEST_BYTES } from "../load/null-service.ts";
 import { closedLoad, type Scenario } from "../run/scenario.ts";
 import { simulateWith } from "../run/simulate.ts";
+import { withListCertificates, withLoneCertificates } from "./certificates.ts";
 import { type Configuration, PAYLOAD_BYTES } from "./configurations.ts";
-import { withListCertificates } from "./list-certificates.ts";
 import { median } from "./measurements.ts";
 import { Placement } from "./placement.ts";
 
@@ -66,11 +66,12 @@ function simulated({ configuration, processors }: Measured, profile: CostProfile
 }
 
 function machineOf(profile: CostProfile, configuration: Configuration, processors: number): CostProfile {
-  const { protocol, replicas, certificates } = configuration;
+  const { protocol, replicas, certificates, wan } = configuration;
   const faults = present(findProtocol(protocol), "a protocol of the catalogue").faults(replicas);
   const { lanes } = profile;
+  const bls = wan === undefined ? profile : withLoneCertificates(profile);
   return {
-    ...(certificates === "list" ? withListCertificates(profile, faults) : profile),
+    ...(certificates === "list" ? withListCertificates(profile, faults) : bls),
     processors: { count: processors, workers: processors, shared: true, source: "the measured machine" },
     // One flush of the signer's journal makes a record and its counter durable (docs/adr/write-ahead.md), so a replica waits only once.
     disk: { micros: Math.max(1, lanes.delayMicros), source: lanes.source },

@@ -55,12 +55,13 @@ export const CONFIGURATIONS: readonly Configuration[] = [
 /** The sizes that are compared across a WAN. */
 export const WAN_SIZES: readonly number[] = [4, 7, 10];
 
-/** A low load across a WAN. All replicas share this machine, and with more clients ten of them would wait for its processors. */
+/** A low load across a WAN: each client has one command under way. */
 export function acrossWan(
   cluster: Pick<Configuration, "protocol" | "replicas" | "certificates">,
   wan: string,
+  clients: number,
 ): Configuration {
-  return { ...cluster, wan, clients: 3, bundle: 1, compiling: 8, warmUp: 3, duration: 10 };
+  return { ...cluster, wan, clients, bundle: 1, compiling: 8, warmUp: 3, duration: 10 };
 }
 
 /** The same cluster for so short a time that a run shows only whether it works, and gross differences. */
