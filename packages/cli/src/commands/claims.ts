@@ -1,6 +1,7 @@
-import { evidenceFrom } from "@destiny/experiments/claims/from-folder";
+import { type Findings, findingsFrom } from "@destiny/experiments/claims/from-folder";
 import { claimsPage, claimsTable, explanations, talliesOf } from "@destiny/experiments/claims/page";
-import { judgeClaims } from "@destiny/experiments/claims/verdict";
+import { headlineTable, summaryOf } from "@destiny/experiments/claims/results-page";
+import { originText, warningsOf } from "@destiny/experiments/figures/origin";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -14,7 +15,9 @@ Examples:
 
 Measures each claim of the paper by the records that npx destiny experiment has
 written. Where some of it was not run, the verdict is about the rest, and what is
-missing is named; a claim of which nothing was run is "not yet". Exit status 0
+missing is named; a claim of which nothing was run is "not yet". The headline results
+come last, each with its range over the cost profile's uncertainty. A warning
+says when the records are older than the protocols or the model. Exit status 0
 whatever the verdicts are, unless --strict is given.`;
 
 interface ClaimsOptions {
@@ -42,17 +45,23 @@ function claims({ from, markdown, strict, json }: ClaimsOptions): void {
       `there is no folder ${from}; give another with --from, or run destiny experiment first`,
     );
   }
-  const { evidence, records, commits } = evidenceFrom(from);
-  const verdicts = judgeClaims(evidence);
+  const findings = findingsFrom(from);
+  const { origin, headlines, claims: verdicts } = findings;
+  const { runs: records, commits, outdated } = origin;
   const tallies = talliesOf(verdicts);
-  const origin = `From ${records} runs in \`${from}\`, by the code of ${commits.join(", ") || "no commit"}.`;
-  if (json) printJson({ from, records, commits, tallies, claims: verdicts });
+  if (json) printJson({ from, records, commits, outdated, headlines, tallies, claims: verdicts });
   else if (markdown) process.stdout.write(claimsPage(verdicts, origin));
-  else {
-    const { headings, rows } = claimsTable(verdicts);
-    printLine(formatTable(headings, rows));
-    for (const line of explanations(verdicts)) printLine(`\n${line}`);
-    printLine(`\n${tallies.pass} pass, ${tallies.fail} fail, ${tallies["not yet"]} not yet`);
-  }
+  else print(findings);
+  for (const warning of warningsOf(origin)) process.stderr.write(`warning: ${warning}\n`);
   if (strict && tallies.fail > 0) throw new Failure(`${tallies.fail} claims fail`);
+}
+
+/** The headline results come last, where a terminal leaves them in sight. */
+function print({ origin, headlines, claims: verdicts }: Findings): void {
+  const [all, main, tallies] = [claimsTable(verdicts), headlineTable(headlines), talliesOf(verdicts)];
+  printLine(formatTable(all.headings, all.rows));
+  for (const line of explanations(verdicts)) printLine(`\n${line}`);
+  printLine(`\n${tallies.pass} pass, ${tallies.fail} fail, ${tallies["not yet"]} not yet`);
+  printLine(`\n${main.title}\n\n${formatTable(main.headings, main.rows)}`);
+  printLine(`\n${summaryOf(headlines)}\n${originText(origin)}`);
 }

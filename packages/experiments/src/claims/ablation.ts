@@ -6,7 +6,7 @@ import { type Evidence, MissingEvidence, type RunName } from "./evidence.ts";
 /** The folder of the records of ablations, beside those of the figures. */
 export const ABLATIONS = "ablations";
 
-/** An experiment that tests why a claim fails: runs of the figures are repeated with other costs or loads, and the claim is measured again. */
+/** An experiment that tests why a claim fails: runs of the figures are repeated with one cause switched, at the same load, and the claim is measured again. */
 export interface Ablation {
   /** What is changed, for people. */
   readonly change: string;
@@ -18,8 +18,6 @@ export interface Ablation {
 /** The peak of a sweep, or a single run, and what is different in it. */
 interface ChangedRun extends RunName {
   readonly set?: Partial<Scenario>;
-  /** Requests under way for each region. */
-  readonly load?: number;
 }
 
 /** The evidence with the changed runs in place of the figures' own. Throws {@link MissingEvidence} if one was not made. */
@@ -51,7 +49,5 @@ function courseOf(scenario: Scenario): Course {
 }
 
 function scenarioOf(run: ChangedRun, evidence: Evidence): Scenario {
-  const scenario = { ...evidence.scenario(run), ...run.set };
-  if (run.load === undefined) return scenario;
-  return { ...scenario, load: { type: "closed", clientsPerRegion: run.load, inFlight: 1 } };
+  return { ...evidence.scenario(run), ...run.set };
 }

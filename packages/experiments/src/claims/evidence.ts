@@ -4,8 +4,7 @@ import { keyOf, type PointRecord } from "../records/record.ts";
 import type { Scenario } from "../run/scenario.ts";
 import { type Count, countOf } from "../statistics/counts.ts";
 import { type Line, linesOf } from "../statistics/line.ts";
-import { isKillAlone } from "../statistics/outages.ts";
-import { type Reaction, reactionOf, type Timeline, timelineOf } from "../statistics/timeline.ts";
+import { type Reaction, reactionOf, type Timeline, timelinesOf } from "../statistics/timeline.ts";
 
 /** What a claim needs and no record shows. */
 export class MissingEvidence extends Error {
@@ -33,7 +32,8 @@ export interface RunName extends Omit<LineName, "figure"> {
   readonly figure: LineName["figure"] | "fig2" | "fig10";
 }
 
-type Records = Readonly<Partial<Record<FigureName | "ablations", readonly PointRecord[]>>>;
+/** Records by the folder that they are in. */
+export type Records = Readonly<Partial<Record<FigureName | "slow" | "headlines" | "ablations", readonly PointRecord[]>>>;
 
 const USUAL_BATCH = 200;
 const USUAL_PAYLOAD_BYTES = 512;
@@ -55,9 +55,7 @@ export class Evidence {
       fig9: linesOf(outcomes("fig9")),
     };
     this.#counts = outcomes("fig2").map(countOf);
-    this.#timelines = outcomes("fig10")
-      .filter((outcome) => !isKillAlone(outcome))
-      .map(timelineOf);
+    this.#timelines = timelinesOf(outcomes("fig10"));
   }
 
   line(name: LineName): Line {

@@ -1,28 +1,30 @@
 import { join } from "node:path";
 import { FIGURES } from "../experiments/catalogue.ts";
-import type { PointRecord } from "../records/record.ts";
+import { type Origin, originOf } from "../figures/origin.ts";
 import { readRecords } from "../records/record-store.ts";
 import { ABLATIONS } from "./ablation.ts";
-import { Evidence } from "./evidence.ts";
+import { Evidence, type Records } from "./evidence.ts";
+import { type HeadlineResult, judgeHeadlines } from "./headline-verdict.ts";
+import { type ClaimResult, judgeClaims } from "./verdict.ts";
 
-/** Records of all figures under a folder. */
-export interface FolderEvidence {
-  readonly evidence: Evidence;
-  readonly records: number;
-  /** Versions of the code that made them. */
-  readonly commits: readonly string[];
+/** What the records of all figures under a folder come to. */
+export interface Findings {
+  readonly origin: Origin;
+  readonly headlines: readonly HeadlineResult[];
+  readonly claims: readonly ClaimResult[];
 }
 
 /** Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file is no such file. */
-export function evidenceFrom(folder: string): FolderEvidence {
-  const entries = [...FIGURES, ABLATIONS].map((figure): [string, PointRecord[]] => [
-    figure,
-    readRecords(join(folder, figure)),
-  ]);
-  const all = entries.flatMap(([, records]) => records);
+export function recordsIn(folder: string): Records {
+  return Object.fromEntries([...FIGURES, ABLATIONS].map((name) => [name, readRecords(join(folder, name))]));
+}
+
+/** Judges the records under a folder. `outdated` is as in {@link originOf}. */
+export function findingsFrom(folder: string, outdated?: readonly string[]): Findings {
+  const records = recordsIn(folder);
   return {
-    evidence: new Evidence(Object.fromEntries(entries)),
-    records: all.length,
-    commits: [...new Set(all.map(({ commit }) => commit))].sort(),
+    origin: originOf(Object.values(records).flat(), outdated),
+    headlines: judgeHeadlines(records),
+    claims: judgeClaims(new Evidence(records)),
   };
 }

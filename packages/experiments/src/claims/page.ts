@@ -1,12 +1,15 @@
 import { shownAs } from "../experiments/protocols.ts";
-import { markdownTable, significant, type Table } from "../figures/report.ts";
+import { type Origin, originText, warningsOf } from "../figures/origin.ts";
+import { markdownTable, type Report, significant, type Table } from "../figures/report.ts";
 import type { Range } from "./claim.ts";
 import type { ClaimResult, Measured } from "./verdict.ts";
 
 const SHOWN_MAX = 3;
 /** A run that is missing: its size and its protocol. */
 const RUN = /^fig\d+ at N = (\d+).* of (\S+)$/;
-const NOT_FOUND = "the reason is not found yet.";
+/** Something else that is missing at a size. */
+const OTHER = /^(.*) at N = (\d+)$/;
+const NOT_FOUND = "No cause has been established.";
 
 /** How many claims came to which verdict. */
 export function talliesOf(verdicts: readonly ClaimResult[]): Record<ClaimResult["verdict"], number> {
@@ -33,8 +36,22 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
   };
 }
 
-/** Numbers of claims that fail, as they are and with other costs or loads. */
-export function ablationsTable(verdicts: readonly ClaimResult[]): Table {
+/** Numbers of claims, as they are and with one cause switched. */
+export function ablationsReport(verdicts: readonly ClaimResult[], origin: Origin): Report {
+  return {
+    title: "Ablations: claims with one cause switched",
+    notes: [
+      "Made by `destiny experiment ablations`, from the figures that are recorded beside this folder.",
+      originText(origin),
+      ...warningsOf(origin).map((warning) => `**${warning}**`),
+      "A changed run keeps the load of the figure's run, so it may not use all the capacity that the change frees.",
+    ],
+    drawings: [],
+    tables: [ablationsTable(verdicts)],
+  };
+}
+
+function ablationsTable(verdicts: readonly ClaimResult[]): Table {
   return {
     title: "Ablations",
     headings: ["id", "of", "change", "without it", "with it", "accepted", ""],
@@ -68,15 +85,15 @@ export function explanations(verdicts: readonly ClaimResult[]): string[] {
 }
 
 /** The claims as a page in Markdown. */
-export function claimsPage(verdicts: readonly ClaimResult[], origin: string): string {
-  const tallies = talliesOf(verdicts);
+export function claimsPage(verdicts: readonly ClaimResult[], origin: Origin): string {
   const failing = verdicts.filter(isOutside);
   const parts = [
     "# The paper's claims",
-    `${origin} Written by \`destiny claims --markdown\`; not edited by hand.`,
-    `${verdicts.length} claims: **${tallies.pass} pass, ${tallies.fail} fail, ${tallies["not yet"]} not yet**. ` +
-      "A claim passes if everything measured for it is within what is accepted. Where some of it was not run, the verdict is " +
-      "about the rest, and says so. No constant of the simulator is fitted to a claim; what fails is explained below.",
+    `${originText(origin)} Written by \`destiny claims --markdown\`; not edited by hand.`,
+    ...warningsOf(origin).map((warning) => `> **${warning}**`),
+    "[The headline results](results.md) have ranges; this page has every claim, on the profile alone. The claims differ in weight and " +
+      "overlap, so their count says little. A claim passes if everything measured for it is within what is accepted. Where some of it " +
+      "was not run, the verdict is about the rest, and says so. No constant of the simulator is fitted to a claim.",
     markdownTable({
       headings: ["id", "figure", "claim", "measured", "expected", "accepted", "verdict"],
       rows: verdicts.map((verdict) => [
@@ -92,6 +109,8 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: string): st
     "## What is out of range, and why",
     'A sentence with "If" is the result of an ablation: `destiny experiment ablations` repeats the runs with that change. It changes no verdict.',
     ...(failing.length === 0 ? ["Nothing."] : failing.map(explanation)),
+    "## How the paper's words are read",
+    ...readings(verdicts),
     "## Every number",
     markdownTable({
       headings: ["id", "metric", "of", "measured", "accepted", ""],
@@ -108,6 +127,13 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: string): st
     }),
   ];
   return `${parts.join("\n\n")}\n`;
+}
+
+/** The claims' notes, each once. */
+function readings(verdicts: readonly ClaimResult[]): string[] {
+  const notes = [...new Set(verdicts.map(({ note }) => note))].filter((note) => note !== "");
+  const ids = (note: string): string[] => verdicts.filter((each) => each.note === note).map(({ id }) => id);
+  return [markdownTable({ headings: ["id", "note"], rows: notes.map((note) => [ids(note).join(", "), note]) })];
 }
 
 function verdictText({ verdict, missing }: ClaimResult): string {
@@ -140,8 +166,7 @@ function measuredText(measured: readonly Measured[]): string {
 function missingText(missing: readonly string[]): string {
   const sizes = new Map<string, Set<string>>();
   for (const what of missing) {
-    const [, size = "", protocol = ""] = RUN.exec(what) ?? [];
-    const name = protocol === "" ? what.replace("protocol ", "") : shownAs(protocol).label;
+    const [name, size] = partsOf(what);
     sizes.set(name, (sizes.get(name) ?? new Set()).add(size));
   }
   const bySizes = new Map<string, string[]>();
@@ -157,7 +182,16 @@ function missingText(missing: readonly string[]): string {
     .join("; ");
 }
 
-function rangeText([least, most]: Range): string {
+/** What is missing, and at which size if at one. */
+function partsOf(what: string): [string, string] {
+  const [, size = "", protocol] = RUN.exec(what) ?? [];
+  if (protocol !== undefined) return [shownAs(protocol).label, size];
+  const [, name = what.replace("protocol ", ""), otherSize = ""] = OTHER.exec(what) ?? [];
+  return [name, otherSize];
+}
+
+/** Bounds in words. */
+export function rangeText([least, most]: Range): string {
   if (most === null) return least === null ? "any" : `≥ ${least}`;
   if (least === null) return `≤ ${most}`;
   return least === most ? `${least}` : `${least} to ${most}`;

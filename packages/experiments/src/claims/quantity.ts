@@ -1,6 +1,7 @@
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { RoleUse } from "../run/run-result.ts";
-import { meanOf } from "../statistics/numbers.ts";
+import { latencyRatio } from "../statistics/equal-throughput.ts";
+import type { Line } from "../statistics/line.ts";
 import type { Reaction } from "../statistics/timeline.ts";
 import type { Range } from "./claim.ts";
 import { type Evidence, type LineName, MissingEvidence } from "./evidence.ts";
@@ -21,9 +22,20 @@ export function throughput(name: LineName): Quantity {
   return (evidence) => evidence.line(name).peak.throughput;
 }
 
-/** The mean latency at the knee of a sweep, in milliseconds. */
-export function latency(name: LineName): Quantity {
-  return (evidence) => evidence.line(name).kneeLatency.mean;
+/** The mean latency of one sweep divided by that of another, at equal throughput. */
+export function latencyAgainst(one: LineName, other: LineName): Quantity {
+  const bothRun = combine([throughput(one), throughput(other)], () => 0);
+  return (evidence) => {
+    bothRun(evidence);
+    return latencyRatioOf(evidence.line(one), evidence.line(other));
+  };
+}
+
+/** Throws {@link MissingEvidence} if the loads of a sweep do not reach down to the throughput at which the two are compared. */
+export function latencyRatioOf(one: Line, other: Line): number {
+  const value = latencyRatio(one, other);
+  if (value === undefined) throw new MissingEvidence([`lower loads at N = ${one.replicas}`]);
+  return value;
 }
 
 /** What replicas use at the peak of a sweep: the first role of these that there is. */
@@ -63,7 +75,7 @@ export function ifRun(quantity: Quantity): Quantity {
 const ABSENT = Number.NaN;
 
 /** Those that were run. */
-export function present(values: readonly number[]): number[] {
+function present(values: readonly number[]): number[] {
   return values.filter((value) => !Number.isNaN(value));
 }
 
@@ -81,10 +93,6 @@ export function largest(quantities: readonly Quantity[]): Quantity {
 
 export function smallest(quantities: readonly Quantity[]): Quantity {
   return combine(quantities, (values) => Math.min(...present(values)));
-}
-
-export function average(quantities: readonly Quantity[]): Quantity {
-  return combine(quantities, meanOf);
 }
 
 /** The largest divided by the smallest: 1 if all are equal. */

@@ -6,8 +6,10 @@ import { writeReport } from "../figures/figure-report.ts";
 import { RecordStore } from "../records/record-store.ts";
 import { ABLATIONS, ablationCourses } from "./ablation.ts";
 import { readReasons } from "./claim.ts";
-import { evidenceFrom } from "./from-folder.ts";
-import { ablationsTable } from "./page.ts";
+import { originOf } from "../figures/origin.ts";
+import { Evidence } from "./evidence.ts";
+import { recordsIn } from "./from-folder.ts";
+import { ablationsReport } from "./page.ts";
 import { judgeClaims } from "./verdict.ts";
 
 /** Runs the ablations of the figures that are recorded beside `folder`, and writes their records and table into it. */
@@ -17,7 +19,7 @@ export async function runAblations(options: Omit<FigureOptions, "figure">): Prom
   const runs = Object.values(readReasons()).flatMap(({ ablations = [] }) =>
     ablations.flatMap((each) => each.runs),
   );
-  const { evidence } = evidenceFrom(dirname(folder));
+  const evidence = new Evidence(recordsIn(dirname(folder)));
   if (!drawOnly) {
     const chosen = runs.filter(
       ({ protocol, replicas }) =>
@@ -29,12 +31,8 @@ export async function runAblations(options: Omit<FigureOptions, "figure">): Prom
   const all = ablationCourses(runs, evidence);
   const records = store.recordsOf(usedBy(all, store.lookupAny));
   if (!drawOnly) store.keepOnly(records);
-  const report = {
-    title: "Ablations: claims that fail, with other costs or loads",
-    notes: ["Made by `destiny experiment ablations`, from the figures that are recorded beside this folder."],
-    drawings: [],
-    tables: [ablationsTable(judgeClaims(evidenceFrom(dirname(folder)).evidence))],
-  };
+  const claims = judgeClaims(new Evidence(recordsIn(dirname(folder))));
+  const report = ablationsReport(claims, originOf(records));
   writeReport(report, folder);
   return { report, records: records.length };
 }

@@ -42,7 +42,7 @@ export interface ClaimResult extends PaperClaim {
   readonly missing: readonly string[];
   /** Why it fails, if it does and that was found out. */
   readonly reason: string | null;
-  /** What the ablations for that reason show, as far as they were run. They change no verdict. */
+  /** What its ablations show, as far as they were run. They change no verdict. */
   readonly ablated: readonly Ablated[];
 }
 
@@ -63,13 +63,13 @@ function judge(claim: PaperClaim, evidence: Evidence, reason: Reason | undefined
     if (typeof value === "number") measured.push({ label, value, accept, within: isWithin(value, accept) });
     for (const what of typeof value === "number" ? passedOver : value.what) missing.add(what);
   }
-  const { text = null, ablations = [] } = measured.every(({ within }) => within) ? {} : { ...reason };
+  const { text = null, ablations = [] } = { ...reason };
   return {
     ...claim,
     verdict: verdictOf(measured),
     measured,
     missing: [...missing],
-    reason: text,
+    reason: measured.every(({ within }) => within) ? null : text,
     ablated: ablations.flatMap((each) => remeasure(claim, evidence, each)),
   };
 }

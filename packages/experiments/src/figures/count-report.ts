@@ -11,7 +11,31 @@ export function countReport(counts: readonly Count[]): Omit<Report, "notes"> {
   return {
     title: "Figure 2: messages and phases",
     drawings: [],
-    tables: [formulas(), counted(counts), kinds(counts)],
+    tables: [largest(counts), counted(counts), formulas(), kinds(counts)],
+  };
+}
+
+/** The paper's table, with what was counted in the largest cluster beside each formula. */
+function largest(counts: readonly Count[]): Table {
+  const size = Math.max(0, ...counts.map(({ replicas }) => replicas));
+  const here = counts.filter(({ replicas }) => replicas === size);
+  return {
+    title: `Counted in simulated runs at N = ${size}`,
+    note: 'Of two numbers of phases, the second is for the pessimistic order. A formula with "ours" is not in the paper.',
+    headings: ["protocol", "messages, counted", "by the formula", "formula", "phases, counted", "by the formula"],
+    rows: byProtocol(here).map(([{ name, label }, own]) => {
+      const ordered = ORDERINGS.flatMap((ordering) => own.filter((count) => count.ordering === ordering));
+      const theory = MESSAGE_COUNTS.find(({ protocol }) => protocol === name);
+      const formula = theory && `${theory.formula}${theory.source === "paper" ? "" : " (ours)"}`;
+      return [
+        label,
+        Math.round(ordered[0]?.messages ?? Number.NaN),
+        theory?.messages(size) ?? "–",
+        formula ?? "–",
+        ordered.map(({ phases }) => significant(phases, 2)).join(" or "),
+        theory?.phases.join(" or ") ?? "–",
+      ];
+    }),
   };
 }
 
@@ -50,15 +74,14 @@ function counted(counts: readonly Count[]): Table {
 function countedRow(count: Count): (string | number)[] {
   const { protocol, replicas, ordering, executed, messages, phases } = count;
   const theory = MESSAGE_COUNTS.find((each) => each.protocol === protocol);
-  const formula = theory?.messages(replicas) ?? Number.NaN;
+  const formula = theory?.messages(replicas);
   return [
     shownAs(protocol).label,
     replicas,
     theory?.phases.length === 1 ? "–" : ordering,
     executed,
     significant(messages, 4),
-    formula,
-    significant(messages / formula),
+    ...(formula === undefined ? ["–", "–"] : [formula, significant(messages / formula)]),
     significant(phases),
     theory?.phases[ORDERINGS.indexOf(ordering)] ?? "–",
   ];

@@ -1,6 +1,8 @@
 /** Rows under headings; what is a number is shown as one. */
 export interface Table {
   readonly title: string;
+  /** How to read the table. */
+  readonly note?: string;
   readonly headings: readonly string[];
   readonly rows: readonly (readonly (string | number)[])[];
 }
@@ -28,7 +30,7 @@ export function markdownOf({ title, drawings, tables, notes }: Report): string {
     `# ${title}`,
     notes.map((note) => `* ${note}`).join("\n"),
     ...drawings.map(({ file, caption }) => `![${caption}](${file})`),
-    ...tables.map((table) => `## ${table.title}\n\n${markdownTable(table)}`),
+    ...tables.flatMap((table) => [`## ${table.title}`, table.note ?? "", markdownTable(table)]),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }
@@ -46,4 +48,20 @@ export function markdownTable({ headings, rows }: Omit<Table, "title">): string 
 export function significant(value: number, digits = 3): number {
   if (!Number.isFinite(value)) return value;
   return Math.abs(value) >= 10 ** digits ? Math.round(value) : Number(value.toPrecision(digits));
+}
+
+/** Text as it is written in HTML and SVG. */
+export function escaped(text: string): string {
+  const entities: Readonly<Record<string, string>> = {
+    "&": "&amp;",
+    "<": "&lt;",
+    ">": "&gt;",
+    '"': "&quot;",
+  };
+  return text.replaceAll(/[&<>"]/g, (character) => entities[character] ?? character);
+}
+
+/** Words as a list in a sentence: "a, b and c". */
+export function listed(items: readonly string[]): string {
+  return items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
 }

@@ -1,7 +1,9 @@
+import * as Plot from "@observablehq/plot";
 import { PAPER_PROTOCOLS, type ShownProtocol, shownAs } from "../experiments/protocols.ts";
 import type { RunResult } from "../run/run-result.ts";
 import type { Line, Point } from "../statistics/line.ts";
 import { type Channels, drawing, lineMarks, type Panel, type Series } from "./canvas.ts";
+import { latencyAxis } from "./latency-axis.ts";
 import { type Drawing, significant } from "./report.ts";
 
 const KILO = 1_000;
@@ -23,67 +25,82 @@ export interface Axis {
   readonly label: string;
 }
 
-/** Requests of some protocols take a hundred times as long as those of others. */
-const LATENCY: Panel["y"] = {
-  label: "latency (ms)",
-  type: "log",
-  tickFormat: (value: number) => String(value),
-};
+const LOWER_BOUND =
+  "An arrow marks a lower bound: the loads that were run do not show that the peak was reached.";
 
-/** Throughput and latency against what the figure varies, a line per protocol. */
-export function peaksDrawing(lines: readonly Line[], axis: Axis, caption: string): Drawing {
-  const values = [...new Set(lines.map((line) => line[axis.of]))].sort((a, b) => a - b);
+/** The horizontal axis of a figure, with a tick for each value that was run. */
+export function axisOf(lines: readonly Line[], axis: Axis): Panel["x"] {
+  const ticks = settingsOf(lines, axis);
   // Sizes of batches double from one to the next.
   const type = axis.of === "batch" ? "log" : "linear";
-  const x: Panel["x"] = {
-    label: axis.label,
-    type,
-    ticks: values,
-    tickFormat: (value: number) => String(value),
-  };
-  const panel = (title: string, y: Panel["y"], column: string, run: string): Panel => ({
-    title,
-    x,
-    y,
-    marks: byProtocol(lines).flatMap(([shown, own]) =>
-      lineMarks(own.map(peakRow).sort(byColumn(axis.of)), seriesOf(shown), {
-        x: axis.of,
-        y: column,
-        title: run,
-      }),
-    ),
-  });
-  const panels = [
-    panel("Throughput", { label: "throughput (ktx/s)", zero: true }, "throughput", "atPeak"),
-    panel("Latency", LATENCY, "latency", "atKnee"),
+  const domain = [ticks[0], ticks.at(-1)];
+  return { label: axis.label, type, domain, ticks, inset: 10, tickFormat: String };
+}
+
+/** The values of what the figure varies, ascending. */
+function settingsOf(lines: readonly Line[], axis: Axis): number[] {
+  return [...new Set(lines.map((line) => line[axis.of]))].sort((a, b) => a - b);
+}
+
+/** Peak throughput, and latency at the knee, against what the figure varies: a line per protocol. */
+export function peaksDrawing(lines: readonly Line[], axis: Axis, stamp: string): Drawing {
+  const x = axisOf(lines, axis);
+  const marksOf = (own: readonly Line[], y: string, title: string): Panel["marks"] =>
+    byProtocol(own).flatMap(([shown, each]) =>
+      lineMarks(each.map(peakRow).sort(byColumn(axis.of)), seriesOf(shown), { x: axis.of, y, title }),
+    );
+  const open = lines.filter(({ search }) => search === "open");
+  const { shown, y, notes } = latencyAxis(lines, ({ kneeLatency }) => [kneeLatency.mean]);
+  const panels: Panel[] = [
+    {
+      title: "Peak throughput",
+      x,
+      y: { label: "throughput (ktx/s)", zero: true, insetTop: 14 },
+      marks: [...marksOf(lines, "throughput", "atPeak"), arrows(open, { x: axis.of, y: "throughput" }, 0)],
+    },
+    { title: "Latency at each protocol's own knee", x, y, marks: marksOf(shown, "latency", "atKnee") },
   ];
-  return { file: "peaks.svg", caption, svg: drawing(panels, legendOf(lines)) };
+  const words = { stamp, notes: [...(open.length === 0 ? [] : [LOWER_BOUND]), ...notes] };
+  const caption = "Peak throughput, and latency at the knee";
+  return { file: "peaks.svg", caption, svg: drawing(panels, legendOf(lines), words) };
 }
 
 /** Latency against throughput as the load rises: a panel for each setting of the figure. */
-export function loadsDrawing(lines: readonly Line[], axis: Axis): Drawing {
-  const settings = [...new Set(lines.map((line) => line[axis.of]))].sort((a, b) => a - b);
-  const panels = settings.map((setting): Panel => {
-    const here = lines.filter((line) => line[axis.of] === setting);
-    const channels: Channels = { x: "throughput", y: "latency", title: "title" };
+export function loadsDrawing(lines: readonly Line[], axis: Axis, stamp: string): Drawing {
+  const { shown, y, notes } = latencyAxis(lines, ({ points }) => points.map(({ latencyMs }) => latencyMs));
+  const channels: Channels = { x: "throughput", y: "latency", title: "title" };
+  const open = shown.filter(({ search }) => search === "open");
+  const panels = settingsOf(shown, axis).map((setting): Panel => {
+    const isHere = (line: Line): boolean => line[axis.of] === setting;
+    const curves = byProtocol(shown.filter(isHere)).flatMap(([protocol, own]) =>
+      own.flatMap((line) => lineMarks(line.points.map(loadRow), seriesOf(protocol), channels)),
+    );
     return {
       title: `${axis.of === "batch" ? "batch" : "N"} = ${setting}`,
-      x: { label: "throughput (ktx/s)", zero: true, nice: true },
-      y: LATENCY,
-      marks: byProtocol(here).flatMap(([shown, own]) =>
-        own.flatMap((line) => lineMarks(line.points.map(loadRow), seriesOf(shown), channels)),
-      ),
+      x: { label: "throughput (ktx/s)", zero: true, nice: true, insetRight: 14 },
+      y,
+      marks: [...curves, arrows(open.filter(isHere), { x: "throughput", y: "peakLatency" }, 90)],
     };
   });
+  const words = { stamp, notes: [...(open.length === 0 ? [] : [LOWER_BOUND]), ...notes] };
   const caption = "Latency against throughput, by load";
-  return { file: "loads.svg", caption, svg: drawing(panels, legendOf(lines)) };
+  return { file: "loads.svg", caption, svg: drawing(panels, legendOf(shown), words) };
+}
+
+/** An arrow at the peak of each line, turned clockwise from upwards by `rotate` degrees. */
+function arrows(lines: readonly Line[], channels: Channels, rotate: 0 | 90): Plot.Markish {
+  const rows = lines.map((line) => ({ ...peakRow(line), colour: shownAs(line.protocol).colour }));
+  const beside = rotate === 0 ? { dy: -4 } : { dx: 4 };
+  const style = { stroke: "colour", strokeWidth: 1, length: 9, anchor: "start" } as const;
+  return Plot.vector(rows, { ...channels, ...style, ...beside, rotate, ariaDescription: "lower bounds" });
 }
 
 type Row = Record<string, number | string>;
 
 function peakRow({ batch, replicas, peak, knee, kneeLatency }: Line): Row {
   const [atPeak, atKnee] = [titleOf(peak), titleOf(knee)];
-  return { batch, replicas, throughput: peak.throughput / KILO, latency: kneeLatency.mean, atPeak, atKnee };
+  const numbers = { throughput: peak.throughput / KILO, latency: kneeLatency.mean, peakLatency: peak.latencyMs };
+  return { batch, replicas, ...numbers, atPeak, atKnee };
 }
 
 function loadRow(point: Point): Row {
@@ -91,7 +108,8 @@ function loadRow(point: Point): Row {
 }
 
 /** A run, and what limits it. */
-function titleOf({ throughput, outcome: { scenario, latencyMs, bottleneck } }: Point): string {
+export function titleOf({ throughput, outcome }: Pick<Point, "throughput" | "outcome">): string {
+  const { scenario, latencyMs, bottleneck } = outcome;
   const { protocol, replicas, batch } = scenario;
   const { role, resource, busy } = bottleneck;
   return [

@@ -2,6 +2,8 @@ import { shownAs } from "../experiments/protocols.ts";
 import type { RoleUse, RunResult } from "../run/run-result.ts";
 import type { Line } from "../statistics/line.ts";
 import type { Spread } from "../statistics/numbers.ts";
+import { COMPARED_SHARE, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
+import { equalThroughputDrawings, LEVELS } from "./equal-figure.ts";
 import { type Report, significant, type Table } from "./report.ts";
 import { type Axis, byProtocol, loadsDrawing, peaksDrawing } from "./sweep-figure.ts";
 
@@ -20,6 +22,7 @@ export interface SweepTitle {
 export function sweepReport(
   lines: readonly Line[],
   { title, axis, payloadBytes }: SweepTitle,
+  stamp: string,
 ): Omit<Report, "notes"> {
   const drawn = lines.filter((line) => line.payloadBytes === payloadBytes);
   const ordered = byProtocol(lines).flatMap(([, own]) => own.sort(bySetting));
@@ -28,8 +31,12 @@ export function sweepReport(
     drawings:
       drawn.length === 0
         ? []
-        : [peaksDrawing(drawn, axis, "Peak throughput, and latency at the knee"), loadsDrawing(drawn, axis)],
-    tables: [peaks(ordered), limits(ordered), loads(ordered)],
+        : [
+            peaksDrawing(drawn, axis, stamp),
+            ...equalThroughputDrawings(drawn, axis, stamp),
+            loadsDrawing(drawn, axis, stamp),
+          ],
+    tables: [peaks(ordered), atEqualThroughput(ordered), limits(ordered), loads(ordered)],
   };
 }
 
@@ -46,9 +53,11 @@ function setting({ protocol, replicas, batch, payloadBytes }: Line): (string | n
 function peaks(lines: readonly Line[]): Table {
   return {
     title: "Peak throughput, and latency at the knee",
+    note: "A peak is a lower bound unless a higher load gave less (bracketed), or a much higher load gave no more (plateau).",
     headings: [
       ...SETTING_HEADINGS,
       "peak ktx/s",
+      "peak is",
       "at load",
       "knee ktx/s",
       "at load",
@@ -61,6 +70,7 @@ function peaks(lines: readonly Line[]): Table {
     rows: lines.map((line) => [
       ...setting(line),
       significant(line.peak.throughput / KILO),
+      line.search === "open" ? "lower bound" : line.search,
       line.peak.load,
       spread(line.kneeThroughput, KILO),
       line.knee.load,
@@ -70,6 +80,24 @@ function peaks(lines: readonly Line[]): Table {
       line.kneeLatency.count,
       line.points.reduce((sum, { outcome }) => sum + outcome.errors, 0),
     ]),
+  };
+}
+
+function atEqualThroughput(lines: readonly Line[]): Table {
+  const cell = (value: number | undefined): string | number => (value === undefined ? "–" : significant(value));
+  const destinyFor = (line: Line): Line | undefined =>
+    lines.find((each) => each.protocol === "destiny" && each !== line && bySetting(each, line) === 0);
+  return {
+    title: "Latency at equal throughput",
+    note:
+      "Mean latency in ms, between the two nearest loads. A dash: the protocol does not reach the throughput, or no load was low enough. " +
+      `The last column compares at ${percent(COMPARED_SHARE)} % of the lower of the two peaks, as the claims do.`,
+    headings: [...SETTING_HEADINGS, ...LEVELS.map((level) => `at ${level / KILO} ktx/s`), "Destiny's / this"],
+    rows: lines.map((line) => {
+      const destiny = destinyFor(line);
+      const latencies = LEVELS.map((level) => cell(latencyOf(line, level)));
+      return [...setting(line), ...latencies, cell(destiny && latencyRatio(destiny, line))];
+    }),
   };
 }
 
@@ -141,6 +169,7 @@ function loads(lines: readonly Line[]): Table {
       "p90",
       "p99",
       "max",
+      "",
     ],
     rows: lines.flatMap((line) =>
       line.points.map(({ load, throughput, settled, outcome: { latencyMs } }) => [

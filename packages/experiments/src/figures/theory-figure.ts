@@ -61,7 +61,7 @@ function draw(theories: readonly Theory[]): string {
     const y = { label: "throughput (ktx/s)", zero: true };
     return { title: `pm = ${name}`, x: { label: "number of replicas" }, y, marks };
   });
-  return drawing(panels, legend);
+  return drawing(panels, legend, { stamp: "Calculated from formulas: neither simulated nor measured." });
 }
 
 function table(name: string, bytes: number): Table {

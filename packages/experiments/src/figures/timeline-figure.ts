@@ -2,65 +2,63 @@ import * as Plot from "@observablehq/plot";
 import { shownAs } from "../experiments/protocols.ts";
 import { reactionOf, type Timeline } from "../statistics/timeline.ts";
 import { drawing, type Panel } from "./canvas.ts";
-import { type Report, significant } from "./report.ts";
+import type { Outages } from "../statistics/outages.ts";
+import { outagePanels, outageTable } from "./outage-figure.ts";
+import { type Report, significant, type Table } from "./report.ts";
 import { byProtocol, legendOf, seriesOf } from "./sweep-figure.ts";
 
 const KILO = 1_000;
 
-/** Figure 10. A compression of k shows every time k times as long as it was run: the paper's times. */
-export function timelineReport(timelines: readonly Timeline[], compression: number): Omit<Report, "notes"> {
+const NOTES = [
+  "(a) The load is doubled in all regions but one. (b) One replica is killed. Times are as simulated; the paper has (a) at 50 s and (b) at 140 s.",
+  "A line shows one kill at one moment. A line without a dip at (b) does not show that the protocol is immune: compare the kills at many moments.",
+];
+
+/** Figure 10, in the seconds of the runs. */
+export function timelineReport(
+  timelines: readonly Timeline[],
+  outages: readonly Outages[],
+  stamp: string,
+): Omit<Report, "notes"> {
   const ordered = byProtocol(timelines).flatMap(([, own]) => own);
   const sizes = [...new Set(timelines.map(({ replicas }) => replicas))].sort((a, b) => b - a);
   const caption =
     "Throughput over time: (a) the load is doubled in nine of ten regions, (b) a replica is killed";
+  const panels = [
+    ...sizes.map((size) => panelOf(ordered.filter(({ replicas }) => replicas === size), size)),
+    ...outagePanels(outages),
+  ];
+  const draw = (): string => drawing(panels, legendOf(timelines), { stamp, notes: NOTES });
   return {
     title: "Figure 10: load that doubles but in one region, and a replica that dies",
     drawings:
-      ordered.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw(ordered, sizes, compression) }],
-    tables: [
-      {
-        title: "Before and after, ktx/s",
-        headings: [
-          "N",
-          "protocol",
-          "before (a)",
-          "lowest after (a)",
-          "settled",
-          "settled / before",
-          "lowest after (b)",
-          "at the end",
-        ],
-        rows: sizes
-          .flatMap((size) => ordered.filter(({ replicas }) => replicas === size))
-          .map((timeline) => {
-            const { before, dip, after, stopped, atEnd } = reactionOf(timeline);
-            const [one, two, three, four, five] = [before, dip, after, stopped, atEnd].map((each) =>
-              significant(each / KILO),
-            ) as [number, number, number, number, number];
-            const { label } = shownAs(timeline.protocol);
-            return [timeline.replicas, label, one, two, three, significant(after / before), four, five];
-          }),
-      },
-    ],
+      panels.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw() }],
+    tables: [reactionTable(ordered), ...(outages.length === 0 ? [] : [outageTable(outages)])],
   };
 }
 
-function draw(timelines: readonly Timeline[], sizes: readonly number[], compression: number): string {
-  const panels = sizes.map((size) =>
-    panelOf(
-      timelines.filter(({ replicas }) => replicas === size),
-      size,
-      compression,
-    ),
-  );
-  return drawing(panels, legendOf(timelines), sizes.length === 1 ? 2 : 1);
+function reactionTable(timelines: readonly Timeline[]): Table {
+  const kilo = (value: number): number => significant(value / KILO);
+  return {
+    title: "Before and after, ktx/s",
+    headings: ["N", "protocol", "before (a)", "lowest after (a)", "settled", "settled / before", "lowest after (b)", "at the end"],
+    rows: [...timelines]
+      .sort((a, b) => b.replicas - a.replicas)
+      .map((timeline) => {
+        const { before, dip, after, stopped, atEnd } = reactionOf(timeline);
+        return [
+          ...[timeline.replicas, shownAs(timeline.protocol).label, kilo(before), kilo(dip), kilo(after)],
+          ...[significant(after / before), kilo(stopped), kilo(atEnd)],
+        ];
+      }),
+  };
 }
 
-function panelOf(timelines: readonly Timeline[], size: number, compression: number): Panel {
+function panelOf(timelines: readonly Timeline[], size: number): Panel {
   const marks = byProtocol(timelines).flatMap(([shown, own]) => {
     const { colour: stroke, dashes } = seriesOf(shown);
     const rows = own.flatMap(({ throughput }) =>
-      throughput.map((value, second) => ({ time: (second + 0.5) * compression, throughput: value / KILO })),
+      throughput.map((value, second) => ({ time: second + 0.5, throughput: value / KILO })),
     );
     return Plot.line(rows, {
       x: "time",
@@ -75,13 +73,13 @@ function panelOf(timelines: readonly Timeline[], size: number, compression: numb
     first === undefined
       ? []
       : [
-          { time: first.raisedAt * compression, name: "(a)" },
-          { time: first.killedAt * compression, name: "(b)" },
+          { time: first.raisedAt, name: "(a)" },
+          { time: first.killedAt, name: "(b)" },
         ];
   return {
-    title: `N = ${size}`,
-    x: { label: "time (s)" },
-    y: { label: "throughput (ktx/s)", zero: true },
+    title: `N = ${size}: one run for each protocol`,
+    x: { label: "simulated time (s)" },
+    y: { label: "throughput (ktx/s)", zero: true, insetTop: 14 },
     marks: [
       Plot.ruleX(happenings, { x: "time", stroke: "#666", strokeDasharray: "2 3" }),
       Plot.text(happenings, { x: "time", text: "name", frameAnchor: "top", dx: 10, dy: 4 }),

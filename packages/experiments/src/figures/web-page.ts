@@ -1,99 +1,126 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { evidenceFrom } from "../claims/from-folder.ts";
+import { type Findings, findingsFrom } from "../claims/from-folder.ts";
+import type { HeadlineResult } from "../claims/headline-verdict.ts";
 import { claimsTable, reasonText } from "../claims/page.ts";
-import { judgeClaims } from "../claims/verdict.ts";
+import { detailText, headlineTable, READING, summaryOf } from "../claims/results-page.ts";
 import { FIGURES } from "../experiments/catalogue.ts";
+import { originText, warningsOf } from "./origin.ts";
+import { escaped } from "./report.ts";
 
+const PAGE_TITLE = "The paper's evaluation, simulated";
 const TITLE = /^# (.*)$/m;
 const DRAWING = /^!\[(.*)\]\((.*)\)$/gm;
-const FIRST_TABLE = /(?:^\|.*\|\r?\n)+/m;
+/** The title of a page's first table, its note if it has one, and its rows. */
+const FIRST_TABLE = /^## (.*)\s+([^|\s].*)?\s*((?:^\|.*\|\r?\n)+)/m;
 
 const STYLE = `
   :root { color-scheme: light; }
   body { max-width: 1340px; margin: 0 auto; padding: 16px; font: 15px/1.5 system-ui, sans-serif; color: #171b24; }
+  p { max-width: 62em; }
   nav { display: flex; flex-wrap: wrap; gap: 6px 18px; }
   figure { margin: 12px 0 28px; overflow-x: auto; }
-  figcaption { color: #5a6272; }
+  figcaption, caption, small, .note { color: #5a6272; }
   object { display: block; max-width: 100%; }
   table { border-collapse: collapse; }
-  th, td { padding: 4px 10px 4px 0; border-top: 1px solid #e6e8ee; text-align: left; vertical-align: top; }
-  #claims + table td:first-child { min-width: 360px; }
-  small { display: block; color: #5a6272; }
-  .pass td:nth-last-child(2) { color: #14713c; }
-  .fail td:nth-last-child(2) { color: #b3261e; }
+  caption { text-align: left; }
+  th, td { padding: 4px 14px 4px 0; border-top: 1px solid #e6e8ee; text-align: left; vertical-align: top; }
+  small { display: block; }
+  .warning { padding: 8px 12px; border-left: 4px solid #c77700; background: #fff6e5; }
+  .claims td:first-child, .headlines td:first-child { min-width: 300px; }
+  .headlines td + td { white-space: nowrap; }
+  .headlines td:last-child { font-weight: 600; }
+  .pass td:nth-last-child(2), .holds td:last-child { color: #14713c; }
+  .fail td:nth-last-child(2), .does-not-hold td:last-child { color: #b3261e; }
+  .undecided td:last-child { color: #8a5300; }
 `;
 
-/** Writes `index.html` beside the folders of the figures: all that there are, with the paper's claims. Returns its path. */
-export function writeWebPage(folder: string): string {
+/** Writes `index.html` beside the folders of the figures: the headline results, all figures that there are, and the claims. Returns its path. */
+export function writeWebPage(folder: string, findings: Findings = findingsFrom(folder)): string {
   const figures = FIGURES.filter((name) => existsSync(join(folder, name, "README.md"))).map((name) => {
     const text = readFileSync(join(folder, name, "README.md"), "utf8");
-    return { name, text, title: TITLE.exec(text)?.[1] ?? name, drawings: [...text.matchAll(DRAWING)] };
+    return { name, text, title: TITLE.exec(text)?.[1] ?? name };
   });
   const links = figures.map(({ name, title }) => `<a href="#${name}">${escaped(title)}</a>`);
-  const sections = figures.flatMap(({ name, text, title, drawings }) => [
-    `<h2 id="${name}">${escaped(title)}</h2>`,
-    ...drawings.map(([, caption = "", file = ""]) => {
-      const source = `${name}/${file}`;
-      return `<figure><object type="image/svg+xml" data="${source}" aria-label="${escaped(caption)}">${escaped(caption)}</object><figcaption>${escaped(caption)}</figcaption></figure>`;
-    }),
-    ...(drawings.length === 0 ? firstTable(text) : []),
-    `<p><a href="${name}/README.md">Tables</a>, <a href="${name}/">records</a></p>`,
-  ]);
+  const absent = FIGURES.filter((name) => !figures.some((each) => each.name === name));
   const path = join(folder, "index.html");
   writeFileSync(
     path,
     [
       '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">',
       '<meta name="viewport" content="width=device-width, initial-scale=1">',
-      `<title>The paper's evaluation</title>\n<style>${STYLE}</style>\n</head>\n<body>`,
-      "<h1>The paper's evaluation</h1>",
-      "<p>Rest the pointer on a point to see the run, and what limits it.</p>",
-      `<nav>${links.join("\n")}\n<a href="#claims">Claims</a></nav>`,
-      ...sections,
-      claimsSection(folder),
+      `<title>${PAGE_TITLE}</title>\n<style>${STYLE}</style>\n</head>\n<body>`,
+      `<h1>${PAGE_TITLE}</h1>`,
+      ...resultsSection(findings),
+      `<h2>Figures</h2>\n<nav>${links.join("\n")}\n<a href="#claims">Claims</a></nav>`,
+      `<p>Rest the pointer on a point to see the run, and what limits it.${absent.length === 0 ? "" : ` Not run: ${absent.join(", ")}.`}</p>`,
+      ...figures.flatMap(figureSection),
+      ...claimsSection(findings),
       "</body>\n</html>\n",
     ].join("\n"),
   );
   return path;
 }
 
-function claimsSection(folder: string): string {
-  const judged = judgeClaims(evidenceFrom(folder).evidence);
-  const { headings, rows } = claimsTable(judged);
+function resultsSection({ origin, headlines }: Findings): string[] {
+  const warnings = warningsOf(origin).map(escaped);
   return [
-    '<h2 id="claims">What the paper says, and what was measured</h2>',
-    `<table>\n<tr>${cells("th", ["claim", ...headings])}</tr>`,
-    ...judged.map((result, index) => {
+    `<p>${escaped(originText(origin))}</p>`,
+    ...(warnings.length === 0 ? [] : [`<p class="warning">${warnings.join("<br>")}</p>`]),
+    `<h2 id="results">Headline results</h2>\n<p>${escaped(summaryOf(headlines))}</p>`,
+    `<figure><table class="headlines">\n<tr>${cells("th", headlineTable([]).headings)}</tr>`,
+    ...headlines.map(headlineRow),
+    `</table></figure>\n<p class="note">${escaped(READING)}</p>`,
+  ];
+}
+
+/** One row for a result, with a line for each size in every cell. */
+function headlineRow(result: HeadlineResult): string {
+  const { headings, rows } = headlineTable([result]);
+  const columns = headings.slice(1).map((_, index) => rows.map((row) => escaped(String(row[index + 1]))));
+  const first = `<td>${escaped(result.statement)}<small>${escaped(detailText(result))}</small></td>`;
+  const others = columns.map((lines) => `<td>${lines.filter((line) => line !== "").join("<br>")}</td>`);
+  return `<tr class="${result.verdict.replaceAll(" ", "-")}">${first}${others.join("")}</tr>`;
+}
+
+function figureSection({ name, text, title }: Record<"name" | "text" | "title", string>): string[] {
+  const drawings = [...text.matchAll(DRAWING)].map(([, caption = "", file = ""]) => {
+    const [source, words] = [escaped(`${name}/${file}`), escaped(caption)];
+    return `<figure><object type="image/svg+xml" data="${source}" aria-label="${words}">${words}</object><figcaption>${words}</figcaption></figure>`;
+  });
+  return [
+    `<h2 id="${name}">${escaped(title)}</h2>`,
+    ...(drawings.length === 0 ? firstTable(text) : drawings),
+    `<p><a href="${name}/README.md">Tables</a>, <a href="${name}/">records</a></p>`,
+  ];
+}
+
+function claimsSection({ claims }: Findings): string[] {
+  const { headings, rows } = claimsTable(claims);
+  return [
+    '<h2 id="claims">Every claim of the paper, and what was simulated</h2>',
+    `<figure><table class="claims">\n<tr>${cells("th", ["claim", ...headings])}</tr>`,
+    ...claims.map((result, index) => {
       const { claim, verdict, reason } = result;
       const why = reason === null ? "" : `<small>${escaped(reasonText(result))}</small>`;
       return `<tr class="${verdict.replace(" ", "-")}"><td>${escaped(claim)}${why}</td>${cells("td", rows[index] ?? [])}</tr>`;
     }),
-    "</table>",
-  ].join("\n");
+    "</table></figure>",
+  ];
 }
 
-/** For a figure that is a table in the paper too. */
+/** For a figure that has no drawing. */
 function firstTable(markdown: string): string[] {
-  const lines = FIRST_TABLE.exec(markdown)?.[0].trim().split("\n") ?? [];
+  const [, title = "", note = "", table = ""] = FIRST_TABLE.exec(markdown) ?? [];
+  const lines = table.trim().split("\n");
   const [headings = [], , ...rows] = lines.map((line) => line.trim().slice(2, -2).split(" | "));
   return [
-    `<table>\n<tr>${cells("th", headings)}</tr>`,
+    `<figure><table>\n<caption>${escaped(`${title}. ${note}`.trim())}</caption>\n<tr>${cells("th", headings)}</tr>`,
     ...rows.map((row) => `<tr>${cells("td", row)}</tr>`),
-    "</table>",
+    "</table></figure>",
   ];
 }
 
 function cells(tag: string, texts: readonly unknown[]): string {
   return texts.map((text) => `<${tag}>${escaped(String(text))}</${tag}>`).join("");
-}
-
-function escaped(text: string): string {
-  const entities: Readonly<Record<string, string>> = {
-    "&": "&amp;",
-    "<": "&lt;",
-    ">": "&gt;",
-    '"': "&quot;",
-  };
-  return text.replaceAll(/[&<>"]/g, (character) => entities[character] ?? character);
 }

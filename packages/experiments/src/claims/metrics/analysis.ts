@@ -1,5 +1,6 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
+import { openProfile } from "../../profiles/open-profile.ts";
 import { messageBytes } from "../../statistics/counts.ts";
 import { MESSAGE_COUNTS } from "../../theory/messages.ts";
 import type { Measure, Quantity } from "../quantity.ts";
@@ -23,11 +24,12 @@ const PAPER_COUNTS = MESSAGE_COUNTS.filter(({ source }) => source === "paper");
 const AROUND_100 = [75, 125] as const;
 const AROUND_300 = [225, 375] as const;
 
-/** Bytes of one message of a kind, in the run with the peak of Figure 7. */
+/** Bytes of one message of a kind without the transport, in the run with the peak of Figure 7. */
 function bytesOf(protocol: string, kind: string): Quantity {
   return (evidence) => {
     const { outcome } = evidence.line({ figure: "fig7", protocol, replicas: 97 }).peak;
-    return present(messageBytes(outcome)[kind], `messages ${kind} in a run of ${protocol}`);
+    const onTheWire = present(messageBytes(outcome)[kind], `messages ${kind} in a run of ${protocol}`);
+    return onTheWire - openProfile(outcome.scenario.profile).network.overheadBytes;
   };
 }
 

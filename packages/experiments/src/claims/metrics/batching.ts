@@ -1,10 +1,9 @@
 import { shownAs } from "../../experiments/protocols.ts";
 import type { LineName } from "../evidence.ts";
 import {
-  average,
   combine,
   inequality,
-  latency,
+  latencyAgainst,
   type Measure,
   type Quantity,
   ratio,
@@ -30,27 +29,22 @@ const at = (protocol: string, batch = 200, payloadBytes = 512): LineName => ({
 });
 
 const T = (protocol: string, batch?: number): Quantity => throughput(at(protocol, batch));
-const L = (protocol: string): Quantity => latency(at(protocol));
 
-/** Whether throughput rises with the batch until something is at its limit, and latency rises: 1 if so, else -1. */
+/** Whether throughput rises with the batch until something is at its limit: 1 if so, else -1. */
 function rises(protocol: string): Quantity {
   const peaks = BATCHES.map((batch) => T(protocol, batch));
-  const latencies = BATCHES.map((batch) => latency(at(protocol, batch)));
   const limits = BATCHES.map(
     (batch): Quantity =>
       (evidence) =>
         evidence.line(at(protocol, batch)).peak.outcome.bottleneck.busy,
   );
-  return combine([...peaks, ...latencies, ...limits], (values) => {
-    const [own, waits, busy] = [0, 1, 2].map((part) =>
-      values.slice(part * BATCHES.length, (part + 1) * BATCHES.length),
-    ) as [number[], number[], number[]];
+  return combine([...peaks, ...limits], (values) => {
+    const [own, busy] = [values.slice(0, BATCHES.length), values.slice(BATCHES.length)];
     const throughputRises = own.every(
       (value, index) =>
         index === 0 || value >= LEVEL * (own[index - 1] ?? 0) || (busy[index - 1] ?? 0) >= AT_LIMIT,
     );
-    const latencyRises = (waits.at(-1) ?? 0) > (waits[0] ?? 0);
-    return throughputRises && latencyRises ? 1 : -1;
+    return throughputRises ? 1 : -1;
   });
 }
 
@@ -83,13 +77,15 @@ export const BATCHING: Readonly<Record<string, readonly Measure[]>> = {
   B4: names.only(ratio(T(names.HYBSTER), T(names.LINEAR_HYBSTER))),
   B5: names.only(ratio(T(names.LINEAR_HYBSTER), T(names.PBFT))),
   B6: names.only(ratio(T(names.HOTSTUFF), T(names.PBFT))),
-  B7: names.only(ratio(L(names.HOTSTUFF), L(names.PBFT))),
+  B7: names.only(latencyAgainst(at(names.HOTSTUFF), at(names.PBFT))),
   B8: names.only(ratio(T(names.RCC), T(names.PBFT))),
   B9: names.only(inequality(names.ALIKE.map((protocol) => T(protocol)))),
   B10: names.only(ratio(T(names.RCC_SBFT), T(names.DQSBFT))),
   B11: names.only(ratio(T(names.DESTINY), T(names.DQSBFT))),
-  // The mean of the others' latencies, each at its own knee.
-  B12: names.only(ratio(L(names.DESTINY), average([...names.ALIKE, names.DQSBFT].map(L)))),
+  B12: names.perProtocol(
+    names.MULTI_PRIMARY.filter((name) => name !== names.DESTINY),
+    (protocol) => latencyAgainst(at(names.DESTINY), at(protocol)),
+  ),
   B13: names.perProtocol([names.PBFT, names.LINEAR_HYBSTER, names.DQPBFT, names.DESTINY], bytesAlike),
   B14: names.perProtocol(names.MULTI_PRIMARY, rises),
 };

@@ -7,7 +7,7 @@ import {
   combine,
   difference,
   largest,
-  latency,
+  latencyAgainst,
   type Measure,
   type Quantity,
   ratio,
@@ -25,9 +25,9 @@ function loss(protocol: string, replicas: number): Quantity {
   return combine(both, ([failing = 0, fine = 0]) => 1 - failing / fine);
 }
 
-/** Latency when f replicas fail, against none. */
+/** Latency when f replicas fail, against none, at equal throughput. */
 function slowdown(protocol: string, replicas: number): Quantity {
-  return ratio(latency(withF(protocol, replicas)), latency(without(protocol, replicas)));
+  return latencyAgainst(withF(protocol, replicas), without(protocol, replicas));
 }
 
 /** Destiny against the best of the others. */

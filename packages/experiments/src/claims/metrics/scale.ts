@@ -5,9 +5,8 @@ import {
   combine,
   inequality,
   largest,
-  latency,
+  latencyAgainst,
   type Measure,
-  present,
   type Quantity,
   ratio,
   smallest,
@@ -32,7 +31,7 @@ const COMPOSED = [
 
 const at = (protocol: string, replicas: number): LineName => ({ figure: "fig8", protocol, replicas });
 const T = (protocol: string, replicas: number): Quantity => throughput(at(protocol, replicas));
-const L = (protocol: string, replicas: number): Quantity => latency(at(protocol, replicas));
+
 
 /** The place that a protocol's throughput has among others. */
 function rank(protocol: string, others: readonly string[], replicas: number): Quantity {
@@ -44,19 +43,17 @@ function rank(protocol: string, others: readonly string[], replicas: number): Qu
   );
 }
 
-/** Latency of whichever of them has the highest throughput. */
-function latencyOfBest(protocols: readonly string[], replicas: number): Quantity {
-  const quantities = [T, L].flatMap((of) => names.compared(protocols, (each) => of(each, replicas)));
-  return combine(quantities, (values) => {
-    const peaks = values.slice(0, protocols.length);
-    return values[protocols.length + peaks.indexOf(Math.max(...present(peaks)))] ?? Number.NaN;
-  });
-}
-
-/** The same of what the abstract calls prior art, of which RCC has to be there. */
-function latencyOfPrior(replicas: number): Quantity {
-  const best = latencyOfBest([names.RCC, ...PRIOR], replicas);
-  return combine([best, L(names.RCC, replicas)], ([latencyOfAll = 0]) => latencyOfAll);
+/** Latency of the DQBFT protocol with the highest peak against that of the prior art with the highest, of which RCC has to be there. */
+function latencyAgainstPrior(replicas: number): Quantity {
+  const required = largest([...names.DQBFT, names.RCC].map((protocol) => T(protocol, replicas)));
+  return (evidence) => {
+    required(evidence);
+    const [ours, prior] = [names.DQBFT, [names.RCC, ...PRIOR]].map((protocols) => {
+      const peaks = names.compared(protocols, (each) => T(each, replicas)).map((peak) => peak(evidence) || 0);
+      return at(protocols[peaks.indexOf(Math.max(...peaks))] ?? names.RCC, replicas);
+    }) as [LineName, LineName];
+    return latencyAgainst(ours, prior)(evidence);
+  };
 }
 
 /** T(N) (N - 1), against N = 97. */
@@ -93,7 +90,7 @@ export const SCALE: Readonly<Record<string, readonly Measure[]>> = {
   ),
   S4: names.perSize(PAPER_SIZES, (replicas) => rank(names.DESTINY, allButDestiny, replicas)),
   S5: names.only(ratio(T(names.DESTINY, LARGEST), T(names.DQSBFT, LARGEST))),
-  S6: names.only(ratio(L(names.DESTINY, LARGEST), L(names.DQSBFT, LARGEST))),
+  S6: names.only(latencyAgainst(at(names.DESTINY, LARGEST), at(names.DQSBFT, LARGEST))),
   S7: names.perSize(LARGE, (replicas) =>
     ratio(
       largest(names.DQBFT.map((protocol) => T(protocol, replicas))),
@@ -101,9 +98,7 @@ export const SCALE: Readonly<Record<string, readonly Measure[]>> = {
     ),
   ),
   // The paper does not say which: each side's protocol with the highest throughput.
-  S8: names.perSize(LARGE, (replicas) =>
-    ratio(latencyOfBest(names.DQBFT, replicas), latencyOfPrior(replicas)),
-  ),
+  S8: names.perSize(LARGE, latencyAgainstPrior),
   S9: names.only(
     largest(
       COMPOSED.flatMap(([single, composed]) =>

@@ -1,0 +1,138 @@
+import { isDeepStrictEqual } from "node:util";
+import { PAPER } from "../experiments/specifications/common.ts";
+import { openProfile } from "../profiles/open-profile.ts";
+import type { Factors } from "../profiles/scale-profile.ts";
+import { profileVariants } from "../profiles/variants.ts";
+import { type HeadlineRuns, headlineRunsOf } from "../statistics/headlines.ts";
+import { MissingEvidence, type Records } from "./evidence.ts";
+import { type Headline, headlines, type Reading, type Target } from "./headlines.ts";
+import { isWithin } from "./verdict.ts";
+
+/** `undecided` if some of the measured values are within the bound and others are not. */
+export type HeadlineVerdict = "holds" | "does not hold" | "undecided" | "not measured";
+
+/** A headline's ratio at one size, on the profile itself. */
+export interface Sized extends Target {
+  /** Null if it was not measured. */
+  readonly value: number | null;
+  /** The best of several rivals. */
+  readonly rival: string | null;
+}
+
+/** What came of a headline. */
+export interface HeadlineResult extends Pick<Headline, "id" | "statement" | "ratio"> {
+  readonly verdict: HeadlineVerdict;
+  /** The size with the range first. */
+  readonly sizes: readonly Sized[];
+  /** Least and most over the profile and its variants; null if no variant was run. */
+  readonly range: readonly [number, number] | null;
+  /** By the names of the variants that were run. */
+  readonly variants: Readonly<Record<string, number>>;
+  /** Why the verdict is provisional, or why there is none. */
+  readonly caveats: readonly string[];
+}
+
+const NOTHING: HeadlineRuns = { scale: undefined, lines: [], timelines: [], slow: [] };
+
+/** The name of the machine that these factors make of the paper's profile. */
+export function variantName(scale: Factors | undefined): string {
+  if (scale === undefined) return "the profile";
+  const variants = profileVariants(openProfile(PAPER.profile));
+  return variants.find((each) => isDeepStrictEqual(each.scale, scale))?.name ?? "an earlier variant";
+}
+
+/** Every headline against the records. What the runs `headlines` lack on the profile itself is taken from the figures. */
+export function judgeHeadlines(records: Records): HeadlineResult[] {
+  const machinesOf = (name: keyof Records): HeadlineRuns[] =>
+    headlineRunsOf((records[name] ?? []).map(({ outcome }) => outcome));
+  const plain = (name: keyof Records): HeadlineRuns =>
+    machinesOf(name).find(({ scale }) => scale === undefined) ?? NOTHING;
+  const own = plain("headlines");
+  const nominal: HeadlineRuns = {
+    scale: undefined,
+    lines: [...own.lines, ...plain("fig8").lines],
+    timelines: [...own.timelines, ...plain("fig10").timelines],
+    slow: [...own.slow, ...plain("slow").slow],
+  };
+  const machines = machinesOf("headlines");
+  const variants = profileVariants(openProfile(PAPER.profile)).map(({ name, scale }): [string, HeadlineRuns] => [
+    name,
+    machines.find((each) => isDeepStrictEqual(each.scale, scale)) ?? NOTHING,
+  ]);
+  return headlines().map((headline) => judge(headline, { own, nominal, variants }));
+}
+
+interface Machines {
+  /** The runs `headlines` on the profile itself, and the same with those of the figures. */
+  readonly own: HeadlineRuns;
+  readonly nominal: HeadlineRuns;
+  readonly variants: readonly (readonly [string, HeadlineRuns])[];
+}
+
+function judge(headline: Headline, machines: Machines): HeadlineResult {
+  const { id, statement, ratio, target, also } = headline;
+  const targets = also === undefined ? [target] : [target, also];
+  const attempts = targets.map(({ replicas }) => tryToRead(headline, machines.nominal, replicas));
+  const sizes = targets.map((each, index): Sized => {
+    const { value = null, rival = null } = readingOf(attempts[index]) ?? {};
+    return { ...each, value, rival };
+  });
+  const varied = variedReadings(headline, machines);
+  const values = [...varied.values()].map(({ value }) => value);
+  const ranged = [...values, ...(sizes[0]?.value == null ? [] : [sizes[0].value])];
+  const within = [
+    ...values.map((value) => isWithin(value, target.accept)),
+    ...sizes.flatMap(({ value, accept }) => (value === null ? [] : isWithin(value, accept))),
+  ];
+  return {
+    ...{ id, statement, ratio, verdict: verdictOf(within), sizes },
+    range: values.length === 0 ? null : [Math.min(...ranged), Math.max(...ranged)],
+    variants: Object.fromEntries([...varied].map(([name, { value }]) => [name, value])),
+    caveats: caveatsOf(attempts, [...varied.values()], machines.variants.length),
+  };
+}
+
+/** A variant that lacks a rival which the profile itself has would flatter DQBFT, so it counts as not run. */
+function variedReadings(headline: Headline, { own, variants }: Machines): Map<string, Reading> {
+  const read = (runs: HeadlineRuns): Reading | undefined =>
+    readingOf(tryToRead(headline, runs, headline.target.replicas));
+  const rivals = read(own)?.rivals ?? [];
+  const readings = new Map<string, Reading>();
+  for (const [name, runs] of variants) {
+    const reading = read(runs);
+    if (reading && rivals.every((rival) => reading.rivals.includes(rival))) readings.set(name, reading);
+  }
+  return readings;
+}
+
+type Attempt = Reading | MissingEvidence;
+
+function caveatsOf(attempts: readonly Attempt[], varied: readonly Reading[], variants: number): string[] {
+  const readings = [...attempts.flatMap((each) => readingOf(each) ?? []), ...varied];
+  const missing = attempts.flatMap((each) => (each instanceof MissingEvidence ? each.what : []));
+  const caveats = missing.length === 0 ? [] : [`not run: ${missing.join("; ")}`];
+  if (readings.length === 0) return caveats;
+  if (varied.length === 0) caveats.push("no range yet");
+  else if (varied.length < variants) caveats.push(`the range has ${varied.length} of ${variants} variants`);
+  const isOpen = readings.some(({ lines }) => lines.some(({ search }) => search === "open"));
+  return isOpen ? [...caveats, "a peak is only a lower bound"] : caveats;
+}
+
+function verdictOf(within: readonly boolean[]): HeadlineVerdict {
+  if (within.length === 0) return "not measured";
+  if (within.every(Boolean)) return "holds";
+  return within.some(Boolean) ? "undecided" : "does not hold";
+}
+
+function tryToRead({ read }: Headline, runs: HeadlineRuns, replicas: number): Attempt {
+  try {
+    return read(runs, replicas);
+  } catch (error) {
+    if (error instanceof MissingEvidence) return error;
+    throw error;
+  }
+}
+
+function readingOf(attempt: Attempt | undefined): Reading | undefined {
+  return attempt instanceof MissingEvidence ? undefined : attempt;
+}

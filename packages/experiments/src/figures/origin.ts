@@ -1,0 +1,70 @@
+import { shownAs } from "../experiments/protocols.ts";
+import { outdatedProtocols } from "../records/behaviour.ts";
+import { codeVersion } from "../records/code-version.ts";
+import type { PointRecord } from "../records/record.ts";
+import { listed } from "./report.ts";
+
+/** Where records come from, and whether the code has moved on since. */
+export interface Origin {
+  readonly runs: number;
+  readonly commits: readonly string[];
+  readonly profiles: readonly string[];
+  readonly networks: readonly string[];
+  /** Protocols that the present code simulates differently than the records show. */
+  readonly outdated: readonly string[];
+  /** Whether some records were made with the errors of {@link KNOWN_ERRORS}. */
+  readonly hasKnownErrors: boolean;
+}
+
+/** Records without a digest of behaviour were made before these were mended. */
+const KNOWN_ERRORS =
+  "These records have known errors of the model, until they are run again: SBFT and DQSBFT pay PBFT's MAC over every batch, " +
+  "Hybster's enclave cost can vanish under load, Prime and Dispel pay for one message where they bundle many votes, " +
+  "and RCC and MirBFT run below their peaks.";
+
+/** Without `outdated`, records of other sources than the present ones are checked by short probe runs. */
+export function originOf(
+  records: readonly PointRecord[],
+  outdated: readonly string[] = outdatedProtocols(records, codeVersion().sources),
+): Origin {
+  const distinct = (of: (record: PointRecord) => string): string[] => [...new Set(records.map(of))].sort();
+  return {
+    runs: records.length,
+    commits: distinct(({ commit }) => commit),
+    profiles: distinct(({ outcome }) => outcome.scenario.profile),
+    networks: distinct(({ outcome }) => outcome.scenario.wan),
+    outdated,
+    hasKnownErrors: records.some(
+      ({ behaviour, outcome }) => behaviour === undefined && outdated.includes(outcome.scenario.protocol),
+    ),
+  };
+}
+
+/** The line above a picture. */
+export function stampOf(origin: Origin): string {
+  const age = origin.hasKnownErrors
+    ? " The records are older than the code and have known errors of the model."
+    : " The records are older than the code.";
+  const where = `machine ${listed(origin.profiles)}, network ${listed(origin.networks)}`;
+  return `All numbers are simulated: ${where}, ${commitsOf(origin)}.${origin.outdated.length === 0 ? "" : age}`;
+}
+
+/** The sentence at the top of a page. */
+export function originText(origin: Origin): string {
+  if (origin.runs === 0) return "Nothing has been simulated yet.";
+  return `All numbers are simulated: ${origin.runs} runs of ${commitsOf(origin)}, on the modelled machine ${listed(origin.profiles)}.`;
+}
+
+/** What a reader has to know before believing a number; nothing if the records are up to date. */
+export function warningsOf({ outdated, hasKnownErrors }: Origin): string[] {
+  if (outdated.length === 0) return [];
+  const names = listed(outdated.map((name) => shownAs(name).label));
+  return [
+    `The records are older than the code: the protocol or the model has changed for ${names}. "destiny experiment" runs them again.`,
+    ...(hasKnownErrors ? [KNOWN_ERRORS] : []),
+  ];
+}
+
+function commitsOf({ commits }: Origin): string {
+  return `${commits.length === 1 ? "commit" : "commits"} ${listed(commits)}`;
+}

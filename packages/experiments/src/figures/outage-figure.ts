@@ -1,0 +1,61 @@
+import * as Plot from "@observablehq/plot";
+import { shownAs } from "../experiments/protocols.ts";
+import type { Outages } from "../statistics/outages.ts";
+import type { Panel } from "./canvas.ts";
+import { significant, type Table } from "./report.ts";
+import { byProtocol } from "./sweep-figure.ts";
+
+const MILLIS_PER_SECOND = 1_000;
+
+/** A panel for each size of cluster, with a dot for each kill. */
+export function outagePanels(outages: readonly Outages[]): Panel[] {
+  const sizes = [...new Set(outages.map(({ replicas }) => replicas))].sort((a, b) => b - a);
+  return sizes.map((size): Panel => {
+    const here = byProtocol(outages.filter(({ replicas }) => replicas === size));
+    const rows = here.flatMap(([{ label, colour }, own]) =>
+      own.flatMap(({ pausesMs }) => pausesMs.map((ms) => ({ label, colour, pause: ms / MILLIS_PER_SECOND }))),
+    );
+    return {
+      title: `N = ${size}: kills at many moments, a dot each`,
+      x: { label: "longest time without an answer (s)", zero: true, nice: true, inset: 8 },
+      y: { label: null, domain: here.map(([{ label }]) => label) },
+      marginLeft: 110,
+      marks: [Plot.dot(rows, { x: "pause", y: "label", fill: "colour", fillOpacity: 0.5, r: 4 })],
+    };
+  });
+}
+
+/** What kills at many moments cost. */
+export function outageTable(outages: readonly Outages[]): Table {
+  return {
+    title: "One replica killed, at many moments",
+    headings: [
+      "N",
+      "protocol",
+      "kills",
+      "no answer for, ms: median",
+      "longest",
+      "each",
+      "throughput lost, s: median",
+      "most",
+    ],
+    rows: byProtocol(outages)
+      .flatMap(([, own]) => own)
+      .map(({ protocol, replicas, pausesMs, lostSeconds }) => [
+        ...[replicas, shownAs(protocol).label, pausesMs.length],
+        ...[medianOf(pausesMs), lastOf(pausesMs), pausesMs.map(Math.round).join(" ")],
+        ...[medianOf(lostSeconds), lastOf(lostSeconds)],
+      ]),
+  };
+}
+
+/** Of values in ascending order. */
+function medianOf(values: readonly number[]): number {
+  const middle = values.length >> 1;
+  const upper = values[middle] ?? Number.NaN;
+  return significant(values.length % 2 === 1 ? upper : (upper + (values[middle - 1] ?? upper)) / 2);
+}
+
+function lastOf(values: readonly number[]): number {
+  return significant(values.at(-1) ?? Number.NaN);
+}
