@@ -5,7 +5,7 @@ import { originText, warningsOf } from "@destiny/experiments/figures/origin";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
-import { formatTable, printJson, printLine } from "../output/print.ts";
+import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -52,7 +52,7 @@ function claims({ from, markdown, strict, json }: ClaimsOptions): void {
   if (json) printJson({ from, records, commits, outdated, headlines, tallies, claims: verdicts });
   else if (markdown) process.stdout.write(claimsPage(verdicts, origin));
   else print(findings);
-  for (const warning of warningsOf(origin)) process.stderr.write(`warning: ${warning}\n`);
+  for (const warning of warningsOf(origin)) note(`warning: ${warning}`);
   if (strict && tallies.fail > 0) throw new Failure(`${tallies.fail} claims fail`);
 }
 

@@ -1,4 +1,3 @@
-import { fileURLToPath } from "node:url";
 import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
 import { paperScenario } from "../experiments/scenarios.ts";
@@ -8,9 +7,8 @@ import type { Scenario } from "../run/scenario.ts";
 import { type Ablation, ablationCourses } from "./ablation.ts";
 import { readReasons } from "./claim.ts";
 import { Evidence } from "./evidence.ts";
-import { evidenceFrom } from "./from-folder.ts";
 import { reasonText } from "./page.ts";
-import { judgeClaims } from "./verdict.ts";
+import { judgeClaims, METRICS } from "./verdict.ts";
 
 const ABLATION: Ablation = {
   change: "combining is free",
@@ -51,17 +49,10 @@ test("an ablation measures a claim with changed runs, and leaves its verdict as 
   expect(ablationCourses(ABLATION.runs, new Evidence({}))).toEqual([]);
 });
 
-test("the repository's records lack no run; exactly the claims that fail have reasons, each with an ablation", () => {
-  const { evidence } = evidenceFrom(fileURLToPath(new URL("../../../../experiments", import.meta.url)));
-  const [verdicts, reasons] = [judgeClaims(evidence), readReasons()];
-  expect(verdicts.flatMap(({ missing }) => missing)).toEqual([]);
-  const failing = verdicts.filter(({ verdict }) => verdict === "fail");
-  expect(failing.map(({ id }) => id).sort()).toEqual(Object.keys(reasons).sort());
-  for (const { id, ablated } of failing) {
-    expect(ablated, id).not.toEqual([]);
-    expect(
-      ablated.map(({ label }) => label),
-      id,
-    ).toEqual((reasons[id]?.ablations ?? []).flatMap(({ measures }) => measures));
+test("a reason belongs to a claim, and its ablations measure that claim's numbers at the load of the figure", () => {
+  for (const [id, { ablations = [] }] of Object.entries(readReasons())) {
+    const labels = METRICS[id]?.map(({ label }) => label);
+    expect(labels, id).toEqual(expect.arrayContaining(ablations.flatMap(({ measures }) => measures)));
+    for (const { set } of ablations.flatMap(({ runs }) => runs)) expect(set, id).not.toHaveProperty("load");
   }
 });

@@ -33,7 +33,9 @@ export interface RunName extends Omit<LineName, "figure"> {
 }
 
 /** Records by the folder that they are in. */
-export type Records = Readonly<Partial<Record<FigureName | "slow" | "headlines" | "ablations", readonly PointRecord[]>>>;
+export type Records = Readonly<
+  Partial<Record<FigureName | "slow" | "headlines" | "ablations", readonly PointRecord[]>>
+>;
 
 const USUAL_BATCH = 200;
 const USUAL_PAYLOAD_BYTES = 512;

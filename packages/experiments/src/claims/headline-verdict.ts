@@ -55,10 +55,12 @@ export function judgeHeadlines(records: Records): HeadlineResult[] {
     slow: [...own.slow, ...plain("slow").slow],
   };
   const machines = machinesOf("headlines");
-  const variants = profileVariants(openProfile(PAPER.profile)).map(({ name, scale }): [string, HeadlineRuns] => [
-    name,
-    machines.find((each) => isDeepStrictEqual(each.scale, scale)) ?? NOTHING,
-  ]);
+  const variants = profileVariants(openProfile(PAPER.profile)).map(
+    ({ name, scale }): [string, HeadlineRuns] => [
+      name,
+      machines.find((each) => isDeepStrictEqual(each.scale, scale)) ?? NOTHING,
+    ],
+  );
   return headlines().map((headline) => judge(headline, { own, nominal, variants }));
 }
 

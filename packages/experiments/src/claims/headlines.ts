@@ -51,7 +51,10 @@ const SMALLEST = 19;
 export function headlines(): Headline[] {
   const claims = readClaims();
   const as = (id: string, replicas: number): Target => {
-    const { expected, accept } = present(claims.find((claim) => claim.id === id), `claim ${id}`);
+    const { expected, accept } = present(
+      claims.find((claim) => claim.id === id),
+      `claim ${id}`,
+    );
     const paper = Number(expected);
     return { replicas, paper, accept: paper > 1 ? [accept[0], null] : [null, accept[1]] };
   };
@@ -67,7 +70,8 @@ function againstPriorArt(as: AsClaim): Headline[] {
       statement: "DQBFT has three times the throughput of prior systems",
       ratio: "peak of the best DQBFT protocol / peak of the best prior one",
       ...{ target: as("S7", 97), also: as("S7", 301) },
-      read: (runs, replicas) => against(best(runs, names.DQBFT, replicas), priorArt(runs, replicas), peakRatio),
+      read: (runs, replicas) =>
+        against(best(runs, names.DQBFT, replicas), priorArt(runs, replicas), peakRatio),
     },
     {
       id: "latency",
@@ -134,8 +138,13 @@ function underImbalance(as: AsClaim): Headline[] {
       ratio: "DQPBFT's throughput / the greater of RCC's and MirBFT's, with one slow replica",
       target: as("T5", SMALLEST),
       read: ({ slow }, replicas) => {
-        const runs = slow.filter((each) => each.replicas === replicas && each.slow === 1 && !each.withPrimary);
-        return dqpbftAgainstRoundRobin(replicas, (name) => runs.find((each) => each.protocol === name)?.throughput);
+        const runs = slow.filter(
+          (each) => each.replicas === replicas && each.slow === 1 && !each.withPrimary,
+        );
+        return dqpbftAgainstRoundRobin(
+          replicas,
+          (name) => runs.find((each) => each.protocol === name)?.throughput,
+        );
       },
     },
   ];
@@ -170,7 +179,10 @@ function against({ line }: Best, other: Best, ratio: typeof peakRatio): Reading 
   return { value: ratio(line, other.line), rivals: other.among, ...rival, lines: [line, other.line] };
 }
 
-function dqpbftAgainstRoundRobin(replicas: number, numberOf: (protocol: string) => number | undefined): Reading {
+function dqpbftAgainstRoundRobin(
+  replicas: number,
+  numberOf: (protocol: string) => number | undefined,
+): Reading {
   const own = numberOf(names.DQPBFT);
   const rivals = ROUND_ROBIN.filter((protocol) => numberOf(protocol) !== undefined);
   const [rival] = [...rivals].sort((a, b) => (numberOf(b) ?? 0) - (numberOf(a) ?? 0));
@@ -179,5 +191,7 @@ function dqpbftAgainstRoundRobin(replicas: number, numberOf: (protocol: string) 
 }
 
 function lacking(protocols: readonly string[], replicas: number): MissingEvidence {
-  return new MissingEvidence([`runs of ${protocols.map((name) => shownAs(name).label).join(", ")} at N = ${replicas}`]);
+  return new MissingEvidence([
+    `runs of ${protocols.map((name) => shownAs(name).label).join(", ")} at N = ${replicas}`,
+  ]);
 }

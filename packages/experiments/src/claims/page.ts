@@ -133,7 +133,9 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: Origin): st
 function readings(verdicts: readonly ClaimResult[]): string[] {
   const notes = [...new Set(verdicts.map(({ note }) => note))].filter((note) => note !== "");
   const ids = (note: string): string[] => verdicts.filter((each) => each.note === note).map(({ id }) => id);
-  return [markdownTable({ headings: ["id", "note"], rows: notes.map((note) => [ids(note).join(", "), note]) })];
+  return [
+    markdownTable({ headings: ["id", "note"], rows: notes.map((note) => [ids(note).join(", "), note]) }),
+  ];
 }
 
 function verdictText({ verdict, missing }: ClaimResult): string {

@@ -5,7 +5,7 @@ import type { HeadlineResult, HeadlineVerdict, Sized } from "./headline-verdict.
 import { rangeText } from "./page.ts";
 
 /** How the table of headline results is read. */
-export const READING =
+export const READING: string =
   "The range is the least and the most over variants of the modelled machine, with prices at the ends of what their sources allow. " +
   "It is run at the first size alone, and does not cover what the model leaves out. A result holds if the whole range and every size " +
   "meet the bound, and does not hold if none of them does. Otherwise it is undecided. A verdict is provisional while a run is missing " +
@@ -32,7 +32,9 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
 
 /** What is divided by what, and what the verdict lacks. */
 export function detailText({ ratio, caveats }: HeadlineResult): string {
-  return [`Ratio: ${ratio}`, ...caveats].map((part) => `${part.charAt(0).toUpperCase()}${part.slice(1)}.`).join(" ");
+  return [`Ratio: ${ratio}`, ...caveats]
+    .map((part) => `${part.charAt(0).toUpperCase()}${part.slice(1)}.`)
+    .join(" ");
 }
 
 /** Two sentences: which results hold and which do not. A third names the rest, if there is any. */
@@ -44,10 +46,14 @@ export function summaryOf(results: readonly HeadlineResult[]): string {
     ...(those("undecided") === "" ? [] : [`leaves undecided the claim ${those("undecided")}`]),
     ...(those("not measured") === "" ? [] : [`has not yet measured the claim ${those("not measured")}`]),
   ];
-  const isProvisional = results.some(({ verdict, caveats }) => verdict !== "not measured" && caveats.length > 0);
+  const isProvisional = results.some(
+    ({ verdict, caveats }) => verdict !== "not measured" && caveats.length > 0,
+  );
   return [
     `The simulation ${isProvisional ? "provisionally " : ""}confirms ${holding === "" ? "none of the paper's headline results" : holding}.`,
-    failing === "" ? "It contradicts none." : `It does not confirm ${failing.replace(/ and (?=that )/, ", or ")}.`,
+    failing === ""
+      ? "It contradicts none."
+      : `It does not confirm ${failing.replace(/ and (?=that )/, ", or ")}.`,
     ...(open.length === 0 ? [] : [`It ${open.join("; it ")}.`]),
   ].join(" ");
 }

@@ -5,6 +5,8 @@ import { PAPER_PROTOCOLS, shownAs } from "../experiments/protocols.ts";
 import { paperScenario } from "../experiments/scenarios.ts";
 import { PAPER_SIZES, SECOND } from "../experiments/specification.ts";
 import { PAPER } from "../experiments/specifications/common.ts";
+import { originOf } from "../figures/origin.ts";
+import { openProfile } from "../profiles/open-profile.ts";
 import type { PointRecord } from "../records/record.ts";
 import type { RunResult } from "../run/run-result.ts";
 import { readClaims } from "./claim.ts";
@@ -13,7 +15,8 @@ import { claimsPage, claimsTable, talliesOf } from "./page.ts";
 import { type ClaimResult, isWithin, judgeClaims, METRICS } from "./verdict.ts";
 
 const ALL = PAPER_PROTOCOLS.map(({ name }) => name);
-const WORLD = { seed: 1, warmUp: SECOND, duration: 2 * SECOND };
+const TRANSPORT_BYTES = openProfile(PAPER.profile).network.overheadBytes;
+const WORLD = { seed: 1, warmUp: 100 * SECOND, duration: 101 * SECOND };
 
 type Records = Partial<Record<FigureName, PointRecord[]>>;
 
@@ -32,7 +35,7 @@ function sweeps(
     batch: number,
     payloadBytes: number,
     crashed = 0,
-  ): RunResult => {
+  ): RunResult[] => {
     const events =
       crashed === 0
         ? []
@@ -47,7 +50,7 @@ function sweeps(
       events,
     });
     const bytes = (kind: string, each: number) => ({
-      sentBytes: { [kind]: each * 10 },
+      sentBytes: { [kind]: (each + TRANSPORT_BYTES) * 10 },
       sentMessages: { [kind]: 10 },
     });
     const kinds = ["Prepare", "PrePrepare"].map((kind) => [kind, 106_000] as const);
@@ -63,7 +66,8 @@ function sweeps(
       fakeRole("primary", 1, all),
       fakeRole(second, replicas - 1, { egress: 0.05, ingress: 0.06 }),
     ];
-    return fakeResult(scenario, () => throughput(protocol, replicas), { roles });
+    const light = { ...scenario, load: { type: "closed", clientsPerRegion: 0.1, inFlight: 1 } } as const;
+    return [light, scenario].map((each) => fakeResult(each, () => throughput(protocol, replicas), { roles }));
   };
   const fig7 = protocols.flatMap((protocol) => [
     ...[50, 100, 200, 400, 800, 1200].map((batch) => point(protocol, 97, batch, 512)),
@@ -73,10 +77,14 @@ function sweeps(
   const fig9 = protocols.flatMap((protocol) =>
     PAPER_SIZES.map((n) => point(protocol, n, 200, 512, (n - 1) / 2)),
   );
-  return { fig7: recorded("fig7", fig7), fig8: recorded("fig8", fig8), fig9: recorded("fig9", fig9) };
+  return {
+    fig7: recorded("fig7", fig7.flat()),
+    fig8: recorded("fig8", fig8.flat()),
+    fig9: recorded("fig9", fig9.flat()),
+  };
 }
 
-function timelines(protocols: readonly string[]): PointRecord[] {
+function timelines(protocols: readonly string[], gainOfOthers = 100): PointRecord[] {
   const events = [
     { at: 50 * SECOND, type: "scale-load" as const, factor: 2 },
     { at: 140 * SECOND, type: "crash" as const, replicas: [7] },
@@ -86,7 +94,7 @@ function timelines(protocols: readonly string[]): PointRecord[] {
     protocols.map((protocol) => {
       const choice = { protocol, replicas: 97, batch: 200, payloadBytes: 512, seed: 1, load: 8, warmUp: 0 };
       const scenario = paperScenario(PAPER, { ...choice, duration: 200 * SECOND, events });
-      const gain = protocol === "dqpbft" ? 125 : 100;
+      const gain = protocol === "dqpbft" ? 125 : gainOfOthers;
       const at = (second: number): number => {
         if (second < 50) return 100;
         if (second < 60) return 70;
@@ -203,7 +211,9 @@ test("what is missing is named, and what is there is measured all the same", () 
     verdict: "fail",
     missing: ["fig7 at N = 97, 200 x 512 B of single-sbft"],
   });
-  expect(verdicts.get("T3")?.missing).toEqual(["fig10 at N = 97 of dqpbft", "fig10 at N = 20 of dqpbft"]);
+  expect(verdicts.get("T3")?.missing).toEqual(
+    ["dqpbft", "rcc", "mirbft-static"].map((name) => `fig10 at N = 97 of ${name}`),
+  );
   expect(verdicts.get("A1")?.missing).toContain("fig2 at N = 49, optimistic of destiny");
 });
 
@@ -233,6 +243,33 @@ test("Figure 10: who gains, who does not, and who comes back", () => {
     expect([id, verdicts.get(id)?.verdict]).toEqual([id, "pass"]);
 });
 
+test("DQPBFT's gain counts for nothing if the others gain as much", () => {
+  const verdicts = judge({ fig10: timelines(["dqpbft", "rcc", "mirbft-static"], 125) });
+  expect(verdicts.get("T3")).toMatchObject({ verdict: "fail", measured: [{ value: 1 }] });
+});
+
+test("latency is compared with each rival, and never between saturated loads", () => {
+  const { fig7 = [] } = sweeps(even);
+  const slower = fig7.map((record) => {
+    const { scenario, latencyMs } = record.outcome;
+    if (["destiny", "dqpbft"].includes(scenario.protocol)) return record;
+    return {
+      ...record,
+      outcome: { ...record.outcome, latencyMs: { ...latencyMs, mean: latencyMs.mean * 2 } },
+    };
+  });
+  expect(
+    judge({ fig7: slower })
+      .get("B12")
+      ?.measured.filter(({ within }) => !within),
+  ).toMatchObject([{ label: "DQPBFT", value: 1 }]);
+  const saturated = fig7.filter(({ outcome }) => outcome.throughput === even());
+  expect(judge({ fig7: saturated }).get("B12")).toMatchObject({
+    verdict: "not yet",
+    missing: ["lower loads at N = 97"],
+  });
+});
+
 test("Figure 2: counts with messages to oneself, and phases of both orders", () => {
   const verdicts = judge({ fig2: counts() });
   expect(verdicts.get("A1")).toMatchObject({ verdict: "pass" });
@@ -247,10 +284,10 @@ test("Figure 2: counts with messages to oneself, and phases of both orders", () 
 
 test("the page and the table say it all", () => {
   const verdicts = judgeClaims(new Evidence(sweeps(even)));
-  const page = claimsPage(verdicts, "From a test.");
-  expect(page.startsWith("# The paper's claims\n\nFrom a test.")).toBe(true);
+  const page = claimsPage(verdicts, originOf([]));
+  expect(page.startsWith("# The paper's claims\n\nNothing has been simulated yet.")).toBe(true);
   for (const { id } of verdicts) expect(page).toContain(`| ${id} |`);
-  expect(page).toContain("| not yet; not run: DQPBFT at N = 20, 97 |");
+  expect(page).toContain("| not yet; not run: DQPBFT, RCC, MirBFT at N = 97 |");
   expect(page).toMatch(/\*\*B11\*\* \(Destiny 35% better.*\): 1\. /);
   expect(claimsTable(verdicts).rows).toHaveLength(46);
 });

@@ -157,11 +157,15 @@ function heading(text: string, x: number, y: number): string {
 
 function textRows(rows: readonly string[], top: number): string[] {
   const style = 'font-family="system-ui, sans-serif" font-size="11" fill="#444"';
-  return rows.map((row, index) => `<text x="12" y="${top + (index + 1) * TEXT_ROW}" ${style}>${escaped(row)}</text>`);
+  return rows.map(
+    (row, index) => `<text x="12" y="${top + (index + 1) * TEXT_ROW}" ${style}>${escaped(row)}</text>`,
+  );
 }
 
 /** SVG does not break lines by itself. */
 function wrapped(text: string, width: number): string[] {
   const letters = Math.floor((width - 24) / LETTER_WIDTH);
-  return (text.match(new RegExp(`\\S.{0,${letters - 1}}(?=\\s|$)|\\S+`, "g")) ?? []).map((row) => row.trimEnd());
+  return (text.match(new RegExp(`\\S.{0,${letters - 1}}(?=\\s|$)|\\S+`, "g")) ?? []).map((row) =>
+    row.trimEnd(),
+  );
 }

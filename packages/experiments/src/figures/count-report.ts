@@ -22,7 +22,14 @@ function largest(counts: readonly Count[]): Table {
   return {
     title: `Counted in simulated runs at N = ${size}`,
     note: 'Of two numbers of phases, the second is for the pessimistic order. A formula with "ours" is not in the paper.',
-    headings: ["protocol", "messages, counted", "by the formula", "formula", "phases, counted", "by the formula"],
+    headings: [
+      "protocol",
+      "messages, counted",
+      "by the formula",
+      "formula",
+      "phases, counted",
+      "by the formula",
+    ],
     rows: byProtocol(here).map(([{ name, label }, own]) => {
       const ordered = ORDERINGS.flatMap((ordering) => own.filter((count) => count.ordering === ordering));
       const theory = MESSAGE_COUNTS.find(({ protocol }) => protocol === name);

@@ -11,7 +11,8 @@ const KILO = 1_000;
 /** Commands per second at which all protocols are compared. One primary reaches the first, and the second in small clusters. */
 export const LEVELS: readonly number[] = [10_000, 50_000, 150_000];
 
-const NOTE = "A protocol has no point where it does not reach the throughput, or where no load was low enough.";
+const NOTE =
+  "A protocol has no point where it does not reach the throughput, or where no load was low enough.";
 
 /** Latency against what the figure varies, a panel for each throughput. No drawing if no sweep shows any of them. */
 export function equalThroughputDrawings(lines: readonly Line[], axis: Axis, stamp: string): Drawing[] {

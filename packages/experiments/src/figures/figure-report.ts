@@ -70,7 +70,11 @@ function sweep(title: string, axis: Axis): Body {
   };
 }
 
-function notesOf({ figure, quick, records }: Sources, specification: Specification, origin: Origin): string[] {
+function notesOf(
+  { figure, quick, records }: Sources,
+  specification: Specification,
+  origin: Origin,
+): string[] {
   const missing = missingFrom(specification).map((name) => shownAs(name).label);
   const lacking = notRun(specification, records);
   const seconds = records.reduce((sum, { outcome }) => sum + processorSecondsOf(outcome), 0);

@@ -17,10 +17,10 @@ const TITLE = {
 } as const;
 
 function lines(protocols: readonly string[]) {
-  const choice = { seed: 1, batch: 200, payloadBytes: 512, warmUp: 0, duration: 1_000_000 };
+  const choice = { seed: 1, batch: 200, payloadBytes: 512, warmUp: 9e7, duration: 91e6 };
   const outcomes = protocols.flatMap((protocol, index) =>
     [19, 49].flatMap((replicas) =>
-      [1, 8].map((load) =>
+      [0.1, 1, 8].map((load) =>
         fakeResult(paperScenario(PAPER, { ...choice, protocol, replicas, load }), () => {
           return (index + 1) * (100_000 / replicas);
         }),
@@ -31,13 +31,13 @@ function lines(protocols: readonly string[]) {
 }
 
 test("a small figure is drawn as it was", async () => {
-  const { drawings } = sweepReport(lines(["single-pbft", "destiny"]), TITLE);
-  expect(drawings.map(({ file }) => file)).toEqual(["peaks.svg", "loads.svg"]);
+  const { drawings } = sweepReport(lines(["single-pbft", "destiny"]), TITLE, "Simulated.");
+  expect(drawings.map(({ file }) => file)).toEqual(["peaks.svg", "equal-throughput.svg", "loads.svg"]);
   await expect(drawings[0]?.svg).toMatchFileSnapshot("vectors/small-figure.svg");
 });
 
 test("a protocol that the paper does not have is drawn under its own name", () => {
-  const { drawings, tables } = sweepReport(lines(["destiny", "newcomer"]), TITLE);
+  const { drawings, tables } = sweepReport(lines(["destiny", "newcomer"]), TITLE, "Simulated.");
   for (const { svg } of drawings) expect(svg).toContain(">newcomer</text>");
   expect(tables[0]?.rows.map(([name]) => name)).toEqual(["Destiny", "Destiny", "newcomer", "newcomer"]);
 });
@@ -52,7 +52,13 @@ test("a figure says what could have been run and was not", () => {
     sources: "s",
     outcome: fakeResult(scenario, () => 1_000),
   };
-  const { notes, tables } = reportOf({ figure: "fig8", quick: true, specification, records: [record] });
+  const { notes, tables } = reportOf({
+    figure: "fig8",
+    quick: true,
+    specification,
+    records: [record],
+    outdated: [],
+  });
   expect(notes.at(-1)).toContain("Not run: RCC at N = 19, 49; Destiny at N = 49.");
   expect(tables.at(-1)?.headings).toEqual(["protocol", "19", "together"]);
 });

@@ -32,8 +32,17 @@ export function latencyAxis<Row extends { readonly protocol: string }>(
   const ticks = ticksOf(low, high);
   return {
     shown: rows.filter(({ protocol }) => !outliers.includes(protocol)),
-    y: { label: "latency (ms, log scale)", type: "log", domain: [low, high], nice: false, ticks, tickFormat: String },
-    notes: outliers.map((name) => `Left out of the latency axis: ${shownAs(name).label}, ${seconds(of(name))}.`),
+    y: {
+      label: "latency (ms, log scale)",
+      type: "log",
+      domain: [low, high],
+      nice: false,
+      ticks,
+      tickFormat: String,
+    },
+    notes: outliers.map(
+      (name) => `Left out of the latency axis: ${shownAs(name).label}, ${seconds(of(name))}.`,
+    ),
   };
 }
 

@@ -32,7 +32,9 @@ export function slowReport(points: readonly SlowPoint[], stamp: string): Omit<Re
 
 function rowOf(point: SlowPoint, all: readonly SlowPoint[]): Row {
   const { protocol, replicas, throughput } = point;
-  const base = all.find((each) => each.protocol === protocol && each.replicas === replicas && each.slow === 0);
+  const base = all.find(
+    (each) => each.protocol === protocol && each.replicas === replicas && each.slow === 0,
+  );
   const kept = (PERCENT * throughput) / (base?.throughput ?? Number.NaN);
   return { ...point, kept, kilo: throughput / KILO, title: titleOf(point) };
 }
@@ -48,7 +50,9 @@ function draw(rows: readonly Row[], { size, withPrimary, stamp }: Case): Drawing
   const domain = [0, Math.max(1, ...ticks)];
   const x = { label: `slow replicas of ${size}`, domain, ticks, inset: 10, tickFormat: String };
   const marksOf = (own: readonly Row[], y: keyof Row): Panel["marks"] =>
-    byProtocol(own).flatMap(([shown, each]) => lineMarks(each, seriesOf(shown), { x: "slow", y, title: "title" }));
+    byProtocol(own).flatMap(([shown, each]) =>
+      lineMarks(each, seriesOf(shown), { x: "slow", y, title: "title" }),
+    );
   const { shown, y, notes } = latencyAxis(rows, ({ latencyMs }) => [latencyMs]);
   const panels: Panel[] = [
     { title: "Throughput", x, y: { label: "throughput (ktx/s)", zero: true }, marks: marksOf(rows, "kilo") },
@@ -75,7 +79,18 @@ function table(rows: readonly Row[]): Table {
     a.replicas - b.replicas || Number(a.withPrimary) - Number(b.withPrimary) || a.slow - b.slow;
   return {
     title: "Throughput and latency by the number of slow replicas",
-    headings: ["protocol", "N", "slow", "primary slow", "load", "ktx/s", "kept %", "mean ms", "p99", "errors"],
+    headings: [
+      "protocol",
+      "N",
+      "slow",
+      "primary slow",
+      "load",
+      "ktx/s",
+      "kept %",
+      "mean ms",
+      "p99",
+      "errors",
+    ],
     rows: byProtocol(rows)
       .flatMap(([, own]) => own.sort(inOrder))
       .map(({ protocol, replicas, slow, withPrimary, load, kilo, kept, outcome }) => [

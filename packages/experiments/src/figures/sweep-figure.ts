@@ -99,7 +99,11 @@ type Row = Record<string, number | string>;
 
 function peakRow({ batch, replicas, peak, knee, kneeLatency }: Line): Row {
   const [atPeak, atKnee] = [titleOf(peak), titleOf(knee)];
-  const numbers = { throughput: peak.throughput / KILO, latency: kneeLatency.mean, peakLatency: peak.latencyMs };
+  const numbers = {
+    throughput: peak.throughput / KILO,
+    latency: kneeLatency.mean,
+    peakLatency: peak.latencyMs,
+  };
   return { batch, replicas, ...numbers, atPeak, atKnee };
 }
 

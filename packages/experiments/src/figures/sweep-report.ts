@@ -1,8 +1,8 @@
 import { shownAs } from "../experiments/protocols.ts";
 import type { RoleUse, RunResult } from "../run/run-result.ts";
+import { COMPARED_SHARE, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
 import type { Line } from "../statistics/line.ts";
 import type { Spread } from "../statistics/numbers.ts";
-import { COMPARED_SHARE, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
 import { equalThroughputDrawings, LEVELS } from "./equal-figure.ts";
 import { type Report, significant, type Table } from "./report.ts";
 import { type Axis, byProtocol, loadsDrawing, peaksDrawing } from "./sweep-figure.ts";
@@ -84,7 +84,8 @@ function peaks(lines: readonly Line[]): Table {
 }
 
 function atEqualThroughput(lines: readonly Line[]): Table {
-  const cell = (value: number | undefined): string | number => (value === undefined ? "–" : significant(value));
+  const cell = (value: number | undefined): string | number =>
+    value === undefined ? "–" : significant(value);
   const destinyFor = (line: Line): Line | undefined =>
     lines.find((each) => each.protocol === "destiny" && each !== line && bySetting(each, line) === 0);
   return {

@@ -1,8 +1,8 @@
 import * as Plot from "@observablehq/plot";
 import { shownAs } from "../experiments/protocols.ts";
+import type { Outages } from "../statistics/outages.ts";
 import { reactionOf, type Timeline } from "../statistics/timeline.ts";
 import { drawing, type Panel } from "./canvas.ts";
-import type { Outages } from "../statistics/outages.ts";
 import { outagePanels, outageTable } from "./outage-figure.ts";
 import { type Report, significant, type Table } from "./report.ts";
 import { byProtocol, legendOf, seriesOf } from "./sweep-figure.ts";
@@ -25,14 +25,18 @@ export function timelineReport(
   const caption =
     "Throughput over time: (a) the load is doubled in nine of ten regions, (b) a replica is killed";
   const panels = [
-    ...sizes.map((size) => panelOf(ordered.filter(({ replicas }) => replicas === size), size)),
+    ...sizes.map((size) =>
+      panelOf(
+        ordered.filter(({ replicas }) => replicas === size),
+        size,
+      ),
+    ),
     ...outagePanels(outages),
   ];
   const draw = (): string => drawing(panels, legendOf(timelines), { stamp, notes: NOTES });
   return {
     title: "Figure 10: load that doubles but in one region, and a replica that dies",
-    drawings:
-      panels.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw() }],
+    drawings: panels.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw() }],
     tables: [reactionTable(ordered), ...(outages.length === 0 ? [] : [outageTable(outages)])],
   };
 }
@@ -41,7 +45,16 @@ function reactionTable(timelines: readonly Timeline[]): Table {
   const kilo = (value: number): number => significant(value / KILO);
   return {
     title: "Before and after, ktx/s",
-    headings: ["N", "protocol", "before (a)", "lowest after (a)", "settled", "settled / before", "lowest after (b)", "at the end"],
+    headings: [
+      "N",
+      "protocol",
+      "before (a)",
+      "lowest after (a)",
+      "settled",
+      "settled / before",
+      "lowest after (b)",
+      "at the end",
+    ],
     rows: [...timelines]
       .sort((a, b) => b.replicas - a.replicas)
       .map((timeline) => {

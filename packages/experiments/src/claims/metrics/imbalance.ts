@@ -16,7 +16,11 @@ const recovery = ({ atEnd, after }: Reaction): number => atEnd / after;
 const RECOVERED = [0.9, null] as const;
 
 /** A measure per protocol and size. */
-function each(protocols: readonly string[], of: (reaction: Reaction) => number, sizes: readonly number[] = PAPER_SIZE): Measure[] {
+function each(
+  protocols: readonly string[],
+  of: (reaction: Reaction) => number,
+  sizes: readonly number[] = PAPER_SIZE,
+): Measure[] {
   return sizes.flatMap((replicas) =>
     names
       .perProtocol(protocols, (protocol) => reaction(protocol, replicas, of))

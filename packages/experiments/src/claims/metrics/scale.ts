@@ -32,7 +32,6 @@ const COMPOSED = [
 const at = (protocol: string, replicas: number): LineName => ({ figure: "fig8", protocol, replicas });
 const T = (protocol: string, replicas: number): Quantity => throughput(at(protocol, replicas));
 
-
 /** The place that a protocol's throughput has among others. */
 function rank(protocol: string, others: readonly string[], replicas: number): Quantity {
   return combine(
