@@ -42,7 +42,7 @@ import {
 } from "destiny/lab";
 
 /** The numbers of the messages, on the wire and in the log. A protocol of one's own has 192 to 255. */
-const Kind = { Accept: 192, Decided: 193, ViewChange: 194, Forward: 195, ViewState: 196 } as const;
+export const Kind = { Accept: 192, Decided: 193, ViewChange: 194, Forward: 195, ViewState: 196 } as const;
 
 /**
  * What an Accept signs. The shares of a `fast` claim combine into one certificate when `faults.fastQuorum`
