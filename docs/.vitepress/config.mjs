@@ -21,6 +21,7 @@ const MANUAL = [
     Events: "/events",
     "The key-value store": "/key-value",
     "HTTP and the command line": "/http",
+    "Your own protocol": "/own-protocol",
     Examples: "/repository/examples/",
   }),
   group("Operate", {
