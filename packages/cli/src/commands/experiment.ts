@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { basename, extname, join } from "node:path";
+import { OWN_PROTOCOLS } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { ABLATIONS } from "@destiny/experiments/claims/ablation";
 import { runAblations } from "@destiny/experiments/claims/run-ablations";
@@ -12,6 +13,7 @@ import {
 } from "@destiny/experiments/experiments/run-figure";
 import { writeWebPage } from "@destiny/experiments/figures/web-page";
 import { codeVersion } from "@destiny/experiments/records/code-version";
+import { prepareOwnFolder } from "@destiny/experiments/records/own-records";
 import { findSimulated, SIMULATED } from "@destiny/experiments/run/protocols";
 import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { interruption } from "../output/interruption.ts";
@@ -21,6 +23,7 @@ import { watchExperiment } from "../output/watch-experiment.ts";
 import { calibrateCommand } from "./calibrate.ts";
 import { wanCommand } from "./experiment-wan.ts";
 import { jsonOption, whole } from "./options.ts";
+import { isProtocolFile, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -28,6 +31,7 @@ Examples:
   destiny experiment fig8 --quick
   destiny experiment fig10 --protocols destiny,dqpbft --replicas 20
   destiny experiment fig8 --quick --wan offices.csv
+  destiny experiment fig8 --protocols ./my-protocol.ts --compose dqbft --replicas 19
   destiny experiment ablations
 
 Runs what a figure of the paper needs in the simulator, and writes records (JSON lines), tables and SVG into a folder of its
@@ -51,7 +55,7 @@ interface ExperimentOptions {
 
 /** `destiny experiment`: the figures of the paper, from specification to drawing. */
 export function experimentCommand(): Command {
-  return new Command("experiment")
+  return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
     .addArgument(new Argument("<figure>", "which").choices([...FIGURES, ABLATIONS]))
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
@@ -72,7 +76,12 @@ export function experimentCommand(): Command {
         .argParser(whole(1, JOBS_MAX))
         .default(availableParallelism(), "the number of processors"),
     )
-    .addOption(new Option("--protocols <names>", "run these alone, separated by commas").argParser(protocols))
+    .addOption(
+      new Option(
+        "--protocols <names>",
+        "run these alone, separated by commas; a .ts, .js or .mjs file is a protocol of your own, whose figures go to own-experiments",
+      ).argParser(protocols),
+    )
     .addOption(
       new Option("--replicas <sizes>", "run clusters of these sizes alone, separated by commas").argParser(
         (text) => text.split(",").map((size) => whole(1, REPLICAS_MAX)(size.trim())),
@@ -91,8 +100,14 @@ async function experiment(figure: FigureName | typeof ABLATIONS, options: Experi
   const { quick = false, jobs, anyVersion = false, draw = false, json } = options;
   const { wan } = options;
   const all =
-    options.out ?? join("experiments", wan === undefined ? "" : folderOf(wan), quick ? "quick" : "");
+    options.out ??
+    join(
+      OWN_PROTOCOLS.size > 0 ? "own-experiments" : "experiments",
+      wan === undefined ? "" : folderOf(wan),
+      quick ? "quick" : "",
+    );
   const folder = join(all, figure);
+  if (OWN_PROTOCOLS.size > 0) prepareOwnFolder(folder, !quick && wan === undefined);
   const processes = new Processes();
   const progress = new Progress();
   try {
@@ -146,7 +161,9 @@ function folderOf(wan: string): string {
 
 function protocols(text: string): string[] {
   const names = text.split(",").map((name) => name.trim());
-  const unknown = names.find((name) => findSimulated(name) === undefined);
+  const unknown = names.find((name) => !isProtocolFile(name) && findSimulated(name) === undefined);
   if (unknown === undefined) return names;
-  throw new InvalidArgumentError(`Choose from ${SIMULATED.map(({ name }) => name).join(", ")}.`);
+  throw new InvalidArgumentError(
+    `Choose from ${SIMULATED.map(({ name }) => name).join(", ")}, or name a .ts, .js or .mjs file.`,
+  );
 }

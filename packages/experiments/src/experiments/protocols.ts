@@ -46,6 +46,9 @@ export const PAPER_PROTOCOLS: readonly ShownProtocol[] = [
 export function shownAs(name: string): ShownProtocol {
   const known = PAPER_PROTOCOLS.find((each) => each.name === name);
   if (known !== undefined) return known;
+  const compose = findSimulated(name)?.source?.compose;
+  if (compose === "single") return shown(name, name, "single-primary", ["#000000", "square"]);
+  if (compose === "dqbft") return shown(name, name, "dqbft", ["#000000", "square"]);
   return shown(name, name, name.startsWith("single-") ? "single-primary" : "multi-primary", [
     "#000000",
     "plus",

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { CodeVersion } from "./record.ts";
@@ -22,6 +22,11 @@ const SHORT_HASH = 16;
 
 /** The version of the code that runs are made with now. */
 export function codeVersion(): CodeVersion {
+  // The installed package has the built code only, and a repository around it is its user's.
+  if (!existsSync(join(PACKAGES, "core/src"))) {
+    const built = DEPENDED_ON.map((path) => path.replace("/src", "/dist"));
+    return { commit: "an installed package", sources: sourcesHash(PACKAGES, built) };
+  }
   return { commit: commit(), sources: sourcesHash(PACKAGES, DEPENDED_ON) };
 }
 
