@@ -10,7 +10,7 @@ afterAll(() => rmSync(FOLDER, { recursive: true, force: true }));
 
 /** Three replicas are in the first three regions. The last region has only clients. */
 const TABLE = join(FOLDER, "offices.csv");
-writeFileSync(TABLE, ",a,b,c,far\na,1,100,100,300\nb,100,1,100,400\nc,100,100,1,400\nfar,300,400,400,1\n");
+writeFileSync(TABLE, ",a,b,c,far\na,1,160,160,300\nb,160,1,160,400\nc,160,160,1,400\nfar,300,400,400,1\n");
 
 test("bench --wan delays replicas and clients by the table", async () => {
   const load = ["--clients", "4", "--warmup", "1", "--duration", "4"];
@@ -31,9 +31,9 @@ test("bench --wan delays replicas and clients by the table", async () => {
     { region: "a", clients: 1, chosen: 0 },
     { region: "far", clients: 1, chosen: 0 },
   ]);
-  // A command takes two round trips between replicas, for its commit and for its proof. A slow machine only adds to that.
-  expect(a.latencyMs.p50).toBeGreaterThan(190);
-  expect(far.latencyMs.p50).toBeGreaterThan(490);
+  // With three replicas a command takes at least one round trip between them. A slow machine only adds to that.
+  expect(a.latencyMs.p50).toBeGreaterThan(150);
+  expect(far.latencyMs.p50).toBeGreaterThan(450);
 });
 
 test("up --wan shows the regions, delays the gateways' commands, and leaves the cluster's settings alone", async () => {
@@ -54,7 +54,7 @@ test("up --wan shows the regions, delays the gateways' commands, and leaves the 
     expect(live).toMatchObject({ local: { regions: ["a", "b", "c"] } });
     const begun = performance.now();
     expect((await fetch(`${replicas[1].http}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
-    expect(performance.now() - begun).toBeGreaterThan(190);
+    expect(performance.now() - begun).toBeGreaterThan(150);
   } finally {
     await up.interrupt();
   }

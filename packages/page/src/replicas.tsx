@@ -42,7 +42,6 @@ export function Replicas({ view, rates, controls, change = null, regions }: Repl
         <thead>
           <tr>
             <th scope="col">Replica</th>
-            {regions && <th scope="col">Region</th>}
             <th scope="col">State</th>
             <th scope="col">Commands/s through it</th>
             <th scope="col" class="number">
@@ -66,7 +65,7 @@ export function Replicas({ view, rates, controls, change = null, regions }: Repl
             <Replica
               key={replica.member}
               replica={replica}
-              region={regions && (regions[replica.id] ?? "")}
+              region={regions?.[replica.id]}
               furthest={furthest}
               share={(rates[replica.id] ?? 0) / most}
               rate={rates[replica.id] ?? null}
@@ -110,8 +109,8 @@ function Replica({
         <i class={`swatch of-${id % 8}`} />
         {id}
         {orders && <span class="badge">orders</span>}
+        {region !== undefined && <small class="region">{region}</small>}
       </th>
-      {region !== undefined && <td data-label="Region">{region}</td>}
       <td data-label="State" class="state">
         {state}
       </td>

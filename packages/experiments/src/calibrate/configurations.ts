@@ -61,7 +61,7 @@ export function acrossWan(
   wan: string,
   clients: number,
 ): Configuration {
-  return { ...cluster, wan, clients, bundle: 1, compiling: 8, warmUp: 3, duration: 10 };
+  return { ...cluster, wan, clients, bundle: 1, compiling: 8, warmUp: 2, duration: 8 };
 }
 
 /** The same cluster for so short a time that a run shows only whether it works, and gross differences. */
