@@ -13,7 +13,13 @@ import { describeSimulation, simulationReport } from "../output/simulation-repor
 import { addFaultOptions, type FaultOptions, faultEvents } from "./fault-options.ts";
 import { decimal, jsonOption, replicasOption, slowOption, whole } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
-import { addTraceOptions, saveTrace, type TraceOptions, type WantedTrace, wantedTrace } from "./trace-options.ts";
+import {
+  addTraceOptions,
+  saveTrace,
+  type TraceOptions,
+  type WantedTrace,
+  wantedTrace,
+} from "./trace-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -135,7 +141,8 @@ function sim(options: SimOptions): void {
 
 function announceTrace({ from = 0 }: WantedTrace, { duration, exact }: Scenario): void {
   if (from >= duration) throw new UsageError(`--trace-from: the run ends at ${duration / SECOND} s`);
-  if (!exact) note("--trace switches --exact on: the results and the trace hash are those of the run with --exact.");
+  if (!exact)
+    note("--trace switches --exact on: the results and the trace hash are those of the run with --exact.");
 }
 
 function scenarioOf(options: SimOptions): Scenario {

@@ -15,6 +15,7 @@ import {
   type EventId,
   type Header,
   type Party,
+  type RecordedEvent,
   type Recording,
   type Transmission,
 } from "./format.ts";
@@ -161,14 +162,16 @@ export class Recorder implements Probe {
 function settleFates({ events, now }: EventLog): void {
   const crashes = events.filter((event) => event.type === "mark" && event.kind === "crash");
   for (const event of events) {
-    if (event.type !== "message" || event.fate === "handled") continue;
-    const copy: Draft<Transmission> = event;
-    const { party: sender, arrived, received, verified } = event;
-    if ((verified ?? -1) >= now) copy.fate = "open";
-    if (arrived === null || received !== null) continue;
-    if (arrived > now) copy.arrived = null;
-    else if (crashes.some(({ party, at }) => party === sender && at <= arrived)) {
-      Object.assign(copy, { arrived: null, fate: "lost" });
-    }
+    if (event.type === "message" && event.fate !== "handled") settleFate(event, crashes, now);
+  }
+}
+
+function settleFate(copy: Draft<Transmission>, crashes: readonly RecordedEvent[], now: Micros): void {
+  const { party: sender, arrived, received, verified } = copy;
+  if ((verified ?? -1) >= now) copy.fate = "open";
+  if (arrived === null || received !== null) return;
+  if (arrived > now) copy.arrived = null;
+  else if (crashes.some(({ party, at }) => party === sender && at <= arrived)) {
+    Object.assign(copy, { arrived: null, fate: "lost" });
   }
 }

@@ -23,7 +23,7 @@ export function withViolation(recording: Recording, seen: Omit<RecordedViolation
   const causes = found.filter(
     (cause, place) => found.findIndex(({ event }) => event === cause.event) === place,
   );
-  causes.sort((a, b) => a.event - b.event);
+  causes.sort((a, b) => rankOf(events[a.event]) - rankOf(events[b.event]));
   return { header: { ...header, violation: { ...seen, step, causes } }, events };
 }
 
@@ -35,16 +35,27 @@ function causesOfDisagreement({ header, events }: Recording): readonly Found[] {
     const other = first.get(place) ?? mark;
     first.set(place, other);
     if (other.fields["digest"] === mark.fields["digest"]) continue;
-    const orders = proposalsFor(events, header.replicas, mark.slot);
-    const ordered = orders.length > 1 ? causesInSlot(events, header.replicas, mark.slot) : [];
-    return [...causesOfExecution(events, other), ...causesOfExecution(events, mark), ...ordered];
+    // Where the O-instance decided two orders, the batches and their proposals are not the cause.
+    const hasTwoOrders = proposalsFor(events, header.replicas, mark.slot).length > 1;
+    if (!hasTwoOrders) return [other, mark].flatMap((each) => causesOfExecution(events, each));
+    const slot = { instance: header.replicas, slot: mark.slot };
+    const decisions = decisionsOf(
+      events,
+      slot,
+      (replica) => replica === other.party || replica === mark.party,
+    );
+    return [
+      ...proposalsFor(events, slot.instance, slot.slot).map(proposed),
+      ...decisions,
+      executed(other),
+      executed(mark),
+    ];
   }
   return [];
 }
 
 function causesOfExecution(events: readonly RecordedEvent[], execution: Mark): readonly Found[] {
-  const { id, party, text, fields } = execution;
-  const executed = { event: id, text: `replica ${party} ${text}, value ${fields["digest"]}` };
+  const { id, party, fields } = execution;
   const earlier = events.slice(0, id);
   const carriers = earlier
     .filter(isProposal)
@@ -53,8 +64,12 @@ function causesOfExecution(events: readonly RecordedEvent[], execution: Mark): r
     carriers.findLast(({ to, fate }) => to === party && fate === "handled") ??
     carriers.findLast((each) => each.party === party) ??
     carriers[0];
-  if (proposal === undefined) return [executed];
-  return [proposed(proposal), ...decisionsOf(events, proposal, (replica) => replica === party), executed];
+  if (proposal === undefined) return [executed(execution)];
+  return [
+    proposed(proposal),
+    ...decisionsOf(events, proposal, (replica) => replica === party),
+    executed(execution),
+  ];
 }
 
 function causesInNamedSlot(events: readonly RecordedEvent[], message: string): readonly Found[] {
@@ -101,6 +116,16 @@ function decisionsOf(
     });
   }
   return [...first.values()];
+}
+
+function executed({ id, party, text, fields }: Mark): Found {
+  return { event: id, text: `replica ${party} ${text}, value ${fields["digest"]}` };
+}
+
+/** A decision is marked at the end of its step, and belongs before the executions of that step. */
+function rankOf(event: RecordedEvent | undefined): number {
+  const isDecision = event?.type === "mark" && event.kind === "decision";
+  return isDecision ? (event.step ?? event.id) + 0.5 : (event?.id ?? 0);
 }
 
 function proposed(proposal: Transmission): Found {
