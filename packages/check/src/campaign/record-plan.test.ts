@@ -26,7 +26,7 @@ test("a disagreement names both executions, and the conflicting proposals and de
   expect(executed.map(({ party }) => header.parties[party ?? 0]?.isByzantine)).toEqual([false, false]);
   expect(marks("decision").map(({ party }) => party)).toEqual(executed.map(({ party }) => party));
   const proposals = causes.filter((each) => each.type === "message");
-  expect(proposals.map(({ slot }) => slot)).toEqual(executed.map(({ slot }) => slot));
+  expect(new Set(proposals.map(({ instance, slot }) => `${instance}/${slot}`)).size).toBe(1);
   expect(new Set(proposals.map(({ fields }) => fields["value.digest"])).size).toBe(2);
   expect(causes[0]).toBe(proposals[0]);
 });

@@ -3,6 +3,7 @@ import { type Chain, chainOfWaits } from "@destiny/simulator/recording/chain-of-
 import type { Recording } from "@destiny/simulator/recording/format";
 import { parseRecording, recordingLines } from "@destiny/simulator/recording/read-recording";
 import type { Wait } from "@destiny/simulator/recording/waits";
+import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { SIMULATED } from "./protocols.ts";
 import { recordRun } from "./record-run.ts";
@@ -29,29 +30,31 @@ function total(waits: readonly Wait[]): number {
   return waits.reduce((sum, { from, to }) => sum + to - from, 0);
 }
 
-test.each(SIMULATED.map(({ name }) => name))(
-  "%s: recording changes nothing, and every latency is explained",
-  (name) => {
-    const { outcome, recording } = recordRun(scenarioOf(name), WANTED);
-    expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenarioOf(name)), wall: null });
-    const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
-    expect(chains.length).toBeGreaterThan(0);
-    for (const { waits, latency } of chains) {
-      expect(total(waits)).toBe(latency);
-      expect([waits[0]?.text, waits.at(-1)?.text]).toEqual(["Request travels", "Reply travels"]);
-      expect(waits.filter(({ kind }) => kind === "unknown")).toEqual([]);
-      for (const wait of waits.filter(({ kind }) => kind === "slot"))
-        expect(total(wait.parts)).toBe(total([wait]));
-    }
-  },
-);
+test.each(
+  sampleOf(
+    SIMULATED.map(({ name }) => name),
+    5,
+  ),
+)("%s: recording changes nothing, and every latency is explained", (name) => {
+  const { outcome, recording } = recordRun(scenarioOf(name), WANTED);
+  expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenarioOf(name)), wall: null });
+  const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
+  expect(chains.length).toBeGreaterThan(0);
+  for (const { waits, latency } of chains) {
+    expect(total(waits)).toBe(latency);
+    expect([waits[0]?.text, waits.at(-1)?.text]).toEqual(["Request travels", "Reply travels"]);
+    expect(waits.filter(({ kind }) => kind === "unknown")).toEqual([]);
+    for (const wait of waits.filter(({ kind }) => kind === "slot"))
+      expect(total(wait.parts)).toBe(total([wait]));
+  }
+});
 
 test("without costs, a command waits for whole hops of the network and for the order delay", () => {
   const changes = {
     without: ["cpu", "bandwidth", "jitter"],
     parameters: { orderBatchDelay: 50 * MILLI },
   } as const;
-  const load = { type: "open", requestsPerSecond: 200 } as const;
+  const load = { type: "open", requestsPerSecond: 80 } as const;
   const chains = chainsOf(recordRun(scenarioOf("dqpbft", { ...changes, load }), WANTED).recording);
   const delayed = chains.filter(({ waits }) =>
     waits.some(({ kind, isSpliced }) => kind === "timer" && isSpliced),

@@ -1,4 +1,4 @@
-import type { Mark, RecordedEvent, RecordedViolation, Recording, Transmission } from "./format.ts";
+import type { Mark, RecordedEvent, RecordedViolation, Recording, Step, Transmission } from "./format.ts";
 import { type Cause, nameOf } from "./waits.ts";
 
 type Found = RecordedViolation["causes"][number];
@@ -27,31 +27,47 @@ export function withViolation(recording: Recording, seen: Omit<RecordedViolation
   return { header: { ...header, violation: { ...seen, step, causes } }, events };
 }
 
-function causesOfDisagreement({ header, events }: Recording): readonly Found[] {
+function causesOfDisagreement(recording: Recording): readonly Found[] {
+  const { header, events } = recording;
+  const executions = firstDisagreement(recording);
+  if (executions.length === 0) return [];
+  const order = { instance: header.replicas, slot: Math.min(...executions.map(({ slot }) => slot ?? 0)) };
+  const orders = proposalsFor(events, order.instance, order.slot);
+  if (orders.length < 2) return executions.flatMap((each) => causesOfExecution(events, each));
+  // The O-instance had two orders for the slot, so the batches and their proposals are not the cause.
+  const decisions = decisionsOf(events, order, (replica) =>
+    executions.some(({ party }) => party === replica),
+  );
+  return [...orders.map(proposed), ...decisions, ...executions.map(executed)];
+}
+
+/** The first two executions of correct replicas that differ, although they have the same place or follow the same place. */
+function firstDisagreement({ header, events }: Recording): readonly Mark[] {
   const first = new Map<string, Mark>();
-  for (const mark of marksOf(events, "execution")) {
-    if (header.parties[mark.party ?? 0]?.isByzantine === true) continue;
-    const place = `${mark.slot}.${mark.fields["entry"]}`;
-    const other = first.get(place) ?? mark;
-    first.set(place, other);
-    if (other.fields["digest"] === mark.fields["digest"]) continue;
-    // Where the O-instance decided two orders, the batches and their proposals are not the cause.
-    const hasTwoOrders = proposalsFor(events, header.replicas, mark.slot).length > 1;
-    if (!hasTwoOrders) return [other, mark].flatMap((each) => causesOfExecution(events, each));
-    const slot = { instance: header.replicas, slot: mark.slot };
-    const decisions = decisionsOf(
-      events,
-      slot,
-      (replica) => replica === other.party || replica === mark.party,
-    );
-    return [
-      ...proposalsFor(events, slot.instance, slot.slot).map(proposed),
-      ...decisions,
-      executed(other),
-      executed(mark),
-    ];
+  const previous = new Map<number | null, string>();
+  const placeOf = ({ slot, fields }: Mark): string => `${slot}.${fields["entry"]}`;
+  const differs = (a: Mark, b: Mark): boolean =>
+    placeOf(a) !== placeOf(b) || a.fields["digest"] !== b.fields["digest"];
+  for (const event of events) {
+    if (event.type === "step" && skipsSlots(event)) previous.delete(event.party);
+    if (!isExecution(event) || header.parties[event.party ?? 0]?.isByzantine === true) continue;
+    const before = previous.get(event.party);
+    const keys = before === undefined ? [placeOf(event)] : [placeOf(event), `after ${before}`];
+    const other = keys.map((key) => first.get(key) ?? event).find((each) => differs(each, event));
+    if (other !== undefined) return [other, event];
+    for (const key of keys.filter((each) => !first.has(each))) first.set(key, event);
+    previous.set(event.party, placeOf(event));
   }
   return [];
+}
+
+/** After a start or a state transfer, a replica goes on from a checkpoint. */
+function skipsSlots({ trigger, state }: Step): boolean {
+  return trigger === "start" || state?.["transfers"] !== undefined;
+}
+
+function isExecution(event: RecordedEvent): event is Mark {
+  return event.type === "mark" && event.kind === "execution";
 }
 
 function causesOfExecution(events: readonly RecordedEvent[], execution: Mark): readonly Found[] {
