@@ -1,4 +1,6 @@
 import { MESSAGES } from "@destiny/core/frames";
+import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
+import type { MessageEntry } from "@destiny/core/wire/message-table";
 import type { Charges, Cost, CostProfile } from "./cost-profile.ts";
 import type { RoundPrices } from "./rounds.ts";
 
@@ -113,11 +115,17 @@ function loopMicros({ other }: CostProfile, name: string, factor: number): numbe
 
 function byKind(charges: Charges, factor: number): MessageTariffs {
   const find = named(charges, factor);
-  return MESSAGES.map((entry) => {
+  return MESSAGES.map((entry, kind) => {
     if (entry === undefined) return find("default");
-    const { name, costsLike = name } = entry;
+    const { name, costsLike = usualLike(entry, kind) } = entry;
     return find(name in charges ? name : costsLike);
   });
+}
+
+/** A user's message that carries a batch pays for its bytes, as those of the built-in protocols do. */
+function usualLike({ name, roles, log }: MessageEntry, kind: number): string {
+  const carriesBatch = log === "value" || roles?.includes("proposal") === true;
+  return kind >= OWN_MESSAGE_KINDS.first && carriesBatch ? "PrePrepare" : name;
 }
 
 function named(charges: Charges, factor: number): (name: string) => Tariff {
