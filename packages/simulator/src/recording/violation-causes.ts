@@ -51,12 +51,11 @@ function firstDisagreement({ header, events }: Recording): readonly Mark[] {
   for (const event of events) {
     if (event.type === "step" && skipsSlots(event)) previous.delete(event.party);
     if (!isExecution(event) || header.parties[event.party ?? 0]?.isByzantine === true) continue;
-    const before = previous.get(event.party);
-    const keys = before === undefined ? [placeOf(event)] : [placeOf(event), `after ${before}`];
+    const keys = [placeOf(event), previous.get(event.party) ?? []].flat();
     const other = keys.map((key) => first.get(key) ?? event).find((each) => differs(each, event));
     if (other !== undefined) return [other, event];
     for (const key of keys.filter((each) => !first.has(each))) first.set(key, event);
-    previous.set(event.party, placeOf(event));
+    previous.set(event.party, `after ${placeOf(event)}`);
   }
   return [];
 }
