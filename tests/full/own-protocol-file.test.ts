@@ -106,8 +106,9 @@ test("experiment draws the file beside the published records, and runs it again 
 test("a real cluster serves clients, finds its file at a restart, and refuses another file", async () => {
   await run("init -p ./mine.ts --compose dqbft -n 4 --dir cluster");
   const first = await up("--dir cluster");
+  expect(first.stdout).toContain("dqbft-mine: 4 replicas");
   await run("put a 1 --dir cluster");
-  expect(await run("status --dir cluster")).toContain("dqbft-mine");
+  expect(await run("status --dir cluster")).toContain("All 4 replicas work");
   await first.interrupt();
 
   writeFileSync("other.ts", source("// another"));
