@@ -112,7 +112,7 @@ type Attempt = Reading | MissingEvidence;
 function caveatsOf(attempts: readonly Attempt[], varied: readonly Reading[], variants: number): string[] {
   const readings = [...attempts.flatMap((each) => readingOf(each) ?? []), ...varied];
   const missing = attempts.flatMap((each) => (each instanceof MissingEvidence ? each.what : []));
-  const caveats = missing.length === 0 ? [] : [`not run: ${missing.join("; ")}`];
+  const caveats = missing.length === 0 ? [] : [`missing: ${missing.join("; ")}`];
   if (readings.length === 0) return caveats;
   if (varied.length === 0) caveats.push("no range yet");
   else if (varied.length < variants) caveats.push(`the range has ${varied.length} of ${variants} variants`);

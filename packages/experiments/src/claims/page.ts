@@ -1,7 +1,7 @@
 import { shownAs } from "../experiments/protocols.ts";
 import { type Origin, originText, warningsOf } from "../figures/origin.ts";
 import { markdownTable, type Report, significant, type Table } from "../figures/report.ts";
-import type { Range } from "./claim.ts";
+import { type Range, readReasons } from "./claim.ts";
 import type { ClaimResult, Measured } from "./verdict.ts";
 
 const SHOWN_MAX = 3;
@@ -38,6 +38,8 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
 
 /** Numbers of claims, as they are and with one cause switched. */
 export function ablationsReport(verdicts: readonly ClaimResult[], origin: Origin): Report {
+  const reasons = readReasons();
+  const absent = verdicts.filter(({ id, ablated }) => reasons[id]?.ablations && ablated.length === 0).map(({ id }) => id);
   return {
     title: "Ablations: claims with one cause switched",
     notes: [
@@ -45,6 +47,7 @@ export function ablationsReport(verdicts: readonly ClaimResult[], origin: Origin
       originText(origin),
       ...warningsOf(origin).map((warning) => `**${warning}**`),
       "A changed run keeps the load of the figure's run, so it may not use all the capacity that the change frees.",
+      ...(absent.length === 0 ? [] : [`Not run: ${absent.join(", ")}.`]),
     ],
     drawings: [],
     tables: [ablationsTable(verdicts)],

@@ -37,24 +37,25 @@ export function detailText({ ratio, caveats }: HeadlineResult): string {
     .join(" ");
 }
 
-/** Two sentences: which results hold and which do not. A third names the rest, if there is any. */
+/** Two sentences: which results hold and which do not. A third speaks of the rest, if there is any. */
 export function summaryOf(results: readonly HeadlineResult[]): string {
   const those = (verdict: HeadlineVerdict): string =>
     listed(results.filter((each) => each.verdict === verdict).map(({ statement }) => `that ${statement}`));
   const [holding, failing] = [those("holds"), those("does not hold")];
+  const unmeasured = results.filter(({ verdict }) => verdict === "not measured").length;
   const open = [
-    ...(those("undecided") === "" ? [] : [`leaves undecided the claim ${those("undecided")}`]),
-    ...(those("not measured") === "" ? [] : [`has not yet measured the claim ${those("not measured")}`]),
+    ...(those("undecided") === "" ? [] : [`leaves undecided ${those("undecided").replaceAll(/\bthat /g, "whether ")}`]),
+    ...(unmeasured === 0 ? [] : [`has not yet measured ${unmeasured} of the ${results.length} headline results`]),
   ];
   const isProvisional = results.some(
     ({ verdict, caveats }) => verdict !== "not measured" && caveats.length > 0,
   );
   return [
-    `The simulation ${isProvisional ? "provisionally " : ""}confirms ${holding === "" ? "none of the paper's headline results" : holding}.`,
+    `The simulation ${isProvisional ? "provisionally " : ""}confirms ${holding === "" ? "none of the paper's headline results" : `the paper's finding ${holding}`}.`,
     failing === ""
       ? "It contradicts none."
       : `It does not confirm ${failing.replace(/ and (?=that )/, ", or ")}.`,
-    ...(open.length === 0 ? [] : [`It ${open.join("; it ")}.`]),
+    ...(open.length === 0 ? [] : [`It ${open.join(", and ")}.`]),
   ].join(" ");
 }
 

@@ -10,9 +10,7 @@ import type { RunResult } from "../run/run-result.ts";
 import { countOf } from "../statistics/counts.ts";
 import { headlineRunsOf } from "../statistics/headlines.ts";
 import { linesOf } from "../statistics/line.ts";
-import { isKillAlone, outagesOf } from "../statistics/outages.ts";
 import { slowPointsOf } from "../statistics/slow.ts";
-import { timelinesOf } from "../statistics/timeline.ts";
 import { costTable, processorSecondsOf } from "./cost-table.ts";
 import { countReport } from "./count-report.ts";
 import { notRun } from "./not-run.ts";
@@ -37,8 +35,7 @@ const BODIES: Readonly<Record<FigureName | "slow" | "headlines", Body>> = {
   fig7: sweep("Figure 7: the size of batches", BY_BATCH),
   fig8: sweep("Figure 8: the number of replicas", BY_SIZE),
   fig9: sweep("Figure 9: f replicas failed", BY_SIZE),
-  fig10: (outcomes, stamp) =>
-    timelineReport(timelinesOf(outcomes), outagesOf(outcomes.filter(isKillAlone)), stamp),
+  fig10: timelineReport,
   slow: (outcomes, stamp) => slowReport(slowPointsOf(outcomes), stamp),
   headlines: (outcomes) => variantReport(headlineRunsOf(outcomes)),
 };

@@ -8,6 +8,9 @@ const MILLIS_PER_SECOND = 1_000;
 /** Room above and below the points, as a ratio. */
 const MARGIN = 1.12;
 
+/** Logarithmic for values well above 1. Plot's own "log" drops the labels of some of the ticks that it is given. */
+export const LOG = "symlog";
+
 /** An axis for latencies, and what is drawn on it. */
 export interface LatencyAxis<Row> {
   readonly shown: readonly Row[];
@@ -34,7 +37,7 @@ export function latencyAxis<Row extends { readonly protocol: string }>(
     shown: rows.filter(({ protocol }) => !outliers.includes(protocol)),
     y: {
       label: "latency (ms, log scale)",
-      type: "log",
+      type: LOG,
       domain: [low, high],
       nice: false,
       ticks,

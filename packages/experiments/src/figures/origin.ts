@@ -16,9 +16,11 @@ export interface Origin {
   readonly hasKnownErrors: boolean;
 }
 
+const NAMED_MAX = 5;
+
 /** Records without a digest of behaviour were made before these were mended. */
 const KNOWN_ERRORS =
-  "These records have known errors of the model, until they are run again: SBFT and DQSBFT pay PBFT's MAC over every batch, " +
+  "These records have known errors of the model, which stay until they are run again: SBFT and DQSBFT pay PBFT's MAC over every batch, " +
   "Hybster's enclave cost can vanish under load, Prime and Dispel pay for one message where they bundle many votes, " +
   "and RCC and MirBFT run below their peaks.";
 
@@ -58,7 +60,8 @@ export function originText(origin: Origin): string {
 /** What a reader has to know before believing a number; nothing if the records are up to date. */
 export function warningsOf({ outdated, hasKnownErrors }: Origin): string[] {
   if (outdated.length === 0) return [];
-  const names = listed(outdated.map((name) => shownAs(name).label));
+  const labels = outdated.map((name) => shownAs(name).label);
+  const names = labels.length > NAMED_MAX ? `${labels.length} protocols` : listed(labels);
   return [
     `The records are older than the code: the protocol or the model has changed for ${names}. "destiny experiment" runs them again.`,
     ...(hasKnownErrors ? [KNOWN_ERRORS] : []),

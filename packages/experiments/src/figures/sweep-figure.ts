@@ -3,7 +3,7 @@ import { PAPER_PROTOCOLS, type ShownProtocol, shownAs } from "../experiments/pro
 import type { RunResult } from "../run/run-result.ts";
 import type { Line, Point } from "../statistics/line.ts";
 import { type Channels, drawing, lineMarks, type Panel, type Series } from "./canvas.ts";
-import { latencyAxis } from "./latency-axis.ts";
+import { LOG, latencyAxis } from "./latency-axis.ts";
 import { type Drawing, significant } from "./report.ts";
 
 const KILO = 1_000;
@@ -32,7 +32,7 @@ const LOWER_BOUND =
 export function axisOf(lines: readonly Line[], axis: Axis): Panel["x"] {
   const ticks = settingsOf(lines, axis);
   // Sizes of batches double from one to the next.
-  const type = axis.of === "batch" ? "log" : "linear";
+  const type = axis.of === "batch" ? LOG : "linear";
   const domain = [ticks[0], ticks.at(-1)];
   return { label: axis.label, type, domain, ticks, inset: 10, tickFormat: String };
 }
@@ -55,7 +55,7 @@ export function peaksDrawing(lines: readonly Line[], axis: Axis, stamp: string):
     {
       title: "Peak throughput",
       x,
-      y: { label: "throughput (ktx/s)", zero: true, insetTop: 14 },
+      y: { label: "throughput (ktx/s)", zero: true, insetTop: 18 },
       marks: [...marksOf(lines, "throughput", "atPeak"), arrows(open, { x: axis.of, y: "throughput" }, 0)],
     },
     { title: "Latency at each protocol's own knee", x, y, marks: marksOf(shown, "latency", "atKnee") },
@@ -67,17 +67,17 @@ export function peaksDrawing(lines: readonly Line[], axis: Axis, stamp: string):
 
 /** Latency against throughput as the load rises: a panel for each setting of the figure. */
 export function loadsDrawing(lines: readonly Line[], axis: Axis, stamp: string): Drawing {
-  const { shown, y, notes } = latencyAxis(lines, ({ points }) => points.map(({ latencyMs }) => latencyMs));
+  const { shown, y, notes } = latencyAxis(lines, (line) => drawn(line).map(({ latencyMs }) => latencyMs));
   const channels: Channels = { x: "throughput", y: "latency", title: "title" };
   const open = shown.filter(({ search }) => search === "open");
   const panels = settingsOf(shown, axis).map((setting): Panel => {
     const isHere = (line: Line): boolean => line[axis.of] === setting;
     const curves = byProtocol(shown.filter(isHere)).flatMap(([protocol, own]) =>
-      own.flatMap((line) => lineMarks(line.points.map(loadRow), seriesOf(protocol), channels)),
+      own.flatMap((line) => lineMarks(drawn(line).map(loadRow), seriesOf(protocol), channels)),
     );
     return {
       title: `${axis.of === "batch" ? "batch" : "N"} = ${setting}`,
-      x: { label: "throughput (ktx/s)", zero: true, nice: true, insetRight: 14 },
+      x: { label: "throughput (ktx/s)", zero: true, nice: true, insetRight: 18 },
       y,
       marks: [...curves, arrows(open.filter(isHere), { x: "throughput", y: "peakLatency" }, 90)],
     };
@@ -87,11 +87,16 @@ export function loadsDrawing(lines: readonly Line[], axis: Axis, stamp: string):
   return { file: "loads.svg", caption, svg: drawing(panels, legendOf(shown), words) };
 }
 
+/** A run that has not settled shows how it began, so only the tables have it. A line without a settled run keeps its best. */
+function drawn({ points, peak }: Line): Point[] {
+  return points.filter((point) => point.settled || point === peak);
+}
+
 /** An arrow at the peak of each line, turned clockwise from upwards by `rotate` degrees. */
 function arrows(lines: readonly Line[], channels: Channels, rotate: 0 | 90): Plot.Markish {
   const rows = lines.map((line) => ({ ...peakRow(line), colour: shownAs(line.protocol).colour }));
   const beside = rotate === 0 ? { dy: -4 } : { dx: 4 };
-  const style = { stroke: "colour", strokeWidth: 1, length: 9, anchor: "start" } as const;
+  const style = { stroke: "colour", strokeWidth: 1.3, length: 13, anchor: "start" } as const;
   return Plot.vector(rows, { ...channels, ...style, ...beside, rotate, ariaDescription: "lower bounds" });
 }
 

@@ -1,7 +1,9 @@
 import * as Plot from "@observablehq/plot";
 import { shownAs } from "../experiments/protocols.ts";
-import type { Outages } from "../statistics/outages.ts";
-import { reactionOf, type Timeline } from "../statistics/timeline.ts";
+import { loadOf } from "../experiments/scenarios.ts";
+import type { RunResult } from "../run/run-result.ts";
+import { isKillAlone, outagesOf } from "../statistics/outages.ts";
+import { reactionOf, type Timeline, timelinesOf } from "../statistics/timeline.ts";
 import { drawing, type Panel } from "./canvas.ts";
 import { outagePanels, outageTable } from "./outage-figure.ts";
 import { type Report, significant, type Table } from "./report.ts";
@@ -15,11 +17,12 @@ const NOTES = [
 ];
 
 /** Figure 10, in the seconds of the runs. */
-export function timelineReport(
-  timelines: readonly Timeline[],
-  outages: readonly Outages[],
-  stamp: string,
-): Omit<Report, "notes"> {
+export function timelineReport(outcomes: readonly RunResult[], stamp: string): Omit<Report, "notes"> {
+  const [timelines, outages] = [timelinesOf(outcomes), outagesOf(outcomes.filter(isKillAlone))];
+  const loads = outcomes
+    .filter((outcome) => timelinesOf([outcome]).length > 0)
+    .map(({ scenario }) => `${loadOf(scenario)} at N = ${scenario.replicas}`);
+  const note = `Requests under way per region at first: ${[...new Set(loads)].join(", ")}.`;
   const ordered = byProtocol(timelines).flatMap(([, own]) => own);
   const sizes = [...new Set(timelines.map(({ replicas }) => replicas))].sort((a, b) => b - a);
   const caption =
@@ -37,7 +40,7 @@ export function timelineReport(
   return {
     title: "Figure 10: load that doubles but in one region, and a replica that dies",
     drawings: panels.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw() }],
-    tables: [reactionTable(ordered), ...(outages.length === 0 ? [] : [outageTable(outages)])],
+    tables: [{ ...reactionTable(ordered), note }, ...(outages.length === 0 ? [] : [outageTable(outages)])],
   };
 }
 
