@@ -31,15 +31,25 @@ function runs(peaks: Record<string, number>, where: Where = {}): PointRecord[] {
   const { replicas = 97, scale, loads = [1, 5, 50, 200], events = [] } = where;
   return Object.entries(peaks).flatMap(([protocol, peak]) =>
     loads.map((load) => {
-      const scenario = { ...paperScenario(PAPER, { ...RUN, protocol, replicas, load, events }), ...(scale && { scale }) };
-      return { experiment: "test", commit: "c", sources: "s", outcome: fakeResult(scenario, () => peak * 1_000) };
+      const scenario = {
+        ...paperScenario(PAPER, { ...RUN, protocol, replicas, load, events }),
+        ...(scale && { scale }),
+      };
+      return {
+        experiment: "test",
+        commit: "c",
+        sources: "s",
+        outcome: fakeResult(scenario, () => peak * 1_000),
+      };
     }),
   );
 }
 
 /** Destiny against DQSBFT's 100: on the profile, on its first variant and on the others, and at N = 301. */
 function lead(nominal: number, first: number, others: number, large = nominal): HeadlineResult | undefined {
-  const varied = VARIANTS.flatMap(({ scale }, index) => runs({ destiny: index === 0 ? first : others, dqsbft: 100 }, { scale }));
+  const varied = VARIANTS.flatMap(({ scale }, index) =>
+    runs({ destiny: index === 0 ? first : others, dqsbft: 100 }, { scale }),
+  );
   const headlines = [...runs({ destiny: nominal, dqsbft: 100 }), ...varied];
   const fig8 = runs({ destiny: large, dqsbft: 100 }, { replicas: 301 });
   return judgeHeadlines({ headlines, fig8 }).find(({ id }) => id === "throughput-dqsbft");
@@ -61,19 +71,37 @@ test("a variant that lacks a rival is not counted, and the verdict says what it 
     ...runs({ destiny: 200, rcc: 50 }, partial),
   ];
   const [throughput, latency] = judgeHeadlines({ headlines });
-  expect(throughput).toMatchObject({ verdict: "does not hold", range: [0.8, 1], sizes: [{ rival: "prime" }, { value: null }] });
-  expect(throughput?.caveats.slice(1)).toEqual([`the range has 1 of ${VARIANTS.length} variants`, "a peak is only a lower bound"]);
+  expect(throughput).toMatchObject({
+    verdict: "does not hold",
+    range: [0.8, 1],
+    sizes: [{ rival: "prime" }, { value: null }],
+  });
+  expect(throughput?.caveats.slice(1)).toEqual([
+    `the range has 1 of ${VARIANTS.length} variants`,
+    "a peak is only a lower bound",
+  ]);
   expect(latency?.caveats[0]).toContain("lower loads at N = 97");
 });
 
 test("one slow replica, against the better rival; the summary follows the verdicts", () => {
-  const lag = (replicas: number[]): Where => ({ replicas: 19, loads: [50], events: [{ at: 0, type: "lag", replicas, delay: 1 }] });
+  const lag = (replicas: number[]): Where => ({
+    replicas: 19,
+    loads: [50],
+    events: [{ at: 0, type: "lag", replicas, delay: 1 }],
+  });
   const slow = [
     ...runs({ dqpbft: 10, rcc: 10 }, lag([0])),
     ...runs({ dqpbft: 150, rcc: 30, "mirbft-static": 50 }, lag([7])),
   ];
-  const results = judgeHeadlines({ slow, fig8: runs({ destiny: 100, dqsbft: 100 }).filter(({ outcome }) => outcome.throughput > 9e4) });
-  expect(results.at(-1)).toMatchObject({ verdict: "holds", range: null, sizes: [{ value: 3, rival: "mirbft-static" }] });
+  const results = judgeHeadlines({
+    slow,
+    fig8: runs({ destiny: 100, dqsbft: 100 }).filter(({ outcome }) => outcome.throughput > 9e4),
+  });
+  expect(results.at(-1)).toMatchObject({
+    verdict: "holds",
+    range: null,
+    sizes: [{ value: 3, rival: "mirbft-static" }],
+  });
   expect(summaryOf(results)).toMatch(
     /^The simulation provisionally confirms .* when a replica lags\. It does not confirm that Destiny has 35 .*DQSBFT\. It has not yet measured 5 of the 7 /,
   );
@@ -83,7 +111,8 @@ test("the README and the manual say what the repository's records show; npm run 
   const root = fileURLToPath(new URL("../../../../", import.meta.url));
   const read = (path: string): string => readFileSync(join(root, path), "utf8");
   // Whether records are older than the code changes with the code, and takes probe runs to find out.
-  const withoutWarnings = (text: string): string => text.replaceAll(/^> \*\*.*\n\n|^\*\*The records .*\n/gm, "");
+  const withoutWarnings = (text: string): string =>
+    text.replaceAll(/^> \*\*.*\n\n|^\*\*The records .*\n/gm, "");
   const pages = manualPages(findingsFrom(join(root, "experiments"), []), read("README.md"));
   for (const [path, text] of Object.entries(pages)) expect(withoutWarnings(read(path)), path).toBe(text);
 });

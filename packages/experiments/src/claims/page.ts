@@ -39,7 +39,9 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
 /** Numbers of claims, as they are and with one cause switched. */
 export function ablationsReport(verdicts: readonly ClaimResult[], origin: Origin): Report {
   const reasons = readReasons();
-  const absent = verdicts.filter(({ id, ablated }) => reasons[id]?.ablations && ablated.length === 0).map(({ id }) => id);
+  const absent = verdicts
+    .filter(({ id, ablated }) => reasons[id]?.ablations && ablated.length === 0)
+    .map(({ id }) => id);
   return {
     title: "Ablations: claims with one cause switched",
     notes: [

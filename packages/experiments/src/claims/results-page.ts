@@ -44,8 +44,12 @@ export function summaryOf(results: readonly HeadlineResult[]): string {
   const [holding, failing] = [those("holds"), those("does not hold")];
   const unmeasured = results.filter(({ verdict }) => verdict === "not measured").length;
   const open = [
-    ...(those("undecided") === "" ? [] : [`leaves undecided ${those("undecided").replaceAll(/\bthat /g, "whether ")}`]),
-    ...(unmeasured === 0 ? [] : [`has not yet measured ${unmeasured} of the ${results.length} headline results`]),
+    ...(those("undecided") === ""
+      ? []
+      : [`leaves undecided ${those("undecided").replaceAll(/\bthat /g, "whether ")}`]),
+    ...(unmeasured === 0
+      ? []
+      : [`has not yet measured ${unmeasured} of the ${results.length} headline results`]),
   ];
   const isProvisional = results.some(
     ({ verdict, caveats }) => verdict !== "not measured" && caveats.length > 0,

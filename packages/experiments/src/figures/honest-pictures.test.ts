@@ -14,7 +14,14 @@ import { slowReport } from "./slow-figure.ts";
 import { peaksDrawing } from "./sweep-figure.ts";
 
 const AXIS = { of: "replicas", label: "replicas" } as const;
-const RUN = { seed: 1, replicas: 19, batch: 200, payloadBytes: 512, warmUp: 99 * SECOND, duration: 100 * SECOND };
+const RUN = {
+  seed: 1,
+  replicas: 19,
+  batch: 200,
+  payloadBytes: 512,
+  warmUp: 99 * SECOND,
+  duration: 100 * SECOND,
+};
 
 /** A load of 1 gives 10,000 commands per second in 200 ms, up to the peak. */
 function run(protocol: string, load: number, peak: number, events: ScenarioEvent[] = []): RunResult {
@@ -57,11 +64,21 @@ test("slow replicas are shown against the run without one, and a slow primary ap
 });
 
 test("old records bring warnings, and the known errors only if they have no digest", () => {
-  const record: PointRecord = { experiment: "fig8", commit: "abc", sources: "old", outcome: run("rcc", 1, 1) };
-  expect(warningsOf(originOf([record]))).toEqual([expect.stringContaining("changed for RCC"), expect.stringContaining("known errors")]);
+  const record: PointRecord = {
+    experiment: "fig8",
+    commit: "abc",
+    sources: "old",
+    outcome: run("rcc", 1, 1),
+  };
+  expect(warningsOf(originOf([record]))).toEqual([
+    expect.stringContaining("changed for RCC"),
+    expect.stringContaining("known errors"),
+  ]);
   const later = [{ ...record, behaviour: "1" }];
   expect(warningsOf(originOf(later, ["rcc"]))).toHaveLength(1);
   expect(warningsOf(originOf(later, []))).toEqual([]);
-  expect(stampOf(originOf(later, []))).toBe("All numbers are simulated: machine paper-2022, network azure, commit abc.");
+  expect(stampOf(originOf(later, []))).toBe(
+    "All numbers are simulated: machine paper-2022, network azure, commit abc.",
+  );
   expect(stampOf(originOf(later, ["rcc"]))).toMatch(/older than the code\.$/);
 });
