@@ -56,6 +56,7 @@ const MANUAL = [
 const EXPERIMENTS = [
   group("The paper", {
     Experiments: "/experiments/",
+    Results: "/experiments/results",
     Evaluation: "/experiments/evaluation",
     Claims: "/experiments/claims",
     "Error of the model": "/experiments/model-error",

@@ -24,10 +24,18 @@ const KNOWN_ERRORS =
   "Hybster's enclave cost can vanish under load, Prime and Dispel pay for one message where they bundle many votes, " +
   "and RCC and MirBFT run below their peaks.";
 
+let sources: string | undefined;
+
+/** Reads all sources, so once in a process. */
+function presentSources(): string {
+  sources ??= codeVersion().sources;
+  return sources;
+}
+
 /** Without `outdated`, records of other sources than the present ones are checked by short probe runs. */
 export function originOf(
   records: readonly PointRecord[],
-  outdated: readonly string[] = outdatedProtocols(records, codeVersion().sources),
+  outdated: readonly string[] = outdatedProtocols(records, presentSources()),
 ): Origin {
   const distinct = (of: (record: PointRecord) => string): string[] => [...new Set(records.map(of))].sort();
   return {
