@@ -1,4 +1,4 @@
-import type { Mark, RecordedEvent, RecordedViolation, Recording, Step, Transmission } from "./format.ts";
+import type { Mark, RecordedEvent, RecordedViolation, Recording, Transmission } from "./format.ts";
 import { type Cause, nameOf } from "./waits.ts";
 
 type Found = RecordedViolation["causes"][number];
@@ -49,7 +49,7 @@ function firstDisagreement({ header, events }: Recording): readonly Mark[] {
   const differs = (a: Mark, b: Mark): boolean =>
     placeOf(a) !== placeOf(b) || a.fields["digest"] !== b.fields["digest"];
   for (const event of events) {
-    if (event.type === "step" && skipsSlots(event)) previous.delete(event.party);
+    if (skipsSlots(event)) previous.delete(event.party);
     if (!isExecution(event) || header.parties[event.party ?? 0]?.isByzantine === true) continue;
     const keys = [placeOf(event), previous.get(event.party) ?? []].flat();
     const other = keys.map((key) => first.get(key) ?? event).find((each) => differs(each, event));
@@ -61,8 +61,8 @@ function firstDisagreement({ header, events }: Recording): readonly Mark[] {
 }
 
 /** After a start or a state transfer, a replica goes on from a checkpoint. */
-function skipsSlots({ trigger, state }: Step): boolean {
-  return trigger === "start" || state?.["transfers"] !== undefined;
+function skipsSlots(event: RecordedEvent): boolean {
+  return event.type === "step" && (event.trigger === "start" || event.state?.["transfers"] !== undefined);
 }
 
 function isExecution(event: RecordedEvent): event is Mark {
