@@ -28,6 +28,8 @@ export interface Protocol {
   readonly replies: ReplyStyle;
   /** Whether the protocol has a fast path, which needs certificates of all but c replicas (sbft.md 1). */
   readonly fastPath?: true;
+  /** For the simulator's prices: the protocol's paper puts a MAC on every message, also on those that are signed here. */
+  readonly macs?: true;
   /** The file of a user's protocol. */
   readonly source?: ProtocolSource;
 }
@@ -69,6 +71,7 @@ export const CATALOGUE: readonly Protocol[] = [
     summary: "DQBFT over PBFT, without trusted subsystems (paper section 3)",
     faults: (n) => FaultModel.byzantine(n),
     ordering: dqbft({ disseminate: PBFT, order: PBFT }),
+    macs: true,
     replies: "plain",
   },
   {
@@ -76,6 +79,7 @@ export const CATALOGUE: readonly Protocol[] = [
     summary: "PBFT with one primary, messages authentic by their channels",
     faults: (n) => FaultModel.byzantine(n),
     ordering: single(PBFT),
+    macs: true,
     replies: "plain",
   },
   {
@@ -113,6 +117,7 @@ export const CATALOGUE: readonly Protocol[] = [
     summary: "RCC over PBFT: every replica coordinates, and batches execute in rounds",
     faults: (n) => FaultModel.byzantine(n),
     ordering: rcc(PBFT),
+    macs: true,
     replies: "plain",
   },
   {
@@ -128,6 +133,7 @@ export const CATALOGUE: readonly Protocol[] = [
     summary: "MirBFT over PBFT: many leaders in one log, and buckets of clients that go from one to the next",
     faults: (n) => FaultModel.byzantine(n),
     ordering: mirbft(PBFT),
+    macs: true,
     replies: "plain",
   },
   {
@@ -135,6 +141,7 @@ export const CATALOGUE: readonly Protocol[] = [
     summary: "Prime over PBFT: batches of all replicas, ordered by a primary whose delay is measured",
     faults: (n) => FaultModel.byzantine(n),
     ordering: prime(PBFT),
+    macs: true,
     replies: "plain",
   },
   {

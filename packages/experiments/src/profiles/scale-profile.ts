@@ -1,18 +1,36 @@
+import { MESSAGES } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 
-/** Factors by the path of a part of a profile, such as `combine` or `receive.Commit.before`. */
+/** Factors by the path of a part of a profile, such as `combine`, or of a kind of message, such as `receive.Commit.before`. */
 export type Factors = Readonly<Record<string, number>>;
 
 /** The profile with all numbers under each path multiplied. Throws ConfigurationError if it has no such path. */
 export function scaleProfile(profile: CostProfile, factors: Factors): CostProfile {
-  let result: unknown = profile;
-  for (const [path, factor] of Object.entries(factors)) result = scaled(result, path.split("."), factor);
-  const { count, workers } = (result as CostProfile).processors;
+  let result = profile;
+  for (const [path, factor] of Object.entries(factors)) {
+    const ofKind = kindPath(profile, path);
+    if (ofKind === null) result = scaled(result, path.split("."), factor) as CostProfile;
+    else
+      result = {
+        ...result,
+        factors: { ...result.factors, [ofKind]: (result.factors?.[ofKind] ?? 1) * factor },
+      };
+  }
+  const { count, workers } = result.processors;
   if (![count, workers].every((each) => Number.isInteger(each) && each > 0)) {
     throw new ConfigurationError(`a machine cannot have ${count} processors and ${workers} workers`);
   }
-  return result as CostProfile;
+  return result;
+}
+
+/** The key in `CostProfile.factors` for a path that names a kind of message without an entry in the profile; else null. */
+function kindPath(profile: CostProfile, path: string): string | null {
+  const [, group, kind, payer = ""] =
+    /^(receive|prepare|send)\.(\w+)(\.(?:loop|before|beside))?$/.exec(path.toLowerCase()) ?? [];
+  const name = MESSAGES.find((entry) => entry !== undefined && entry.name.toLowerCase() === kind)?.name;
+  if (name === undefined || name in profile[group as "receive" | "prepare" | "send"]) return null;
+  return `${group}.${name}${payer}`;
 }
 
 function scaled(part: unknown, [first, ...rest]: readonly string[], factor: number): unknown {

@@ -6,6 +6,7 @@ import { Random } from "@destiny/core/kernel/random";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
 import { World } from "@destiny/simulator/cluster/world";
+import { Bills } from "@destiny/simulator/machine/bills";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { ModelledMachine } from "@destiny/simulator/machine/modelled-machine";
 import { ModelledSizes } from "@destiny/simulator/machine/modelled-sizes";
@@ -50,7 +51,10 @@ export class EvaluationCluster {
   /** Where clients work, if that is where replicas do too; else they have all the machines that they want. */
   readonly clientProcessor: ClientProcessor | null;
   readonly profile: CostProfile;
+  /** Whether one replica orders what the others disseminate. */
+  readonly hasOrderingPrimary: boolean;
   readonly #scenario: Scenario;
+  readonly #replicas: Replica[] = [];
   readonly #clients = new Map<ReplicaId, number>();
 
   constructor(scenario: Scenario, protocol: Protocol, profile: CostProfile, { wan, recorder }: Surroundings) {
@@ -59,11 +63,12 @@ export class EvaluationCluster {
     this.profile = profile;
     this.parameters = evaluationParameters(scenario, REQUEST_BYTES);
     this.faults = protocol.faults(n, this.parameters.slowReplicas);
+    this.hasOrderingPrimary = /^(dqbft|prime)\b/.test(protocol.ordering.name);
     this.order = new OneOrder(n);
     this.sizes = new ModelledSizes({ ...profile, ...scenario });
     this.traffic = new Traffic(n, { from: scenario.warmUp, to: scenario.duration });
     const common = new Pool(profile.processors.count);
-    this.machines = this.#createMachines(profile, common);
+    this.machines = this.#createMachines(protocol, common);
     const requestBytes = REQUEST_BYTES + this.sizes.payloadOfRequest;
     this.clientProcessor = profile.processors.shared
       ? new ClientProcessor(profile, common, requestBytes)
@@ -91,7 +96,9 @@ export class EvaluationCluster {
         this.services[self] = service;
         const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
         const common = { self, faults, parameters, clientPolicy, service, outbox, hash: fastDigest };
-        return new Replica({ ordering, replies: repliesOf(protocol, parameters), ...common });
+        const replica = new Replica({ ordering, replies: repliesOf(protocol, parameters), ...common });
+        this.#replicas[self] = replica;
+        return replica;
       },
     });
   }
@@ -151,14 +158,22 @@ export class EvaluationCluster {
     this.machines[self]?.execute(bundle, bundle * payloadBytes);
   }
 
-  #createMachines(profile: CostProfile, common: Pool): ModelledMachine[] {
+  #createMachines({ macs }: Protocol, common: Pool): ModelledMachine[] {
+    const { profile, sizes } = this;
     const { replicas, without, bundle } = this.#scenario;
     const prices = priceList(profile, !without.includes("cpu"));
     const { shared, workers } = profile.processors;
+    const { payloadInside } = profile.lanes;
+    const bills = new Bills({ prices, sizes, bundle, macs: macs === true, payloadInside });
+    // A message is priced when it is sent. Its sender would skip the checks of what it has signed itself.
+    const peerOf = (self: ReplicaId): Replica | undefined =>
+      this.#replicas[(self + 1) % replicas] ?? this.#replicas[self];
     return Array.from(
       { length: replicas },
-      () =>
+      (_, self) =>
         new ModelledMachine({
+          bills,
+          checksOf: (instance, message) => peerOf(self)?.checks(instance, message) ?? null,
           prices,
           lanes: profile.lanes,
           n: replicas,

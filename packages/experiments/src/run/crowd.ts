@@ -117,7 +117,7 @@ export function clientsIn(perRegion: number, region: number): number {
   return Math.round(perRegion * (region + 1)) - Math.round(perRegion * region);
 }
 
-/** Everybody that is up at the start; without the O-primary where others coordinate, and it alone where nobody else does. */
+/** Everybody that is up at the start; without a primary that orders for the others, and the primary alone where nobody else proposes. */
 function candidatesOf({ scenario, cluster, together }: CrowdScene): readonly ReplicaId[] {
   if (!cluster.multiPrimary) return [FIRST_PRIMARY];
   const { replicas, events } = scenario;
@@ -128,6 +128,7 @@ function candidatesOf({ scenario, cluster, together }: CrowdScene): readonly Rep
     (replica) => !down.has(replica),
   );
   if (together) return cluster.mayLeave ? up.slice(0, 1) : up;
+  if (!cluster.hasOrderingPrimary) return up;
   const others = up.filter((replica) => replica !== FIRST_PRIMARY);
   return others.length === 0 ? up : others;
 }

@@ -30,6 +30,8 @@ export function evaluationParameters(scenario: Scenario, requestBytes: number): 
   }
   return defaultParameters(replicas, {
     disseminationWindow: windowOf(replicas),
+    // The largest there is: with small batches a single primary fills 256 slots before its machine is busy.
+    orderWindow: 512,
     orderEntriesMax: ORDER_BATCH.entries,
     orderBatchDelay: ORDER_BATCH.delay,
     batchBytes: Math.max(1, Math.round(batch / bundle)) * requestBytes,

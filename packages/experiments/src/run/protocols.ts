@@ -19,8 +19,9 @@ const SIGNED_PBFT = pbft({ authentication: "signature" });
 
 /** For the ablation of claim A2: signed Commits prove a decision to others without another exchange. */
 const SIGNED_DQPBFT: Protocol = {
-  ...present(findProtocol("dqpbft"), "DQPBFT"),
   name: "dqpbft-signed",
+  faults: present(findProtocol("dqpbft"), "DQPBFT").faults,
+  replies: "plain",
   summary: "DQBFT over PBFT with signed votes",
   ordering: dqbft({ disseminate: SIGNED_PBFT, order: SIGNED_PBFT }),
 };

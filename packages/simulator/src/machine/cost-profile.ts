@@ -74,6 +74,8 @@ export interface CostProfile {
     readonly overheadBytes: number;
     /** A smaller message is as long as this. */
     readonly messageBytesMin: number;
+    /** Whether each vote in a bundle costs the bytes and the time of a message. Otherwise a bundle is one message. */
+    readonly votesTravelAlone?: boolean;
     readonly source: string;
   };
   readonly sizes: {
@@ -93,6 +95,14 @@ export interface CostProfile {
   readonly send: Charges;
   /** By kind of message, once however many receivers. */
   readonly prepare: Charges;
+  /**
+   * What a message of any kind costs besides, by its contents (`bills.ts`). To receive: `valueBytes` or `otherBytes`, per byte
+   * beyond the smallest message; `digest` of its value, which the sender pays too; `signature`, `certificate` and `trustedMac`,
+   * for each that is checked. A message without these has a MAC: `macChecked`, and `macMade` for each receiver.
+   */
+  readonly contents?: Charges;
+  /** Factors on all that a kind of message costs, by paths such as `receive.Commit` or `receive.Commit.before`. */
+  readonly factors?: Readonly<Record<string, number>>;
   /** By kind of claim. Bytes are those of the claim, or of the whole message where they go into the trusted subsystem. */
   readonly certify: Charges;
   /** By scheme. */
@@ -111,6 +121,16 @@ export interface CostProfile {
 }
 
 const GROUPS = ["receive", "send", "prepare", "certify", "combine", "other"] as const;
+const CONTENTS = [
+  "valueBytes",
+  "otherBytes",
+  "digest",
+  "signature",
+  "certificate",
+  "trustedMac",
+  "macChecked",
+  "macMade",
+];
 const COSTS = [
   "micros",
   "nanosPerByte",
@@ -144,10 +164,29 @@ export function parseProfile(json: unknown): CostProfile {
   }
   for (const name of ["commandOverhead", "resultPerCommand"]) numberOf(sizes[name], `sizes.${name}`);
   for (const group of GROUPS) checkCharges(objectOf(profile[group], group), group);
+  checkOptionalParts(profile, network);
+  return json as CostProfile;
+}
+
+function checkOptionalParts(profile: Record<string, unknown>, network: Record<string, unknown>): void {
+  checkContents(objectOf(profile["contents"] ?? {}, "contents"));
+  demand(
+    typeof (network["votesTravelAlone"] ?? false) === "boolean",
+    "network.votesTravelAlone: true or false",
+  );
+  for (const [path, factor] of Object.entries(objectOf(profile["factors"] ?? {}, "factors"))) {
+    numberOf(factor, `factors.${path}`);
+  }
   for (const [name, group] of Object.entries(objectOf(profile["uncertainty"] ?? {}, "uncertainty"))) {
     checkUncertainty(group, `uncertainty.${name}`);
   }
-  return json as CostProfile;
+}
+
+function checkContents(contents: Record<string, unknown>): void {
+  for (const name of Object.keys(contents)) {
+    demand(CONTENTS.includes(name), `contents.${name}: one of ${CONTENTS.join(", ")}`);
+  }
+  checkCharges(contents, "contents");
 }
 
 function checkUncertainty(group: unknown, path: string): void {

@@ -1,5 +1,5 @@
 import type { Effect } from "@destiny/core/effects/effects";
-import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Claim } from "@destiny/core/wire/claim";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { MessageKind } from "@destiny/core/wire/messages";
@@ -12,6 +12,7 @@ export type Instant = number;
 
 /** A peer's message, as it comes off the wire. */
 export interface Incoming {
+  readonly instance: InstanceId;
   readonly kind: MessageKind;
   readonly content: object;
   readonly bytes: number;

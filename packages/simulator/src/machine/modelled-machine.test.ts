@@ -7,6 +7,7 @@ import { PROFILE, SOURCE } from "@destiny/testkit/machine/test-profile";
 import { expect, test } from "vitest";
 import { WEIGHTLESS } from "../network/shipment.ts";
 import { fastDigest } from "../trust/fast-digest.ts";
+import { Bills } from "./bills.ts";
 import { type CostProfile, parseProfile } from "./cost-profile.ts";
 import type { Incoming } from "./machine.ts";
 import { ModelledMachine } from "./modelled-machine.ts";
@@ -24,11 +25,16 @@ const LONE = parseProfile({
 });
 
 function machine(cpu = true, profile: CostProfile = PROFILE): ModelledMachine {
+  const prices = priceList(profile, cpu);
+  const carried = () => ({ bytes: 0, requests: 0 });
+  const sizes = { ...WEIGHTLESS, message: () => 1_000, messagesIn: () => 1, smallest: 0, carried };
   return new ModelledMachine({
-    prices: priceList(profile, cpu),
+    prices,
+    bills: new Bills({ prices, sizes, bundle: 10, macs: false, payloadInside: false }),
+    checksOf: () => [],
     lanes: profile.lanes,
     n: 4,
-    sizes: { ...WEIGHTLESS, message: () => 1_000 },
+    sizes,
     bundle: 10,
     requestBytes: 1_000,
     workers: new Pool(PROFILE.processors.workers),
@@ -37,7 +43,7 @@ function machine(cpu = true, profile: CostProfile = PROFILE): ModelledMachine {
 }
 
 function incoming(kind: MessageKind): Incoming {
-  return { kind, content: {}, bytes: 0 };
+  return { instance: 0, kind, content: { kind }, bytes: 0 };
 }
 
 function vote(): Vote {

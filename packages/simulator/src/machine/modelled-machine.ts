@@ -4,21 +4,28 @@ import type { InstanceId, Micros, ReplicaId, SequenceNumber } from "@destiny/cor
 import { type Claim, isCounted, schemeOf } from "@destiny/core/wire/claim";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
-import type { Sizes } from "../network/shipment.ts";
+import type { Reply } from "@destiny/core/wire/reply";
 import { Account, Activity } from "./account.ts";
+import type { Bill, Bills, ChecksOf } from "./bills.ts";
 import type { CostProfile } from "./cost-profile.ts";
 import type { Incoming, Instant, Machine, OwnEvent } from "./machine.ts";
+import type { ModelledSizes } from "./modelled-sizes.ts";
 import { type Pool, Server } from "./processors.ts";
 import { Rounds } from "./rounds.ts";
-import type { Price, PriceList, Quantity, Tariff } from "./tariff.ts";
+import type { PriceList, Quantity } from "./tariff.ts";
 
 const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
 
+/** Own proposals of one instance whose sizes are kept: as many as the largest window has slots. */
+const DRAFTS_MAX = 512;
+
 export interface ModelledMachineOptions {
+  readonly bills: Bills;
+  readonly checksOf: ChecksOf;
   readonly prices: PriceList;
   readonly lanes: Pick<CostProfile["lanes"], "per" | "payloadInside" | "delayMicros">;
   readonly n: number;
-  readonly sizes: Sizes;
+  readonly sizes: Pick<ModelledSizes, "message" | "reply" | "carried">;
   /** Commands in one request, and bytes of one request with its payload. */
   readonly bundle: number;
   readonly requestBytes: number;
@@ -38,8 +45,11 @@ export class ModelledMachine implements Machine {
   readonly #account = new Account();
   readonly #loop = new Server();
   readonly #lanes = new Map<InstanceId, Server>();
-  /** By instance: the proposal of ours that is being certified. */
-  readonly #drafts = new Map<InstanceId, { readonly seq: SequenceNumber; readonly bytes: number }>();
+  /** By instance: the slot of our latest proposal, and the bytes of the values of our recent ones by slot. */
+  readonly #drafts = new Map<
+    InstanceId,
+    { seq: SequenceNumber; readonly bytes: Map<SequenceNumber, number> }
+  >();
   /** When our latest proposal is certified. Our proposals are certified in the order of the requests, whatever their lanes. */
   #proposalCertified: Instant = 0;
   readonly #workers: Pool;
@@ -68,11 +78,10 @@ export class ModelledMachine implements Machine {
     return account;
   }
 
-  arrive({ kind, bytes }: Incoming, now: Micros): Instant {
-    const { beside, before } = this.#options.prices.receive[kind] as Tariff;
-    if (!beside.free) this.#beside(Activity.Receive, this.#cost(beside, bytes), now);
-    if (before.free) return now;
-    return this.#work(Activity.Receive, this.#cost(before, bytes), now);
+  arrive(message: Incoming, now: Micros): Instant {
+    const { beside, before } = this.#billOf(message).receive;
+    this.#beside(Activity.Receive, beside, now);
+    return this.#work(Activity.Receive, before, now);
   }
 
   arriveFromClient(_message: ClientMessage, bytes: number, now: Micros): Instant {
@@ -83,10 +92,9 @@ export class ModelledMachine implements Machine {
     return this.#work(Activity.Clients, before.of(quantity), now);
   }
 
-  handle({ kind, bytes }: Incoming, from: ReplicaId, effects: readonly Effect[], now: Micros): Instant {
-    const { loop } = this.#options.prices.receive[kind] as Tariff;
+  handle(message: Incoming, from: ReplicaId, effects: readonly Effect[], now: Micros): Instant {
     const rounds = this.#rounds;
-    let duration = loop.free ? 0 : this.#cost(loop, bytes);
+    let duration = this.#billOf(message).receive.loop;
     if (rounds !== null) {
       rounds.enter(now);
       duration += rounds.read(from, this.#loop.end <= now);
@@ -113,11 +121,10 @@ export class ModelledMachine implements Machine {
     return this.#turn(duration, effects, now);
   }
 
-  handleCounted({ kind, bytes }: Incoming, count: number, now: Micros): void {
-    const { loop, before, beside } = this.#options.prices.receive[kind] as Tariff;
-    const work = count * (this.#cost(before, bytes) + this.#cost(beside, bytes));
-    this.#workers.spread(now, this.#spend(Activity.Receive, work));
-    this.#loop.serve(now, this.#spend(Activity.Receive, count * this.#cost(loop, bytes)));
+  handleCounted(vote: Incoming, count: number, now: Micros): void {
+    const { loop, before, beside } = this.#billOf(vote).receive;
+    this.#workers.spread(now, this.#spend(Activity.Receive, count * (before + beside)));
+    this.#loop.serve(now, this.#spend(Activity.Receive, count * loop));
   }
 
   execute(commands: number, bytes: number): void {
@@ -192,11 +199,11 @@ export class ModelledMachine implements Machine {
   #effect(effect: Effect, now: Micros): number {
     switch (effect.type) {
       case "send":
-        return this.#send(effect.message, 1, now) + this.#flush(effect.to);
+        return this.#send(effect, 1, now) + this.#flush(effect.to);
       case "broadcast":
-        return this.#send(effect.message, this.#options.n - 1, now) + this.#flush(null);
+        return this.#send(effect, this.#options.n - 1, now) + this.#flush(null);
       case "reply":
-        return this.#reply(now);
+        return this.#reply(effect.reply, now);
       case "persist":
         this.#onDraft(effect.record);
         return this.#write(effect.record) + this.#spend(Activity.Own, this.#rounds?.persist() ?? 0);
@@ -213,19 +220,27 @@ export class ModelledMachine implements Machine {
     }
   }
 
-  #send(message: Message, receivers: number, now: Micros): number {
-    const { prices, sizes } = this.#options;
+  #billOf({ kind, instance, content }: Incoming): Bill {
+    const { bills, checksOf } = this.#options;
+    return bills.ofKind(kind) ?? bills.of(instance, content as Message, checksOf);
+  }
+
+  #send(
+    { instance, message }: Effect & { type: "send" | "broadcast" },
+    receivers: number,
+    now: Micros,
+  ): number {
+    const { bills, checksOf, sizes } = this.#options;
     const { kind } = message;
     const bytes = sizes.message(message);
     const { sentBytes, sentMessages } = this.#account;
     sentBytes[kind] = (sentBytes[kind] as number) + bytes * receivers;
     sentMessages[kind] = (sentMessages[kind] as number) + receivers;
-    const once = prices.prepare[kind] as Tariff;
-    const each = prices.send[kind] as Tariff;
-    const beside = this.#cost(once.beside, bytes) + receivers * this.#cost(each.beside, bytes);
+    const { prepare: once, send: each } = bills.of(instance, message, checksOf);
+    const beside = once.beside + receivers * each.beside;
     if (beside > 0 && receivers > 1) this.#spread(beside, now);
     else if (beside > 0) this.#beside(Activity.Send, beside, now);
-    const duration = this.#cost(once.loop, bytes) + receivers * this.#cost(each.loop, bytes);
+    const duration = once.loop + receivers * each.loop;
     return duration === 0 ? 0 : this.#spend(Activity.Send, duration);
   }
 
@@ -237,17 +252,13 @@ export class ModelledMachine implements Machine {
     return duration === 0 ? 0 : this.#spend(Activity.Send, duration);
   }
 
-  #reply(now: Micros): number {
-    const { prices, bundle } = this.#options;
-    const quantity = { ...NOTHING, requests: 1, commands: bundle };
+  #reply(reply: Reply, now: Micros): number {
+    const { prices, bundle, sizes } = this.#options;
+    const quantity = { bytes: sizes.reply(reply), requests: 1, commands: bundle, shares: 0, receivers: 0 };
     const beside = prices.reply.beside.of(quantity);
     if (beside > 0) this.#beside(Activity.Clients, beside, now);
     const flush = this.#rounds === null ? 0 : this.#rounds.reply();
     return this.#spend(Activity.Clients, prices.reply.loop.of(quantity) + flush);
-  }
-
-  #cost(price: Price, bytes: number): number {
-    return price.ofBytesAlone ? price.ofBytes(bytes) : price.of(this.#quantity(bytes));
   }
 
   #quantity(bytes: number, receivers = 0): Quantity {
@@ -259,15 +270,18 @@ export class ModelledMachine implements Machine {
   #boundBy(claim: Claim): number {
     const bytes = claimBytes(claim);
     if (claim.type !== "unique" || !this.#options.lanes.payloadInside) return bytes;
-    const draft = this.#drafts.get(claim.instance);
-    if (draft?.seq !== claim.value.seq) return bytes;
-    return draft.bytes;
+    return bytes + (this.#drafts.get(claim.instance)?.bytes.get(claim.value.seq) ?? 0);
   }
 
-  /** Remembers how large the proposal is that we are about to have certified. */
+  /** Remembers the size of a proposal that we are about to have certified. Under load the loop makes many before the first is. */
   #onDraft({ instance, message }: LogRecord): void {
     if (!(message instanceof Proposal) || message.certificate.length > 0) return;
-    this.#drafts.set(instance, { seq: message.seq, bytes: this.#options.sizes.message(message) });
+    const drafts = this.#drafts.get(instance) ?? { seq: 0, bytes: new Map<SequenceNumber, number>() };
+    this.#drafts.set(instance, drafts);
+    drafts.seq = message.seq;
+    drafts.bytes.set(message.seq, this.#options.sizes.carried(message).bytes);
+    const [oldest = 0] = drafts.bytes.keys();
+    if (drafts.bytes.size > DRAFTS_MAX) drafts.bytes.delete(oldest);
   }
 
   /** Of a record for the disk; small ones are not looked at. */

@@ -16,8 +16,16 @@ import type { CostProfile } from "./cost-profile.ts";
 /** What carries batches, of whatever protocol: as its value, or in blocks that do. */
 type Carrier = Message & { readonly value?: unknown; readonly blocks?: readonly Message[] };
 
+/** The values in a message: their bytes with the modelled payloads, and the clients' requests in them. */
+export interface Carried {
+  readonly bytes: number;
+  readonly requests: number;
+}
+
+const EMPTY: Carried = { bytes: 0, requests: 0 };
+
 export interface ModelledSizesOptions {
-  readonly network: Pick<CostProfile["network"], "overheadBytes" | "messageBytesMin">;
+  readonly network: Pick<CostProfile["network"], "overheadBytes" | "messageBytesMin" | "votesTravelAlone">;
   readonly sizes: Pick<CostProfile["sizes"], "commandOverhead" | "resultPerCommand">;
   /** Commands that one request stands for, each of so many bytes. */
   readonly bundle: number;
@@ -31,6 +39,8 @@ export interface ModelledSizesOptions {
 export class ModelledSizes implements Sizes {
   /** What a request weighs more than its bytes. */
   readonly payloadOfRequest: number;
+  /** Of the smallest message on the wire. */
+  readonly smallest: number;
   readonly #options: ModelledSizesOptions;
   readonly #fixed: number[] = [];
   readonly #proposals = new WeakMap<Message, number>();
@@ -41,6 +51,7 @@ export class ModelledSizes implements Sizes {
     const { bundle, payloadBytes, sizes } = options;
     this.#options = options;
     this.payloadOfRequest = bundle * (payloadBytes + sizes.commandOverhead);
+    this.smallest = this.#onWire(0);
   }
 
   message(message: Message): number {
@@ -53,7 +64,9 @@ export class ModelledSizes implements Sizes {
     }
     const known = this.#proposals.get(message);
     if (known !== undefined) return known;
-    const size = this.#onWire(encodeFrame(0, message).length + this.#payloadOf(message));
+    const payload = this.carried(message).requests * this.payloadOfRequest;
+    const whole = this.#onWire(encodeFrame(0, message).length + payload);
+    const size = Math.max(whole, this.messagesIn(message) * this.smallest);
     this.#proposals.set(message, size);
     return size;
   }
@@ -75,11 +88,23 @@ export class ModelledSizes implements Sizes {
     return this.#reply;
   }
 
-  #payloadOf(message: Message): number {
-    if (message instanceof Forward) return this.payloadOfRequest;
-    const { value, blocks = [] } = message as Carrier;
-    if (value instanceof Value) return this.#requestsIn(value) * this.payloadOfRequest;
-    return blocks.reduce((sum, block) => sum + this.#payloadOf(block), 0);
+  /** The number of messages for which a message is charged: more than one for a bundle of votes that travel alone. */
+  messagesIn(message: Message): number {
+    if (this.#options.network.votesTravelAlone !== true) return 1;
+    return Math.max(1, MESSAGES[message.kind]?.votesIn?.(message) ?? 1);
+  }
+
+  carried(message: Message): Carried {
+    if (message instanceof Forward) return { bytes: this.payloadOfRequest, requests: 1 };
+    const { value, blocks } = message as Carrier;
+    if (value instanceof Value) {
+      const requests = this.#requestsIn(value);
+      return { bytes: value.bytes.length + requests * this.payloadOfRequest, requests };
+    }
+    if (blocks === undefined) return EMPTY;
+    return blocks
+      .map((block) => this.carried(block))
+      .reduce((a, b) => ({ bytes: a.bytes + b.bytes, requests: a.requests + b.requests }), EMPTY);
   }
 
   /** A value of another meaning holds none. */

@@ -25,8 +25,6 @@ export class Price {
   readonly #perReceiverByte: number;
   /** Whether it costs nothing, whatever it is for. */
   readonly free: boolean;
-  /** Whether nothing but bytes matters. */
-  readonly ofBytesAlone: boolean;
 
   constructor(cost: Cost | undefined, factor: number) {
     this.#micros = (cost?.micros ?? 0) * factor;
@@ -37,10 +35,6 @@ export class Price {
     this.#perShareSquared = (cost?.microsPerShareSquared ?? 0) * factor;
     this.#perReceiver = (cost?.microsPerReceiver ?? 0) * factor;
     this.#perReceiverByte = ((cost?.nanosPerReceiverByte ?? 0) * factor) / 1000;
-    const others = Object.entries(cost ?? {}).filter(
-      ([name]) => name !== "micros" && name !== "nanosPerByte",
-    );
-    this.ofBytesAlone = others.every(([, value]) => value === 0);
     this.free = Object.values(cost ?? {}).every((value) => value * factor === 0);
   }
 
@@ -71,6 +65,10 @@ export interface PriceList {
   readonly receive: MessageTariffs;
   readonly send: MessageTariffs;
   readonly prepare: MessageTariffs;
+  /** By the name of a part of a message; null if the profile prices messages by their kinds alone. */
+  readonly contents: ((name: string) => Tariff) | null;
+  /** The profile's factor on what one payer spends on a kind of message. */
+  factor(group: string, kind: number, payer: string): number;
   certify(claim: string): Tariff;
   combine(scheme: string): Tariff;
   readonly request: Tariff;
@@ -92,6 +90,13 @@ export function priceList(profile: CostProfile, cpu: boolean): PriceList {
     receive: byKind(profile.receive, factor),
     send: byKind(profile.send, factor),
     prepare: byKind(profile.prepare, factor),
+    contents: profile.contents === undefined ? null : named(profile.contents, factor),
+    factor: (group, kind, payer) => {
+      const { factors } = profile;
+      if (factors === undefined) return 1;
+      const path = `${group}.${MESSAGES[kind]?.name}`;
+      return (factors[path] ?? 1) * (factors[`${path}.${payer}`] ?? 1);
+    },
     certify: named(profile.certify, factor),
     combine: named(profile.combine, factor),
     request: others("request"),

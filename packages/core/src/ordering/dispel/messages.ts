@@ -157,6 +157,7 @@ export const DISPEL_MESSAGES: MessageTable = {
   },
   [DispelKind.Votes]: {
     name: "DispelVotes",
+    votesIn: (message) => (message as DispelVotes).votes.length,
     roles: ["vote"],
     ...messageOf(
       { epoch: u48, decided: u48, again: flag, votes: list(VOTE, VOTES_MAX, VOTE_BYTES_MIN) },

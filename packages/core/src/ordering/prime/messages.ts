@@ -188,6 +188,7 @@ export const PRIME_MESSAGES: MessageTable = {
   },
   [PrimeKind.Acks]: {
     name: "PrimeAcks",
+    votesIn: (message) => (message as PrimeAcks).acks.length,
     roles: ["vote"],
     ...messageOf({ acks: list(ACK, ACKS_MAX, ACK_BYTES) }, ({ acks }) => new PrimeAcks(acks)),
   },

@@ -1,0 +1,131 @@
+import { MESSAGES } from "@destiny/core/frames";
+import type { InstanceId } from "@destiny/core/kernel/ids";
+import type { Check } from "@destiny/core/wire/check";
+import { type Message, Proposal } from "@destiny/core/wire/messages";
+import type { ModelledSizes } from "./modelled-sizes.ts";
+import type { PriceList, Quantity, Tariff } from "./tariff.ts";
+
+/** Micros of the loop, of a worker before the loop goes on, and of a worker for which nobody waits. */
+interface Amounts {
+  loop: number;
+  before: number;
+  beside: number;
+}
+
+/** What one message costs each receiver, and its sender once and for each receiver. */
+export interface Bill {
+  readonly receive: Amounts;
+  readonly prepare: Amounts;
+  readonly send: Amounts;
+}
+
+/** The checks that a receiver lists for a message. */
+export type ChecksOf = (instance: InstanceId, message: Message) => readonly Check[] | null;
+
+export interface BillsOptions {
+  readonly prices: PriceList;
+  readonly sizes: Pick<ModelledSizes, "message" | "carried" | "messagesIn" | "smallest">;
+  /** Commands in one request. */
+  readonly bundle: number;
+  /** Whether every message of the protocol has a MAC, also a signed one. */
+  readonly macs: boolean;
+  /** Whether a trusted subsystem's MAC covers the value of a proposal, and not only its digest. */
+  readonly payloadInside: boolean;
+}
+
+const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
+
+/**
+ * Prices messages by what they carry and by the checks that their protocol lists, so that all protocols pay alike, a user's too.
+ * All machines of a cluster share one object: a message is priced once.
+ */
+export class Bills {
+  readonly #options: BillsOptions;
+  /** By kind, where all messages of a kind have one size. */
+  readonly #fixed: (Bill | undefined)[] = MESSAGES.map(() => undefined);
+  readonly #others = new WeakMap<Message, Bill>();
+
+  constructor(options: BillsOptions) {
+    this.#options = options;
+  }
+
+  /** The bill of a kind whose messages all cost the same, once one has been priced. Reading a message's own kind is slower. */
+  ofKind(kind: number): Bill | undefined {
+    return this.#fixed[kind];
+  }
+
+  of(instance: InstanceId, message: Message, checksOf: ChecksOf): Bill {
+    const known = this.#fixed[message.kind] ?? this.#others.get(message);
+    if (known !== undefined) return known;
+    const bill = this.#price(instance, message, checksOf);
+    if (MESSAGES[message.kind]?.fixedSize === true) this.#fixed[message.kind] = bill;
+    else this.#others.set(message, bill);
+    return bill;
+  }
+
+  #price(instance: InstanceId, message: Message, checksOf: ChecksOf): Bill {
+    const { prices, sizes, bundle } = this.#options;
+    const count = sizes.messagesIn(message);
+    const { requests } = sizes.carried(message);
+    const each = { ...NOTHING, bytes: sizes.message(message) / count, requests, commands: requests * bundle };
+    const bill = { receive: amounts(), prepare: amounts(), send: amounts() };
+    for (const group of GROUPS) add(bill[group], prices[group][message.kind] as Tariff, each, count);
+    if (prices.contents !== null) {
+      // A receiver has verified what a proposal's evidence or value quotes when that came alone, and remembers the result.
+      const own = message instanceof Proposal ? message.header() : message;
+      this.#addContents(bill, message, checksOf(instance, own) ?? [], prices.contents);
+    }
+    for (const group of GROUPS) {
+      for (const who of PAYERS) bill[group][who] *= prices.factor(group, message.kind, who);
+    }
+    return bill;
+  }
+
+  #addContents(
+    bill: Bill,
+    message: Message,
+    checks: readonly Check[],
+    price: (name: string) => Tariff,
+  ): void {
+    const { sizes, macs, payloadInside } = this.#options;
+    const count = sizes.messagesIn(message);
+    const { bytes, requests } = sizes.carried(message);
+    const value = { ...NOTHING, bytes };
+    const beyondSmall = { ...NOTHING, bytes: sizes.message(message) - count * sizes.smallest };
+    add(bill.receive, price(bytes > 0 ? "valueBytes" : "otherBytes"), beyondSmall, 1);
+    add(bill.receive, price("digest"), value, 1);
+    add(bill.prepare, price("digest"), value, 1);
+    add(bill.receive, price("signature"), NOTHING, requests);
+    for (const check of checks) {
+      const name = priceNameOf(check);
+      if (name !== null) add(bill.receive, price(name), payloadInside ? value : NOTHING, 1);
+    }
+    // A quorum's certificate proves a message that has nothing else. It does not say who sent a value.
+    const isProven = checks.some(
+      ({ type }) => type === "identity" || (type === "certificate" && bytes === 0),
+    );
+    if (isProven && !macs) return;
+    add(bill.receive, price("macChecked"), value, count);
+    add(bill.send, price("macMade"), value, count);
+  }
+}
+
+const GROUPS = ["receive", "prepare", "send"] as const;
+const PAYERS = ["loop", "before", "beside"] as const;
+
+/** Null for clients' signatures, which are counted by requests: the simulator's clients mark theirs as verified. */
+function priceNameOf(check: Check): string | null {
+  if (check.type === "certificate" || check.type === "share") return "certificate";
+  if (check.type !== "identity") return null;
+  return check.claim.type === "unique" ? "trustedMac" : "signature";
+}
+
+function amounts(): Amounts {
+  return { loop: 0, before: 0, beside: 0 };
+}
+
+function add(sum: Amounts, tariff: Tariff, quantity: Quantity, times: number): void {
+  sum.loop += times * tariff.loop.of(quantity);
+  sum.before += times * tariff.before.of(quantity);
+  sum.beside += times * tariff.beside.of(quantity);
+}
