@@ -14,6 +14,7 @@ const packageMayImport = {
   check: ["core", "system", "signer", "crypto", "client", "simulator"],
   node: ["core", "system", "signer", "crypto", "client"],
   page: ["core", "node"],
+  viewer: ["simulator"],
   experiments: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node"],
   cli: [
     "core",

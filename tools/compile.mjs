@@ -108,7 +108,7 @@ const written = new Set(output.map(({ fileName }) => fileName));
 for (const name of SHIPPED) {
   for (const file of readdirSync(join(PACKAGES, name, "dist"), { recursive: true })) {
     const path = `${name}/dist/${file.replaceAll(sep, posix.sep)}`;
-    const isForBrowsers = /^(node\/dist\/page\/|destiny\/dist\/browser\.js)/.test(path);
+    const isForBrowsers = /^(node\/dist\/page\/|cli\/dist\/viewer\/|destiny\/dist\/browser\.js)/.test(path);
     if (/\.js(\.map)?$/.test(path) && !written.has(path) && !isForBrowsers) rmSync(join(PACKAGES, path));
   }
 }

@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 const compiler = fileURLToPath(new URL("../node_modules/typescript/bin/tsc", import.meta.url));
 const bundler = fileURLToPath(new URL("./compile.mjs", import.meta.url));
 const page = fileURLToPath(new URL("../packages/page/build.mjs", import.meta.url));
+const viewer = fileURLToPath(new URL("../packages/viewer/build.mjs", import.meta.url));
 const program = fileURLToPath(new URL("../packages/cli/dist/main.js", import.meta.url));
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -34,6 +35,7 @@ const timer = live ? setInterval(say, 1_000) : undefined;
 await run(compiler, "-b");
 await run(bundler);
 await run(page);
+await run(viewer);
 clearInterval(timer);
 if (live) process.stderr.write("\r\u001b[K");
 

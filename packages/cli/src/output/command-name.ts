@@ -31,7 +31,7 @@ export const COMMAND_GROUPS = {
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],
-  "Measure and test:": ["bench", "load", "check", "sim"],
+  "Measure and test:": ["bench", "load", "check", "sim", "view"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],
 } as const;
 

@@ -27,8 +27,7 @@ export interface PageAccess {
  */
 export function guard({ method, headers }: Asked, { port, key }: PageAccess): void {
   const { host = "", origin } = headers;
-  const names = ["127.0.0.1", "localhost", "[::1]"].map((name) => `${name}:${port}`);
-  if (!names.includes(host.toLowerCase())) {
+  if (!namesThisMachine(host, port)) {
     throw new HttpError(421, "host", "Name this machine by its address or as localhost.");
   }
   if (method === "GET" || method === "HEAD") return;
@@ -42,6 +41,11 @@ export function guard({ method, headers }: Asked, { port, key }: PageAccess): vo
       "Open the address that destiny up has printed: it holds the key to this.",
     );
   }
+}
+
+/** Whether a `Host` header names this machine and this port. */
+export function namesThisMachine(host: string, port: number): boolean {
+  return ["127.0.0.1", "localhost", "[::1]"].some((name) => host.toLowerCase() === `${name}:${port}`);
 }
 
 /** In a time that does not depend on where they differ. */

@@ -1,0 +1,140 @@
+import type { Transmission } from "@destiny/simulator/recording/format";
+import { arrivalOf } from "../model/model.ts";
+import type { Scene } from "../model/scene.ts";
+import { type Frame, firstInSquare, type Line } from "./frame.ts";
+import { head, SHAPES } from "./shapes.ts";
+
+/** More arrows than this hide each other, and take too long to draw. */
+const ARROWS_MAX = 1_200;
+/** If some kinds are bars, the rare kinds get this many arrows, which leave the bars visible. */
+const ARROWS_OVER_BARS_MAX = 250;
+const [HEADS_MAX, LABELS_MAX] = [600, 60];
+const BAR_PIXELS = 4;
+/** The share of its way at which the arrow of a message ends that does not arrive. */
+const LOST_SHARE = 0.45;
+
+/** How many messages overlap the span, and how many of them are counted in bars. */
+export interface MessageCounts {
+  readonly messages: number;
+  readonly inBars: number;
+}
+
+/** The arrow of a message, from where it is sent to where it is handled. */
+export function arrowOf(frame: Frame, message: Transmission): Line {
+  const [from, to] = [frame.y(message.party), frame.y(message.to)];
+  const y = arrivalOf(message) === null ? from + (to - from) * LOST_SHARE : to;
+  return [frame.x(message.at), from, frame.x(frame.model.ends[message.id] ?? 0), y];
+}
+
+/** Draws the messages as arrows. If they are too many, the frequent kinds become bars that count what each party sends. */
+export function drawMessages(frame: Frame, scene: Scene, strength: number): MessageCounts {
+  const { kinds, kindOf, recording } = scene.model;
+  const ids = scene.messages.overlapping(frame.span);
+  const counts = new Int32Array(kinds.length);
+  for (let place = 0; place < ids.length; place += 1)
+    (counts[kindOf[ids[place] as number] as number] as number) += 1;
+  const arrows = kinds.map((): Transmission[] | null => null);
+  const limit = ids.length <= ARROWS_MAX ? ARROWS_MAX : ARROWS_OVER_BARS_MAX;
+  let total = 0;
+  for (const kind of [...counts.keys()].sort((a, b) => (counts[a] ?? 0) - (counts[b] ?? 0))) {
+    if (total + (counts[kind] ?? 0) > limit) break;
+    total += counts[kind] ?? 0;
+    arrows[kind] = [];
+  }
+  frame.pen.globalAlpha = strength;
+  if (total < ids.length) drawBars(frame, ids, arrows);
+  for (let place = 0; place < ids.length && total > 0; place += 1) {
+    const id = ids[place] as number;
+    arrows[kindOf[id] as number]?.push(recording.events[id] as Transmission);
+  }
+  for (const [kind, messages] of arrows.entries()) {
+    // Rare kinds stay strong among many arrows.
+    frame.pen.globalAlpha = strength * Math.max(0.4, 1 - (messages?.length ?? 0) / 400);
+    const detail = { hasHeads: total <= HEADS_MAX, hasLabels: ids.length <= LABELS_MAX && strength === 1 };
+    drawArrows(frame, messages ?? [], kinds[kind]?.colour ?? "", detail);
+  }
+  frame.pen.globalAlpha = strength;
+  drawLosses(frame, scene);
+  frame.pen.globalAlpha = 1;
+  return { messages: ids.length, inBars: ids.length - total };
+}
+
+function drawArrows(
+  frame: Frame,
+  messages: readonly Transmission[],
+  colour: string,
+  { hasHeads, hasLabels }: { readonly hasHeads: boolean; readonly hasLabels: boolean },
+): void {
+  const { pen } = frame;
+  pen.strokeStyle = pen.fillStyle = frame.colour(colour);
+  // A canvas draws lines of one pixel of the screen many times faster than wider lines.
+  pen.lineWidth = hasHeads ? 1 : 1 / devicePixelRatio;
+  for (const message of messages) {
+    const isLost = frame.model.isLost[message.id] === 1;
+    const line = frame.cut(arrowOf(frame, message));
+    frame.target(message.id, line);
+    pen.setLineDash(isLost ? [4, 3] : []);
+    pen.beginPath();
+    pen.moveTo(line[0], line[1]);
+    pen.lineTo(line[2], line[3]);
+    pen.stroke();
+    if (hasLabels) frame.label(message.kind, (line[0] + line[2]) / 2, (line[1] + line[3]) / 2, colour);
+    if (!hasHeads || isLost) continue;
+    pen.beginPath();
+    head(pen, line, frame.rowHeight < 20 ? 5 : 8);
+    pen.fill();
+  }
+  pen.setLineDash([]);
+}
+
+function drawLosses(frame: Frame, { lost, model }: Scene): void {
+  const { pen } = frame;
+  const ids = lost.overlapping(frame.span);
+  const isFirst = firstInSquare(ids.length > ARROWS_MAX ? 14 : 4);
+  pen.strokeStyle = frame.colour("--bad");
+  pen.lineWidth = 1;
+  for (const id of ids) {
+    const [, , x, y] = arrowOf(frame, model.recording.events[id] as Transmission);
+    if (!isFirst(x, y)) continue;
+    frame.target(id, [x, y, x, y]);
+    pen.beginPath();
+    SHAPES.cross(pen, x, y, 3);
+    pen.stroke();
+  }
+}
+
+/** Counts the messages of the kinds without arrows by sender, time and kind. All lines have the same scale. */
+function drawBars(frame: Frame, ids: Int32Array, arrows: readonly (readonly Transmission[] | null)[]): void {
+  const { pen, model, span, rowHeight } = frame;
+  const { begins, kindOf, partyOf, rowOfParty, kinds, rows } = model;
+  const barPixels = rows.length > 20 ? 2 * BAR_PIXELS : BAR_PIXELS;
+  const width = barPixels / frame.scale;
+  // Bars begin at multiples of their width, so they keep their heights while the user pans.
+  const start = Math.floor(span.from / width) * width;
+  const columns = Math.ceil((span.to - start) / width) + 1;
+  const layers = arrows.map((messages) => (messages === null ? new Int32Array(rows.length * columns) : null));
+  const sums = new Int32Array(rows.length * columns);
+  for (let place = 0; place < ids.length; place += 1) {
+    const id = ids[place] as number;
+    const layer = layers[kindOf[id] as number];
+    const column = Math.floor(((begins[id] as number) - start) / width);
+    if (!layer || column < 0) continue;
+    const cell = (rowOfParty[partyOf[id] as number] as number) * columns + column;
+    (layer[cell] as number) += 1;
+    (sums[cell] as number) += 1;
+  }
+  const most = sums.reduce((a, b) => Math.max(a, b), 1);
+  const heights = new Float32Array(sums.length);
+  for (const [kind, layer] of layers.entries()) {
+    pen.fillStyle = frame.colour(kinds[kind]?.colour ?? "");
+    for (let cell = 0; layer !== null && cell < layer.length; cell += 1) {
+      if (layer[cell] === 0) continue;
+      // The square root keeps a backup's few messages visible beside a primary's many.
+      const bar = Math.sqrt((sums[cell] as number) / most) * rowHeight * 0.85;
+      const part = (bar * (layer[cell] as number)) / (sums[cell] as number);
+      const y = frame.yOfRow(Math.floor(cell / columns)) - bar / 2 + (heights[cell] as number);
+      pen.fillRect(Math.round(frame.x(start + (cell % columns) * width)), y, barPixels - 1, part);
+      (heights[cell] as number) += part;
+    }
+  }
+}

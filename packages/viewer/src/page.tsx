@@ -1,0 +1,107 @@
+import { chainOfWaits } from "@destiny/simulator/recording/chain-of-waits";
+import type { RecordedViolation } from "@destiny/simulator/recording/format";
+import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
+import { Diagram } from "./diagram.tsx";
+import { Legend } from "./legend.tsx";
+import type { Model } from "./model/model.ts";
+import { sceneOf } from "./model/scene.ts";
+import { Overview } from "./overview.tsx";
+import { Details } from "./panels/details.tsx";
+import { Lists } from "./panels/lists.tsx";
+import { Toolbar } from "./toolbar.tsx";
+import { useKeys } from "./use-keys.ts";
+import { type Actions, useSelection } from "./use-selection.ts";
+import { count, moment } from "./words.ts";
+
+/** The whole page. Parts that do not depend on the span are kept, so that a pan or a zoom only draws the diagram. */
+export function Page({ model }: { readonly model: Model }): JSX.Element {
+  const { recording } = model;
+  const { violation } = recording.header;
+  const [{ span, filter, event, command }, actions] = useSelection(model);
+  const scene = useMemo(() => sceneOf(model, filter), [model, filter]);
+  const chain = useMemo(
+    () => (command === null ? null : chainOfWaits(recording, command)),
+    [recording, command],
+  );
+  useKeys(scene, actions);
+  const toolbar = useMemo(() => <Toolbar scene={scene} actions={actions} />, [scene, actions]);
+  const legend = useMemo(() => <Legend scene={scene} actions={actions} />, [scene, actions]);
+  const lists = useMemo(
+    () => <Lists model={model} command={command} chain={chain} actions={actions} />,
+    [model, command, chain, actions],
+  );
+  const details = useMemo(() => {
+    const selected = recording.events[event ?? -1];
+    return selected !== undefined && <Details model={model} event={selected} actions={actions} />;
+  }, [model, recording, event, actions]);
+  return (
+    <>
+      <Header model={model} />
+      {violation !== null && <Violation violation={violation} selected={event} actions={actions} />}
+      <main>
+        <section class="stage">
+          {toolbar}
+          <Overview scene={scene} span={span} actions={actions} />
+          <Diagram scene={scene} span={span} event={event} chain={chain} actions={actions} />
+          {legend}
+        </section>
+        <aside>
+          {lists}
+          {details}
+        </aside>
+      </main>
+    </>
+  );
+}
+
+function Header({ model }: { readonly model: Model }): JSX.Element {
+  const { header, events } = model.recording;
+  return (
+    <header>
+      <img
+        src={document.querySelector<HTMLLinkElement>("link[rel=icon]")?.href}
+        alt=""
+        width="24"
+        height="24"
+      />
+      <h1>Destiny</h1>
+      <p>
+        Simulated run of {header.protocol}, {header.replicas} replicas, seed {header.seed},{" "}
+        {count(events.length)} events
+        {header.isCut && <b class="notice"> (the limit on events ended the window early)</b>}
+      </p>
+      <code title={header.command}>{header.command}</code>
+    </header>
+  );
+}
+
+interface ViolationProps {
+  readonly violation: RecordedViolation;
+  readonly selected: number | null;
+  readonly actions: Actions;
+}
+
+function Violation({ violation, selected, actions }: ViolationProps): JSX.Element {
+  return (
+    <section class="violation" role="alert">
+      <h2>
+        Violation ({violation.oracle}) at {moment(violation.at)}: {violation.message}
+      </h2>
+      <ol>
+        {violation.causes.map(({ event, text }) => (
+          <li key={`${event}${text}`}>
+            <button
+              type="button"
+              class="link"
+              aria-current={event === selected}
+              onClick={() => actions.reveal(event)}
+            >
+              {text}
+            </button>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
