@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,14 +7,13 @@ import { openBrowser } from "../support/browser.ts";
 import { Program, run } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
-// Follows docs/own-protocol.md with the package that a clean clone packs. The commands and the edit are read from the page.
+// Follows docs/own-protocol.md with the package that this checkout packs. The commands and the edit are read from the page.
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const HANG_MILLIS = 1_200_000;
 const SECTIONS = readFileSync(join(ROOT, "docs/own-protocol.md"), "utf8").split("\n## ").slice(1);
 
-const root = mkdtempSync(join(tmpdir(), "destiny-own-protocol-"));
-const folder = join(root, "researcher");
+const folder = mkdtempSync(join(tmpdir(), "destiny-own-protocol-"));
 const followed: string[] = [];
 
 /** The lines of a section's blocks in one language. Commands are in the blocks without a language. */
@@ -52,12 +51,10 @@ async function whileRunning(line: string, use: (printed: string) => Promise<void
 }
 
 beforeAll(async () => {
-  mkdirSync(folder);
-  await run(root, "git", "clone", "--quiet", ROOT, "clone");
-  await run(join(root, "clone"), "npm", "pack", "--pack-destination", folder);
+  await run(ROOT, "npm", "pack", "--pack-destination", folder);
   await typeAll(linesOf("Install"));
 }, HANG_MILLIS);
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the tutorial", { timeout: HANG_MILLIS }, () => {
   test("the protocol is under 400 lines, and imports only destiny/lab", () => {
