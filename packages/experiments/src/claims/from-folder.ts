@@ -7,6 +7,9 @@ import { Evidence, type Records } from "./evidence.ts";
 import { type HeadlineResult, judgeHeadlines } from "./headline-verdict.ts";
 import { type ClaimResult, judgeClaims } from "./verdict.ts";
 
+/** The folders whose records the pages show. */
+export const SHOWN: readonly string[] = [...new Set([...FIGURES, "slow", "headlines"])];
+
 /** What the records of all figures under a folder come to. */
 export interface Findings {
   readonly origin: Origin;
@@ -16,7 +19,7 @@ export interface Findings {
 
 /** Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file is no such file. */
 export function recordsIn(folder: string): Records {
-  return Object.fromEntries([...FIGURES, ABLATIONS].map((name) => [name, readRecords(join(folder, name))]));
+  return Object.fromEntries([...SHOWN, ABLATIONS].map((name) => [name, readRecords(join(folder, name))]));
 }
 
 /** Judges the records under a folder. `outdated` is as in {@link originOf}. */

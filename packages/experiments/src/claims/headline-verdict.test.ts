@@ -103,7 +103,7 @@ test("one slow replica, against the better rival; the summary follows the verdic
     sizes: [{ value: 3, rival: "mirbft-static" }],
   });
   expect(summaryOf(results)).toMatch(
-    /^The simulation provisionally confirms .* when a replica lags\. It does not confirm that Destiny has 35 .*DQSBFT\. It has not yet measured 5 of the 7 /,
+    /^The simulation provisionally confirms .* when a replica lags \(simulated: 3\.00×\)\. It does not confirm that Destiny has 35 .*DQSBFT \(simulated: 1\.00×\)\. It has not yet measured 5 of the 7 /,
   );
 });
 

@@ -40,7 +40,7 @@ export function detailText({ ratio, caveats }: HeadlineResult): string {
 /** Two sentences: which results hold and which do not. A third speaks of the rest, if there is any. */
 export function summaryOf(results: readonly HeadlineResult[]): string {
   const those = (verdict: HeadlineVerdict): string =>
-    listed(results.filter((each) => each.verdict === verdict).map(({ statement }) => `that ${statement}`));
+    listed(results.filter((each) => each.verdict === verdict).map(clauseOf));
   const [holding, failing] = [those("holds"), those("does not hold")];
   const unmeasured = results.filter(({ verdict }) => verdict === "not measured").length;
   const open = [
@@ -61,6 +61,13 @@ export function summaryOf(results: readonly HeadlineResult[]): string {
       : `It does not confirm ${failing.replace(/ and (?=that )/, ", or ")}.`,
     ...(open.length === 0 ? [] : [`It ${open.join(", and ")}.`]),
   ].join(" ");
+}
+
+/** A statement with the simulated ratio, because a result can meet its bound and still be short of the paper's number. */
+function clauseOf({ statement, sizes, range }: HeadlineResult): string {
+  const values = [...sizes.flatMap(({ value }) => value ?? []), ...(range ?? [])];
+  const [low, high] = [Math.min(...values).toFixed(2), Math.max(...values).toFixed(2)];
+  return `that ${statement} (simulated: ${low === high ? low : `${low} to ${high}`}×)`;
 }
 
 /** The page of results in Markdown, for the manual's folder `experiments`. */

@@ -1,10 +1,9 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Findings, findingsFrom } from "../claims/from-folder.ts";
+import { type Findings, findingsFrom, SHOWN } from "../claims/from-folder.ts";
 import type { HeadlineResult } from "../claims/headline-verdict.ts";
 import { claimsTable, reasonText } from "../claims/page.ts";
 import { detailText, headlineTable, READING, summaryOf } from "../claims/results-page.ts";
-import { FIGURES } from "../experiments/catalogue.ts";
 import { originText, warningsOf } from "./origin.ts";
 import { escaped } from "./report.ts";
 
@@ -37,12 +36,12 @@ const STYLE = `
 
 /** Writes `index.html` beside the folders of the figures: the headline results, all figures that there are, and the claims. Returns its path. */
 export function writeWebPage(folder: string, findings: Findings = findingsFrom(folder)): string {
-  const figures = FIGURES.filter((name) => existsSync(join(folder, name, "README.md"))).map((name) => {
+  const figures = SHOWN.filter((name) => existsSync(join(folder, name, "README.md"))).map((name) => {
     const text = readFileSync(join(folder, name, "README.md"), "utf8");
     return { name, text, title: TITLE.exec(text)?.[1] ?? name };
   });
   const links = figures.map(({ name, title }) => `<a href="#${name}">${escaped(title)}</a>`);
-  const absent = FIGURES.filter((name) => !figures.some((each) => each.name === name));
+  const absent = SHOWN.filter((name) => !figures.some((each) => each.name === name));
   const path = join(folder, "index.html");
   writeFileSync(
     path,
