@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { Diagram } from "./diagram.tsx";
 import { Legend } from "./legend.tsx";
-import type { Model } from "./model/model.ts";
+import { type Model, spanOf } from "./model/model.ts";
 import { sceneOf } from "./model/scene.ts";
 import { Overview } from "./overview.tsx";
 import { Details } from "./panels/details.tsx";
@@ -38,7 +38,9 @@ export function Page({ model }: { readonly model: Model }): JSX.Element {
   return (
     <>
       <Header model={model} />
-      {violation !== null && <Violation violation={violation} selected={event} actions={actions} />}
+      {violation !== null && (
+        <Violation model={model} violation={violation} selected={event} actions={actions} />
+      )}
       <main>
         <section class="stage">
           {toolbar}
@@ -77,12 +79,13 @@ function Header({ model }: { readonly model: Model }): JSX.Element {
 }
 
 interface ViolationProps {
+  readonly model: Model;
   readonly violation: RecordedViolation;
   readonly selected: number | null;
   readonly actions: Actions;
 }
 
-function Violation({ violation, selected, actions }: ViolationProps): JSX.Element {
+function Violation({ model, violation, selected, actions }: ViolationProps): JSX.Element {
   return (
     <section class="violation" role="alert">
       <h2>
@@ -95,7 +98,7 @@ function Violation({ violation, selected, actions }: ViolationProps): JSX.Elemen
               type="button"
               class="link"
               aria-current={event === selected}
-              onClick={() => actions.reveal(event)}
+              onClick={() => actions.visit(event, spanOf(model, event))}
             >
               {text}
             </button>

@@ -22,6 +22,8 @@ export function useKeys(scene: Scene, actions: Actions): void {
     const onKey = (event: KeyboardEvent): void => {
       const action = keys[event.key.toLowerCase()];
       if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+      // Escape closes an open list first.
+      if (event.key === "Escape" && document.querySelector(":popover-open") !== null) return;
       event.preventDefault();
       action();
     };

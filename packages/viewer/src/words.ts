@@ -61,7 +61,7 @@ export function titleOf(recording: Recording, event: RecordedEvent): string {
     case "write":
       return `${party} writes ${event.kind}`;
     case "mark":
-      return event.party === null || event.text.includes(party) ? event.text : `${party}: ${event.text}`;
+      return event.party === null || event.kind === "fault" ? event.text : `${party}: ${event.text}`;
     case "command":
       return `Command ${event.timestamp} of ${party}`;
     case "step": {

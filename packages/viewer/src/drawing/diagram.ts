@@ -28,7 +28,7 @@ export function drawDiagram(
   const omitted = drawSymbols(frame, scene);
   frame.pen.globalAlpha = 1;
   if (chain !== null) drawChain(frame, chain);
-  if (violation !== null) drawViolation(frame, violation);
+  if (violation !== null) drawViolation(frame, violation, selected);
   const event = events[selected ?? -1];
   const isCause = violation?.causes.some((cause) => cause.event === selected) === true;
   if (event !== undefined) drawEmphasis(frame, event, "--text", isCause ? "" : captionOf(frame, event));

@@ -8,10 +8,12 @@ import { head, SHAPES } from "./shapes.ts";
 
 /** A wait that is narrower than this has no label. */
 const LABELLED_WAIT_PIXELS = 24;
+/** More causes than this have only their numbers, except the selected one. */
+const CAPTIONED_CAUSES_MAX = 4;
 
 /** Draws one event strongly, whatever the filter says. */
 export function drawEmphasis(frame: Frame, event: RecordedEvent, colour: string, text: string): void {
-  const { pen, model, span } = frame;
+  const { model, span } = frame;
   const end = model.ends[event.id] ?? 0;
   if (end < span.from || event.at > span.to) return;
   const y = event.party === null ? AXIS_HEIGHT : frame.y(event.party);
@@ -22,14 +24,7 @@ export function drawEmphasis(frame: Frame, event: RecordedEvent, colour: string,
   frame.stroke(line, "--surface", 6);
   frame.stroke(line, colour, 2.5, isLost || event.type === "timer" ? [6, 4] : []);
   frame.target(event.id, line);
-  pen.setLineDash([]);
-  pen.fillStyle = frame.colour(colour);
-  pen.beginPath();
-  if (event.type !== "message") SHAPES.circle(pen, line[2], line[3], 10);
-  else if (isLost) SHAPES.cross(pen, line[2], line[3], 5);
-  else head(pen, line, 12);
-  if (event.type === "message" && !isLost) pen.fill();
-  else pen.stroke();
+  drawEnd(frame, event, line, colour);
   const [x, middle] = [(line[0] + line[2]) / 2, (line[1] + line[3]) / 2];
   const offsets = line[1] === line[3] ? [-22, 22, -40, 40] : [0, 18, -18, 36];
   if (text !== "") offsets.some((offset) => frame.label(text, x, middle + offset, colour));
@@ -44,13 +39,23 @@ export function captionOf({ model }: Frame, event: RecordedEvent): string {
 }
 
 /** Draws the moment of a violation, and its causes with the numbers that they have in the list. */
-export function drawViolation(frame: Frame, { at, causes }: RecordedViolation): void {
+export function drawViolation(
+  frame: Frame,
+  { at, causes }: RecordedViolation,
+  selected: number | null,
+): void {
   const x = frame.x(at);
   frame.stroke([x, AXIS_HEIGHT, x, frame.size.height], "--bad", 2);
   frame.label("violation", x, AXIS_HEIGHT, "--bad");
   for (const [place, cause] of causes.entries()) {
     const event = frame.model.recording.events[cause.event] as RecordedEvent;
-    drawEmphasis(frame, event, "--bad", `${place + 1}. ${captionOf(frame, event)}`);
+    const hasCaption = causes.length <= CAPTIONED_CAUSES_MAX || cause.event === selected;
+    drawEmphasis(
+      frame,
+      event,
+      "--bad",
+      hasCaption ? `${place + 1}. ${captionOf(frame, event)}` : `${place + 1}`,
+    );
   }
 }
 
@@ -85,4 +90,14 @@ function labelWait(frame: Frame, wait: Wait): void {
 
 function lineOf(frame: Frame, { kind, party, peer, from, to }: Wait): Line {
   return [frame.x(from), frame.y(party), frame.x(to), frame.y(kind === "network" ? (peer ?? party) : party)];
+}
+
+function drawEnd({ pen, model, colour }: Frame, event: RecordedEvent, line: Line, variable: string): void {
+  const isArrow = event.type === "message" && model.isLost[event.id] === 0;
+  pen.fillStyle = colour(variable);
+  pen.beginPath();
+  if (isArrow) head(pen, line, 12);
+  else if (event.type === "message") SHAPES.cross(pen, line[2], line[3], 5);
+  else SHAPES.circle(pen, line[2], line[3], 9);
+  pen[isArrow ? "fill" : "stroke"]();
 }

@@ -1,3 +1,4 @@
+import type { Row } from "../model/rows.ts";
 import type { Scene } from "../model/scene.ts";
 import { moment } from "../words.ts";
 import { AXIS_HEIGHT, type Frame } from "./frame.ts";
@@ -44,22 +45,22 @@ export function drawNames(frame: Frame, { model, filter }: Scene): void {
   pen.clearRect(0, 0, left, frame.size.height);
   pen.textAlign = "right";
   const every = Math.ceil(NAME_HEIGHT / rowHeight);
-  for (const [row, { name, remark, replica, isByzantine }] of model.rows.entries()) {
-    if (row % every !== 0) continue;
-    const hasRemark = rowHeight >= 32 && remark !== "";
-    const isChosen = filter.replicas.includes(replica ?? -1);
-    const y = frame.yOfRow(row);
-    frame.font(isChosen || rowHeight >= 18 ? 600 : 400, rowHeight >= 18 ? 13 : 10);
-    pen.fillStyle = frame.colour(nameColour(isChosen, isByzantine));
-    pen.fillText(name, left - 8, hasRemark ? y - 7 : y, left - 12);
-    if (!hasRemark) continue;
-    frame.font(400, 11);
-    pen.fillStyle = frame.colour(isByzantine ? "--bad" : "--muted");
-    pen.fillText(remark, left - 8, y + 8, left - 12);
+  for (const [place, row] of model.rows.entries()) {
+    if (place % every === 0)
+      drawName(frame, row, frame.yOfRow(place), filter.replicas.includes(row.replica ?? -1));
   }
 }
 
-function nameColour(isChosen: boolean, isByzantine: boolean): string {
-  if (isChosen) return "--accent";
-  return isByzantine ? "--bad" : "--text";
+function drawName(frame: Frame, { name, remark, isByzantine }: Row, y: number, isChosen: boolean): void {
+  const { pen, rowHeight, left } = frame;
+  const hasRemark = rowHeight >= 32 && remark !== "";
+  const colour = isByzantine ? "--bad" : "--text";
+  if (rowHeight >= 18) frame.font(600, 13);
+  else frame.font(400, 10);
+  pen.fillStyle = frame.colour(isChosen ? "--accent" : colour);
+  pen.fillText(name, left - 8, hasRemark ? y - 7 : y, left - 12);
+  if (!hasRemark) return;
+  frame.font(400, 11);
+  pen.fillStyle = frame.colour(isByzantine ? "--bad" : "--muted");
+  pen.fillText(remark, left - 8, y + 8, left - 12);
 }

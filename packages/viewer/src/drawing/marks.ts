@@ -1,6 +1,7 @@
 import type { Mark } from "@destiny/simulator/recording/format";
 import { SYMBOLS } from "../model/model.ts";
 import type { Scene } from "../model/scene.ts";
+import { instanceName } from "../words.ts";
 import { AXIS_HEIGHT, type Frame, firstInSquare } from "./frame.ts";
 import { SHAPES, type Shape } from "./shapes.ts";
 
@@ -58,19 +59,32 @@ export function drawIncidents(frame: Frame, { model, isShown }: Scene): void {
   const isFirst = firstInSquare(3);
   const labelled = new Set<string>();
   const radius = Math.max(3.5, Math.min(7, frame.rowHeight / 3));
-  for (const mark of model.incidents) {
-    const { id, at, party, kind, text, instance } = mark;
+  const { from, to } = frame.span;
+  for (const mark of model.incidents.filter(({ id, at }) => at >= from && at <= to && isShown[id] === 1)) {
+    const { id, at, party, kind } = mark;
     const look = INCIDENT_LOOKS[kind];
-    if (at < frame.span.from || at > frame.span.to || isShown[id] !== 1 || look === undefined) continue;
     const [x, y] = [frame.x(at), party === null ? AXIS_HEIGHT : frame.y(party)];
-    if (!isFirst(x, y)) continue;
+    if (look === undefined || !isFirst(x, y)) continue;
     if (party === null) frame.stroke([x, y, x, frame.size.height], "--bad", 1, [5, 4]);
     drawSymbol(frame, look, { id, x, y, radius });
-    const key = `${kind}/${instance}/${mark.fields["view"] ?? id}`;
-    if (frame.rowHeight < LABELLED_ROW_PIXELS && labelled.has(key)) continue;
-    const offset = kind === "new-view" || party === null ? radius + 11 : -radius - 11;
-    if (frame.label(text, x, y + offset, look[1])) labelled.add(key);
+    labelIncident(frame, mark, { x, y, radius }, labelled);
   }
+}
+
+function labelIncident(
+  frame: Frame,
+  mark: Mark,
+  { x, y, radius }: Readonly<Record<"x" | "y" | "radius", number>>,
+  labelled: Set<string>,
+): void {
+  const key = `${mark.kind}/${mark.instance}/${mark.fields["view"] ?? mark.id}`;
+  if (frame.rowHeight < LABELLED_ROW_PIXELS && labelled.has(key)) return;
+  const offset = mark.kind === "new-view" || mark.party === null ? radius + 11 : -radius - 11;
+  const { kind, instance, fields } = mark;
+  const view = `${kind === "new-view" ? "in" : "to"} view ${fields["view"]}`;
+  const isOfView = instance !== null && fields["view"] !== undefined;
+  const text = isOfView ? `${instanceName(frame.model.recording, instance)} ${view}` : mark.text;
+  if (frame.label(text, x, y + offset, colourOfIncident(mark))) labelled.add(key);
 }
 
 function drawSymbol(

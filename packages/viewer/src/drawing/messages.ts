@@ -1,5 +1,5 @@
 import type { Transmission } from "@destiny/simulator/recording/format";
-import { arrivalOf } from "../model/model.ts";
+import { arrivalOf, type Model } from "../model/model.ts";
 import type { Scene } from "../model/scene.ts";
 import { type Frame, firstInSquare, type Line } from "./frame.ts";
 import { head, SHAPES } from "./shapes.ts";
@@ -28,25 +28,12 @@ export function arrowOf(frame: Frame, message: Transmission): Line {
 
 /** Draws the messages as arrows. If they are too many, the frequent kinds become bars that count what each party sends. */
 export function drawMessages(frame: Frame, scene: Scene, strength: number): MessageCounts {
-  const { kinds, kindOf, recording } = scene.model;
+  const { kinds } = scene.model;
   const ids = scene.messages.overlapping(frame.span);
-  const counts = new Int32Array(kinds.length);
-  for (let place = 0; place < ids.length; place += 1)
-    (counts[kindOf[ids[place] as number] as number] as number) += 1;
-  const arrows = kinds.map((): Transmission[] | null => null);
-  const limit = ids.length <= ARROWS_MAX ? ARROWS_MAX : ARROWS_OVER_BARS_MAX;
-  let total = 0;
-  for (const kind of [...counts.keys()].sort((a, b) => (counts[a] ?? 0) - (counts[b] ?? 0))) {
-    if (total + (counts[kind] ?? 0) > limit) break;
-    total += counts[kind] ?? 0;
-    arrows[kind] = [];
-  }
+  const arrows = arrowsByKind(scene.model, ids);
+  const total = arrows.reduce((sum, messages) => sum + (messages?.length ?? 0), 0);
   frame.pen.globalAlpha = strength;
   if (total < ids.length) drawBars(frame, ids, arrows);
-  for (let place = 0; place < ids.length && total > 0; place += 1) {
-    const id = ids[place] as number;
-    arrows[kindOf[id] as number]?.push(recording.events[id] as Transmission);
-  }
   for (const [kind, messages] of arrows.entries()) {
     // Rare kinds stay strong among many arrows.
     frame.pen.globalAlpha = strength * Math.max(0.4, 1 - (messages?.length ?? 0) / 400);
@@ -57,6 +44,20 @@ export function drawMessages(frame: Frame, scene: Scene, strength: number): Mess
   drawLosses(frame, scene);
   frame.pen.globalAlpha = 1;
   return { messages: ids.length, inBars: ids.length - total };
+}
+
+/** For each kind its messages, or null if the kind is too frequent for arrows. */
+function arrowsByKind({ kinds, kindOf, recording }: Model, ids: Int32Array): (Transmission[] | null)[] {
+  const counts = new Int32Array(kinds.length);
+  for (const id of ids) (counts[kindOf[id] as number] as number) += 1;
+  const arrows = kinds.map((): Transmission[] | null => null);
+  let room = ids.length <= ARROWS_MAX ? ARROWS_MAX : ARROWS_OVER_BARS_MAX;
+  for (const [kind, count] of [...counts.entries()].sort((a, b) => a[1] - b[1])) {
+    room -= count;
+    if (room >= 0) arrows[kind] = [];
+  }
+  for (const id of ids) arrows[kindOf[id] as number]?.push(recording.events[id] as Transmission);
+  return arrows;
 }
 
 function drawArrows(
@@ -114,8 +115,7 @@ function drawBars(frame: Frame, ids: Int32Array, arrows: readonly (readonly Tran
   const columns = Math.ceil((span.to - start) / width) + 1;
   const layers = arrows.map((messages) => (messages === null ? new Int32Array(rows.length * columns) : null));
   const sums = new Int32Array(rows.length * columns);
-  for (let place = 0; place < ids.length; place += 1) {
-    const id = ids[place] as number;
+  for (const id of ids) {
     const layer = layers[kindOf[id] as number];
     const column = Math.floor(((begins[id] as number) - start) / width);
     if (!layer || column < 0) continue;
@@ -125,9 +125,11 @@ function drawBars(frame: Frame, ids: Int32Array, arrows: readonly (readonly Tran
   }
   const most = sums.reduce((a, b) => Math.max(a, b), 1);
   const heights = new Float32Array(sums.length);
-  for (const [kind, layer] of layers.entries()) {
-    pen.fillStyle = frame.colour(kinds[kind]?.colour ?? "");
-    for (let cell = 0; layer !== null && cell < layer.length; cell += 1) {
+  for (const { colour, layer } of kinds.flatMap(({ colour }, kind) =>
+    layers[kind] ? [{ colour, layer: layers[kind] }] : [],
+  )) {
+    pen.fillStyle = frame.colour(colour);
+    for (let cell = 0; cell < layer.length; cell += 1) {
       if (layer[cell] === 0) continue;
       // The square root keeps a backup's few messages visible beside a primary's many.
       const bar = Math.sqrt((sums[cell] as number) / most) * rowHeight * 0.85;

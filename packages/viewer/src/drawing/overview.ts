@@ -6,11 +6,8 @@ const BAR_PIXELS = 3;
 const TICK_HEIGHT = 8;
 
 /** Draws the whole recording: messages by time and kind, and above them a tick for each incident. */
-export function drawOverview(
-  canvas: HTMLCanvasElement,
-  size: Size,
-  { model, messages, isShown }: Scene,
-): void {
+export function drawOverview(canvas: HTMLCanvasElement, size: Size, scene: Scene): void {
+  const { model, messages } = scene;
   const [pen, colour] = [cleared(canvas, size), palette()];
   const { whole, kinds, kindOf, begins } = model;
   const x = (time: number): number => ((time - whole.from) / (whole.to - whole.from)) * size.width;
@@ -31,11 +28,21 @@ export function drawOverview(
       if (sent > 0) pen.fillRect(column * BAR_PIXELS, tops[column] ?? 0, BAR_PIXELS, sent * unit);
     }
   }
+  drawTicks(pen, scene, x, size.height);
+}
+
+function drawTicks(
+  pen: CanvasRenderingContext2D,
+  { model, isShown }: Scene,
+  x: (time: number) => number,
+  height: number,
+): void {
+  const colour = palette();
   for (const mark of model.incidents) {
     pen.fillStyle = colour(colourOfIncident(mark));
     if (isShown[mark.id] === 1) pen.fillRect(x(mark.at) - 1, 0, 3, TICK_HEIGHT);
   }
   const { violation } = model.recording.header;
   pen.fillStyle = colour("--bad");
-  if (violation !== null) pen.fillRect(x(violation.at) - 1, 0, 3, size.height);
+  if (violation !== null) pen.fillRect(x(violation.at) - 1, 0, 3, height);
 }

@@ -132,9 +132,9 @@ function columnsOf(events: readonly RecordedEvent[], kinds: readonly Kind[], fli
     const { id } = event;
     ends[id] = endOf(event, flight);
     // A timer is drawn where it fires.
-    begins[id] = event.type === "timer" && event.fate === "fired" ? (ends[id] ?? 0) : event.at;
+    begins[id] = symbolOf(event) === "timers" ? endOf(event, flight) : event.at;
     partyOf[id] = peerOf[id] = event.party ?? 0;
-    instanceOf[id] = ("instance" in event ? event.instance : null) ?? NO_INSTANCE;
+    instanceOf[id] = instanceIn(event);
     const symbol = symbolOf(event);
     kindOf[id] = symbol === null ? NO_KIND : kinds.length + SYMBOLS.indexOf(symbol);
     if (event.type !== "message") continue;
@@ -155,4 +155,8 @@ function symbolOf(event: RecordedEvent): (typeof SYMBOLS)[number] | null {
   if (event.type === "job") return "jobs";
   if (event.type !== "mark" || isIncident(event)) return null;
   return event.kind === "decision" ? "decisions" : "executions";
+}
+
+function instanceIn(event: RecordedEvent): number {
+  return ("instance" in event ? event.instance : null) ?? NO_INSTANCE;
 }

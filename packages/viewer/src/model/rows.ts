@@ -1,4 +1,4 @@
-import type { Recording } from "@destiny/simulator/recording/format";
+import type { RecordedEvent, Recording } from "@destiny/simulator/recording/format";
 
 /** More clients than this share one line. */
 const CLIENT_LINES_MAX = 4;
@@ -15,12 +15,7 @@ export interface Row {
 /** The lines from top to bottom, and the line of each party. Clients that do nothing in the window have no line. */
 export function rowsOf({ header, events }: Recording): { rows: Row[]; rowOfParty: Int32Array } {
   const { parties, replicas } = header;
-  const isActive = new Uint8Array(parties.length);
-  for (const event of events) {
-    isActive[event.party ?? 0] = 1;
-    if (event.type === "message") isActive[event.to] = 1;
-  }
-  const clients = [...parties.keys()].filter((party) => party >= replicas && isActive[party] === 1);
+  const clients = activeClients(events, replicas);
   const rows: Row[] = [];
   const rowOfParty = new Int32Array(parties.length);
   const isShared = clients.length > CLIENT_LINES_MAX;
@@ -33,4 +28,13 @@ export function rowsOf({ header, events }: Recording): { rows: Row[]; rowOfParty
       rows.push({ name, remark, replica: party < replicas ? party : null, isByzantine }) - 1;
   }
   return { rows, rowOfParty };
+}
+
+function activeClients(events: readonly RecordedEvent[], replicas: number): number[] {
+  const parties = new Set<number>();
+  for (const event of events) {
+    parties.add(event.party ?? 0);
+    if (event.type === "message") parties.add(event.to);
+  }
+  return [...parties].filter((party) => party >= replicas).sort((a, b) => a - b);
 }

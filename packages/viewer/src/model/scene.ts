@@ -63,17 +63,12 @@ function testOf(model: Model, { hidden, instances, replicas }: Filter): (id: num
 
 /** The shown event that takes effect next after, or last before, the event `id` that ends at `time`; null if there is none. */
 export function neighbourOf(
-  { model: { sequence, ends }, isShown }: Scene,
+  { model, isShown }: Scene,
   { time, id }: { readonly time: number; readonly id: number },
   direction: 1 | -1,
 ): number | null {
-  let [low, high] = [0, sequence.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const other = sequence[middle] ?? 0;
-    if (((ends[other] ?? 0) - time || other - id) < 0) low = middle + 1;
-    else high = middle;
-  }
+  const low = countBefore(model, time, id);
+  const { sequence } = model;
   for (
     let place = direction === 1 ? low : low - 1;
     place >= 0 && place < sequence.length;
@@ -83,4 +78,15 @@ export function neighbourOf(
     if (other !== id && isShown[other] === 1) return other;
   }
   return null;
+}
+
+function countBefore({ sequence, ends }: Model, time: number, id: number): number {
+  let [low, high] = [0, sequence.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const other = sequence[middle] ?? 0;
+    if (((ends[other] ?? 0) - time || other - id) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -63,7 +63,10 @@ export function around({ flight }: Model, { from, to }: Span): Span {
 /** The first view change, or else the beginning. */
 function openingSpan(model: Model): Span {
   const period = model.periods.find(({ mark }) => mark.kind === "view-change");
-  if (period !== undefined) return around(model, period);
+  if (period !== undefined) {
+    const all = model.periods.filter(({ mark }) => mark.kind === "view-change" && mark.at <= period.to);
+    return around(model, { from: period.from, to: all.reduce((last, { to }) => Math.max(last, to), 0) });
+  }
   const { whole, drawn, begins, flight } = model;
   const enough = begins[drawn[OPENING_EVENTS] ?? -1] ?? whole.to;
   const from = begins[drawn[0] ?? -1] ?? whole.from;

@@ -31,8 +31,12 @@ export class TimeIndex {
   overlapping({ from, to }: Span): Int32Array {
     const [ids, found, { begins, ends }] = [this.#ids, this.#found, this.#extents];
     let count = 0;
-    for (let first = 0; first < ids.length && (begins[ids[first] ?? 0] ?? 0) <= to; first += BLOCK) {
-      if ((this.#blockEnds[first / BLOCK] ?? 0) < from) continue;
+    for (
+      let first = 0;
+      first < ids.length && (begins[ids[first] as number] as number) <= to;
+      first += BLOCK
+    ) {
+      if ((this.#blockEnds[first / BLOCK] as number) < from) continue;
       const last = Math.min(first + BLOCK, ids.length);
       for (let place = first; place < last; place += 1) {
         const id = ids[place] as number;

@@ -15,7 +15,10 @@ export function factsOf(event: RecordedEvent): readonly Fact[] {
   const { at } = event;
   switch (event.type) {
     case "message":
-      return [["sent", `${moment(at)}, ${count(event.bytes)} bytes`], ...fateOf(event)];
+      return [
+        ["sent", event.bytes === 0 ? moment(at) : `${moment(at)}, ${count(event.bytes)} bytes`],
+        ...fateOf(event),
+      ];
     case "timer":
       return [["set", `${moment(at)}, for ${duration(event.due - at)}`], ...after(event.fate, at, event.end)];
     case "job":

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { INCIDENT_SIGNS } from "../legend.tsx";
 import type { Model } from "../model/model.ts";
 import type { Actions } from "../use-selection.ts";
-import { duration, moment, titleOf } from "../words.ts";
+import { duration, moment, slotText, titleOf } from "../words.ts";
 import { usePaged } from "./paged.tsx";
 
 interface IncidentsProps {
@@ -19,17 +19,14 @@ export function Incidents({ model, groups, actions }: IncidentsProps): JSX.Eleme
   const rowOf = (group: readonly Mark[]): JSX.Element => {
     const [first, last] = [group[0] as Mark, group.at(-1) as Mark];
     const [sign, level] = INCIDENT_SIGNS[first.kind] ?? [];
+    const others = group.length > 1 ? `${group.length} replicas within ${duration(last.at - first.at)}` : "";
     return (
       <tr key={first.id} onClick={() => actions.visit(first.id, { from: first.at, to: last.at })}>
         <td>
           <button type="button" class="entry">
             <i class={`sign ${level}`}>{sign}</i>
             {titleOf(model.recording, first)}
-            {group.length > 1 && (
-              <span class="hint">
-                and {group.length - 1} more within {duration(last.at - first.at)}
-              </span>
-            )}
+            <span class="hint">{[slotText(model.recording, first), others].filter(Boolean).join("; ")}</span>
           </button>
         </td>
         <td class="number">{moment(first.at, 1_000)}</td>

@@ -1,0 +1,129 @@
+// biome-ignore-all lint/performance/useDomNodeTextContent: the tests read what a user sees, with the cells of tables apart
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { readRecording } from "@destiny/simulator/recording/recording-file";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { openBrowser } from "../support/browser.ts";
+import { type Command, destiny } from "../support/command.ts";
+import { record, serve } from "../support/viewer.ts";
+
+/** For a hang only: the machine may be slow. */
+const PATIENCE = { timeout: 30_000 };
+const folder = mkdtempSync(join(tmpdir(), "viewer-"));
+const [run, violation] = [join(folder, "run.trace"), join(folder, "violation.trace")];
+const complaints: string[] = [];
+let browser: Browser;
+let page: Page;
+let server: { readonly command: Command; readonly url: string };
+
+beforeAll(async () => {
+  [browser, server] = await Promise.all([
+    openBrowser(),
+    record(run, "sim --replicas 3 --wan uniform:20 --clients 2 --duration 0.6").then(serve),
+    record(violation, "check --intruder --replay 1"),
+  ]);
+  page = await browser.newPage();
+  page.on("pageerror", (error) => complaints.push(error.message));
+  page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
+});
+afterAll(async () => {
+  await browser?.close();
+  await server?.command.interrupt();
+  expect(complaints).toEqual([]);
+});
+
+const textOf = (label: string) =>
+  expect.poll(() => page.getByLabel(label, { exact: true }).innerText(), PATIENCE);
+const address = () => expect.poll(() => page.url(), PATIENCE);
+const click = (name: string | RegExp) => page.getByRole("button", { name, exact: true }).click();
+
+test("filters by kind, replica and instance, and keeps the filter in the address", async () => {
+  let messages = readRecording(run).recording.events.filter((event) => event.type === "message");
+  const expectOnly = async (keeps: (message: (typeof messages)[number]) => boolean): Promise<void> => {
+    messages = messages.filter(keeps);
+    await expect
+      .poll(() => page.locator(".summary").innerText(), PATIENCE)
+      .toMatch(new RegExp(`^${messages.length} messages`));
+  };
+  await page.goto(`${server.url}#from=0&to=9000000`);
+  await expectOnly(() => true);
+  await click("Prepare");
+  await expectOnly(({ kind }) => kind !== "Prepare");
+  await click(/All replicas/);
+  await page.getByRole("checkbox", { name: "replica 1" }).check();
+  await expectOnly(({ party, to }) => party === 1 || to === 1);
+  await page.keyboard.press("Escape");
+  await click(/All instances/);
+  await page.getByRole("checkbox", { name: "O-instance" }).check();
+  await expectOnly(({ instance }) => instance === 3);
+  await address().toContain("hide=Prepare&instance=3&replica=1");
+  await page.reload();
+  await expectOnly(() => true);
+});
+
+test("shows a message's fields and the state that it changes, and steps forwards and back", async () => {
+  const { events } = readRecording(run).recording;
+  const stateOf = (id: number | null) => {
+    const step = events[id ?? -1];
+    return step?.type === "step" ? Object.entries(step.state ?? {}) : [];
+  };
+  const messages = events.filter((event) => event.type === "message");
+  const commit = messages.findLast(({ kind, handler }) => kind === "Commit" && stateOf(handler).length > 0)!;
+  await page.goto(`${server.url}#event=${commit.id}`);
+  await textOf("Selected event").toContain(`Commit: replica ${commit.party} → replica ${commit.to}`);
+  await textOf("Fields").toContain(Object.entries(commit.fields)[0]!.join("\t"));
+  const [name, value] = stateOf(commit.handler)[0]!;
+  await textOf("Changes").toMatch(new RegExp(`${name}\t.+ → ${value}`));
+  await click(/Show all \d+ fields/);
+  await textOf("State").toContain(`${name}\t${value}`);
+  await page.keyboard.press("ArrowLeft");
+  await address().not.toMatch(new RegExp(`event=${commit.id}$`));
+  await click("Step forwards");
+  await address().toMatch(new RegExp(`event=${commit.id}$`));
+});
+
+test("lists the slowest command first, and draws its chain of waits", async () => {
+  const commands = readRecording(run).recording.events.filter((event) => event.type === "command");
+  const [slowest] = commands.sort((a, b) => (b.end ?? 0) - b.at - ((a.end ?? 0) - a.at));
+  const networkPixels = (): Promise<number> =>
+    page.evaluate(`{
+      const canvas = document.querySelector(".diagram canvas");
+      const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+      new Uint32Array(data.buffer).filter((pixel) => pixel === 0xffd05f2f).length;
+    }`);
+  await page.goto(`${server.url}#`);
+  expect(await networkPixels()).toBe(0);
+  await page.getByLabel("Commands", { exact: true }).locator("tbody tr").first().click();
+  await address().toMatch(new RegExp(`command=${slowest!.id}$`));
+  await textOf("Sum by kind").toMatch(/network\s+[\d.]+ ms/);
+  await textOf("Chain of waits").toContain("travels");
+  expect(await networkPixels()).toBeGreaterThan(500);
+});
+
+test("a page in one file opens at the cause of a violation, whose text stays text", async () => {
+  const markup = "</script><img src=x>";
+  writeFileSync(violation, readFileSync(violation, "utf8").replace('"message":"', `"message":"${markup}`));
+  const { message, causes } = readRecording(violation).recording.header.violation!;
+  const out = join(folder, "page.html");
+  expect((await destiny("view", violation, "--out", out, "--export", `${out}.json`)).code).toBe(0);
+  expect(JSON.parse(readFileSync(`${out}.json`, "utf8")).traceEvents.length).toBeGreaterThan(100);
+  await page.goto(pathToFileURL(out).href);
+  expect(message).toContain(markup);
+  expect(await page.getByRole("alert").innerText()).toContain(message);
+  await address().toMatch(new RegExp(`event=${causes[0]!.event}$`));
+});
+
+test("refuses another host name, and a file that is no trace", async () => {
+  const status = await new Promise((resolve) => {
+    get(server.url, { headers: { host: "other.invalid" } }, (response) =>
+      resolve(response.resume().statusCode),
+    );
+  });
+  expect(status).toBe(421);
+  const { code, stderr } = await destiny("view", "package.json");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("this is not a trace")]);
+});
