@@ -49,6 +49,27 @@ test("an ablation measures a claim with changed runs, and leaves its verdict as 
   expect(ablationCourses(ABLATION.runs, new Evidence({}))).toEqual([]);
 });
 
+test("an ablation of Figure 10 changes the timeline, and no run of the search for its load", () => {
+  const choice = {
+    protocol: "dqpbft",
+    replicas: 20,
+    seed: 1,
+    batch: 200,
+    payloadBytes: 512,
+    warmUp: 0,
+    duration: 3e6,
+  };
+  const events = [
+    { at: 1e6, type: "scale-load", factor: 2 },
+    { at: 2e6, type: "crash", replicas: [7] },
+  ] as const;
+  const runs = [
+    paperScenario(PAPER, { ...choice, load: 2 }),
+    paperScenario(PAPER, { ...choice, load: 12, events }),
+  ];
+  expect(new Evidence({ fig10: runs.map(recordOf) }).scenario({ figure: "fig10", ...choice })).toBe(runs[1]);
+});
+
 test("a reason belongs to a claim, and its ablations measure that claim's numbers at the load of the figure", () => {
   for (const [id, { ablations = [] }] of Object.entries(readReasons())) {
     const labels = METRICS[id]?.map(({ label }) => label);

@@ -82,7 +82,11 @@ export class Evidence {
   scenario(name: RunName): Scenario {
     const { figure, protocol, replicas } = name;
     if (figure !== "fig2" && figure !== "fig10") return this.line({ ...name, figure }).peak.outcome.scenario;
-    const found = this.#records[figure]?.find(({ outcome }) => isNamed(outcome.scenario, name));
+    // The records of Figure 10 also have the searches from which its loads follow.
+    const runs = this.#records[figure]?.filter(
+      ({ outcome }) => figure === "fig2" || timelinesOf([outcome]).length > 0,
+    );
+    const found = runs?.find(({ outcome }) => isNamed(outcome.scenario, name));
     return found?.outcome.scenario ?? missing(protocol, `${figure} at N = ${replicas}`);
   }
 

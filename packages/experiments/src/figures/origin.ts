@@ -22,7 +22,7 @@ const NAMED_MAX = 5;
 const KNOWN_ERRORS =
   "These records have known errors of the model, which stay until they are run again: SBFT and DQSBFT pay PBFT's MAC over every batch, " +
   "Hybster's enclave cost can vanish under load, Prime and Dispel pay for one message where they bundle many votes, " +
-  "and RCC and MirBFT run below their peaks.";
+  "RCC and MirBFT run below their peaks, and the load of Figure 10 was chosen to give DQPBFT the paper's gain.";
 
 let sources: string | undefined;
 

@@ -19,10 +19,6 @@ const NOTES = [
 /** Figure 10, in the seconds of the runs. */
 export function timelineReport(outcomes: readonly RunResult[], stamp: string): Omit<Report, "notes"> {
   const [timelines, outages] = [timelinesOf(outcomes), outagesOf(outcomes.filter(isKillAlone))];
-  const loads = outcomes
-    .filter((outcome) => timelinesOf([outcome]).length > 0)
-    .map(({ scenario }) => `${loadOf(scenario)} at N = ${scenario.replicas}`);
-  const note = `Requests under way per region at first: ${[...new Set(loads)].join(", ")}.`;
   const ordered = byProtocol(timelines).flatMap(([, own]) => own);
   const sizes = [...new Set(timelines.map(({ replicas }) => replicas))].sort((a, b) => b - a);
   const caption =
@@ -40,17 +36,21 @@ export function timelineReport(outcomes: readonly RunResult[], stamp: string): O
   return {
     title: "Figure 10: load that doubles but in one region, and a replica that dies",
     drawings: panels.length === 0 ? [] : [{ file: "timeline.svg", caption, svg: draw() }],
-    tables: [{ ...reactionTable(ordered), note }, ...(outages.length === 0 ? [] : [outageTable(outages)])],
+    tables: [reactionTable(outcomes), ...(outages.length === 0 ? [] : [outageTable(outages)])],
   };
 }
 
-function reactionTable(timelines: readonly Timeline[]): Table {
+function reactionTable(outcomes: readonly RunResult[]): Table {
+  const runs = outcomes.flatMap((outcome) =>
+    timelinesOf([outcome]).map((timeline) => ({ ...timeline, load: loadOf(outcome.scenario) })),
+  );
   const kilo = (value: number): number => significant(value / KILO);
   return {
     title: "Before and after, ktx/s",
     headings: [
       "N",
       "protocol",
+      "load at first",
       "before (a)",
       "lowest after (a)",
       "settled",
@@ -58,12 +58,20 @@ function reactionTable(timelines: readonly Timeline[]): Table {
       "lowest after (b)",
       "at the end",
     ],
-    rows: [...timelines]
+    rows: byProtocol(runs)
+      .flatMap(([, own]) => own)
       .sort((a, b) => b.replicas - a.replicas)
       .map((timeline) => {
         const { before, dip, after, stopped, atEnd } = reactionOf(timeline);
         return [
-          ...[timeline.replicas, shownAs(timeline.protocol).label, kilo(before), kilo(dip), kilo(after)],
+          ...[
+            timeline.replicas,
+            shownAs(timeline.protocol).label,
+            timeline.load,
+            kilo(before),
+            kilo(dip),
+            kilo(after),
+          ],
           ...[significant(after / before), kilo(stopped), kilo(atEnd)],
         ];
       }),
