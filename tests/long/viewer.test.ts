@@ -72,18 +72,20 @@ test("shows a message's fields and the state that it changes, and steps forwards
     return step?.type === "step" ? Object.entries(step.state ?? {}) : [];
   };
   const messages = events.filter((event) => event.type === "message");
-  const commit = messages.findLast(({ kind, handler }) => kind === "Commit" && stateOf(handler).length > 0)!;
-  await page.goto(`${server.url}#event=${commit.id}`);
-  await textOf("Selected event").toContain(`Commit: replica ${commit.party} → replica ${commit.to}`);
-  await textOf("Fields").toContain(Object.entries(commit.fields)[0]!.join("\t"));
-  const [name, value] = stateOf(commit.handler)[0]!;
+  const prepare = messages.findLast(
+    ({ kind, handler }) => kind === "Prepare" && stateOf(handler).length > 0,
+  )!;
+  await page.goto(`${server.url}#event=${prepare.id}`);
+  await textOf("Selected event").toContain(`Prepare: replica ${prepare.party} → replica ${prepare.to}`);
+  await textOf("Fields").toContain(Object.entries(prepare.fields)[0]!.join("\t"));
+  const [name, value] = stateOf(prepare.handler)[0]!;
   await textOf("Changes").toMatch(new RegExp(`${name}\t.+ → ${value}`));
   await click(/Show all \d+ fields/);
   await textOf("State").toContain(`${name}\t${value}`);
   await page.keyboard.press("ArrowLeft");
-  await address().not.toMatch(new RegExp(`event=${commit.id}$`));
+  await address().not.toMatch(new RegExp(`event=${prepare.id}$`));
   await click("Step forwards");
-  await address().toMatch(new RegExp(`event=${commit.id}$`));
+  await address().toMatch(new RegExp(`event=${prepare.id}$`));
 });
 
 test("lists the slowest command first, and draws its chain of waits", async () => {
