@@ -58,6 +58,7 @@ const EXPERIMENTS = [
     Experiments: "/experiments/",
     Results: "/experiments/results",
     Evaluation: "/experiments/evaluation",
+    "Looking into a run": "/traces",
     "Slow replicas": "/experiments/slow",
     Claims: "/experiments/claims",
     "Error of the model": "/experiments/model-error",
