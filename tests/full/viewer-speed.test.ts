@@ -29,7 +29,7 @@ test.each([
   [1_000_000, 49],
 ])("draws and steps through %i events of %i replicas", { timeout: 600_000 }, async (events, replicas) => {
   const file = join(mkdtempSync(join(tmpdir(), "viewer-")), "run.trace");
-  const seconds = 1 + events / 50_000;
+  const seconds = 0.5 + events / 250_000;
   await record(
     file,
     `sim --replicas ${replicas} --duration ${seconds} --trace-from 0 --trace-events ${events}`,

@@ -1,10 +1,10 @@
 // biome-ignore-all lint/performance/useDomNodeTextContent: the tests read what a user sees, with the cells of tables apart
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { get } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { readRecording } from "@destiny/simulator/recording/recording-file";
+import { readRecording, writeRecording } from "@destiny/simulator/recording/recording-file";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
@@ -24,7 +24,6 @@ beforeAll(async () => {
   [browser, server] = await Promise.all([
     openBrowser(),
     record(run, "sim --replicas 3 --wan uniform:20 --clients 2 --duration 0.6").then(serve),
-    record(violation, "check --intruder --replay 1"),
   ]);
   page = await browser.newPage();
   page.on("pageerror", (error) => complaints.push(error.message));
@@ -107,16 +106,20 @@ test("lists the slowest command first, and draws its chain of waits", async () =
 });
 
 test("a page in one file opens at the cause of a violation, whose text stays text", async () => {
-  const markup = "</script><img src=x>";
-  writeFileSync(violation, readFileSync(violation, "utf8").replace('"message":"', `"message":"${markup}`));
-  const { message, causes } = readRecording(violation).recording.header.violation!;
+  // A run with a real violation takes many seconds, so the test writes one into the header.
+  const { header, events } = readRecording(run).recording;
+  const cause = events.findLast((event) => event.type === "message" && event.kind === "Prepare")!;
+  const message = "</script><img src=x>";
+  const causes = [{ event: cause.id, text: "<b>cause</b>" }];
+  const found = { oracle: "S1", message, at: header.to, step: null, causes };
+  writeRecording(violation, { header: { ...header, violation: found }, events });
   const out = join(folder, "page.html");
   expect((await destiny("view", violation, "--out", out, "--export", `${out}.json`)).code).toBe(0);
   expect(JSON.parse(readFileSync(`${out}.json`, "utf8")).traceEvents.length).toBeGreaterThan(100);
   await page.goto(pathToFileURL(out).href);
-  expect(message).toContain(markup);
-  expect(await page.getByRole("alert").innerText()).toContain(message);
-  await address().toMatch(new RegExp(`event=${causes[0]!.event}$`));
+  expect(await page.getByRole("alert").innerText()).toContain(`${message}\n<b>cause</b>`);
+  await textOf("Selected event").toContain("Prepare: ");
+  await address().toMatch(new RegExp(`event=${cause.id}$`));
 });
 
 test("refuses another host name, and a file that is no trace", async () => {

@@ -1,7 +1,7 @@
 import { Command, destiny } from "./command.ts";
 import { until } from "./until.ts";
 
-/** Runs a command that records a trace into `file`, and returns the file. The command may find a violation. */
+/** Runs a command that records a trace into `file`, and returns the file. */
 export async function record(file: string, line: string): Promise<string> {
   const { stderr } = await destiny(...line.split(" "), "--trace", file);
   if (!stderr.includes("Recorded ")) throw new Error(stderr);

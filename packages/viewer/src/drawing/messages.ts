@@ -35,8 +35,9 @@ export function drawMessages(frame: Frame, scene: Scene, strength: number): Mess
   frame.pen.globalAlpha = strength;
   if (total < ids.length) drawBars(frame, ids, arrows);
   for (const [kind, messages] of arrows.entries()) {
-    // Rare kinds stay strong among many arrows.
-    frame.pen.globalAlpha = strength * Math.max(0.4, 1 - (messages?.length ?? 0) / 400);
+    // Rare kinds stay strong among many arrows, and bars stay visible below arrows.
+    const fading = (messages?.length ?? 0) / (total < ids.length ? 100 : 400);
+    frame.pen.globalAlpha = strength * Math.max(0.3, 1 - fading);
     const detail = { hasHeads: total <= HEADS_MAX, hasLabels: ids.length <= LABELS_MAX && strength === 1 };
     drawArrows(frame, messages ?? [], kinds[kind]?.colour ?? "", detail);
   }

@@ -67,8 +67,9 @@ export function modelOf(recording: Recording): Model {
   const [kinds, flight] = [kindsOf(messages), flightOf(messages)];
   const columns = columnsOf(events, kinds, flight);
   const { begins, ends, kindOf } = columns;
+  const firesLater = (id: number): boolean => events[id]?.type === "timer" && (ends[id] ?? 0) > header.to;
   const drawn = [...kindOf.keys()]
-    .filter((id) => kindOf[id] !== NO_KIND)
+    .filter((id) => kindOf[id] !== NO_KIND && !firesLater(id))
     .concat(incidents.map(({ id }) => id));
   const last = drawn.reduce((latest, id) => Math.max(latest, ends[id] ?? 0), header.to);
   const changes = Array.from({ length: header.replicas }, (): Step[] => []);
