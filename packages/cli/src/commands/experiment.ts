@@ -4,14 +4,17 @@ import { OWN_PROTOCOLS } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { ABLATIONS } from "@destiny/experiments/claims/ablation";
 import { runAblations } from "@destiny/experiments/claims/run-ablations";
-import { FIGURES, type FigureName } from "@destiny/experiments/experiments/catalogue";
+import { FIGURES, type FigureName, type Selection } from "@destiny/experiments/experiments/catalogue";
 import { Processes } from "@destiny/experiments/experiments/processes";
+import { type Remainder, runAll } from "@destiny/experiments/experiments/run-all";
 import {
   type FigureOptions,
   type FigureResult,
   runFigure,
 } from "@destiny/experiments/experiments/run-figure";
 import { writeWebPage } from "@destiny/experiments/figures/web-page";
+import { formatSeconds } from "@destiny/experiments/progress/estimate";
+import { behaviourOf } from "@destiny/experiments/records/behaviour";
 import { codeVersion } from "@destiny/experiments/records/code-version";
 import { prepareOwnFolder } from "@destiny/experiments/records/own-records";
 import { findSimulated, SIMULATED } from "@destiny/experiments/run/protocols";
@@ -33,13 +36,17 @@ Examples:
   destiny experiment fig8 --quick --wan offices.csv
   destiny experiment fig8 --protocols ./my-protocol.ts --compose dqbft --replicas 19
   destiny experiment ablations
+  destiny experiment all --minutes 60
 
 Runs what a figure of the paper needs in the simulator, and writes records (JSON lines), tables and SVG into a folder of its
-own. What the records show already is not run again, unless the code that a run depends on has changed; so it can be broken
+own. What the records show already is not run again, unless the protocol or the model behaves differently; so it can be broken
 off with Ctrl-C and gone on with. Exit status 1 if safety was violated in any run. "ablations" repeats runs of the
 recorded figures with other costs or loads, to test why a claim of the paper fails.`;
 
 const JOBS_MAX = 256;
+const MINUTES_MAX = 100_000;
+const GO_ON = "The same command goes on from here.";
+const ALL = "all";
 
 interface ExperimentOptions {
   readonly quick?: true;
@@ -49,6 +56,8 @@ interface ExperimentOptions {
   readonly protocols?: string[];
   readonly replicas?: number[];
   readonly anyVersion?: true;
+  readonly minutes?: number;
+  readonly replace?: true;
   readonly draw?: true;
   readonly json?: true;
 }
@@ -57,7 +66,7 @@ interface ExperimentOptions {
 export function experimentCommand(): Command {
   return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
-    .addArgument(new Argument("<figure>", "which").choices([...FIGURES, ABLATIONS]))
+    .addArgument(new Argument("<figure>", "which").choices([...FIGURES, ABLATIONS, ALL]))
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
     .addOption(
       new Option(
@@ -89,6 +98,12 @@ export function experimentCommand(): Command {
     )
     .addOption(new Option("--any-version", "take records that other versions of the code have made, too"))
     .addOption(new Option("--draw", "run nothing: draw the records that there are"))
+    .option(
+      "--minutes <m>",
+      "start no run after so many minutes; the same command goes on later",
+      whole(0, MINUTES_MAX),
+    )
+    .option("--replace", "with all: first delete the records of code that behaves differently")
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)
@@ -96,37 +111,42 @@ export function experimentCommand(): Command {
     .addCommand(wanCommand());
 }
 
-async function experiment(figure: FigureName | typeof ABLATIONS, options: ExperimentOptions): Promise<void> {
+async function experiment(
+  figure: FigureName | typeof ABLATIONS | typeof ALL,
+  options: ExperimentOptions,
+): Promise<void> {
   const { quick = false, jobs, anyVersion = false, draw = false, json } = options;
   const { wan } = options;
-  const all =
-    options.out ??
-    join(
-      OWN_PROTOCOLS.size > 0 ? "own-experiments" : "experiments",
-      wan === undefined ? "" : folderOf(wan),
-      quick ? "quick" : "",
-    );
+  const all = options.out ?? defaultFolder(options);
   const folder = join(all, figure);
-  if (OWN_PROTOCOLS.size > 0) prepareOwnFolder(folder, !quick && wan === undefined);
+  if (OWN_PROTOCOLS.size > 0) prepareOwn(all, figure === ALL ? FIGURES : [figure], options);
+  const end = performance.now() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
   const processes = new Processes();
   const progress = new Progress();
+  const observe =
+    (name: string): FigureOptions["observe"] =>
+    (courses, outcomeOf) =>
+      watchExperiment({ figure: name, courses, outcomeOf, jobs, progress });
   try {
     const common: Omit<FigureOptions, "figure"> = {
       quick,
       folder,
       ...(wan !== undefined && { wan }),
-      selection: {
-        ...(options.protocols !== undefined && { protocols: options.protocols }),
-        ...(options.replicas !== undefined && { sizes: options.replicas }),
-      },
+      selection: selectionOf(options),
       jobs,
-      version: codeVersion(),
+      version: { ...codeVersion(), behaviour: behaviourOf },
+      isTimeUp: () => performance.now() >= end,
       anyVersion,
       drawOnly: draw,
       run: processes.run,
       signal: interruption(),
-      observe: (courses, outcomeOf) => watchExperiment({ figure, courses, outcomeOf, jobs, progress }),
+      observe: observe(figure),
     };
+    if (figure === ALL) {
+      const left = await runAll({ ...common, folder: all, observe, replace: options.replace === true });
+      progress.clear();
+      return reportAll(left, writeWebPage(all), json);
+    }
     const result = await (figure === ABLATIONS ? runAblations(common) : runFigure({ figure, ...common }));
     progress.clear();
     report({ figure, folder, page: writeWebPage(all) }, result, json);
@@ -136,20 +156,46 @@ async function experiment(figure: FigureName | typeof ABLATIONS, options: Experi
   }
 }
 
+function prepareOwn(all: string, figures: readonly string[], { quick, wan }: ExperimentOptions): void {
+  for (const figure of figures) prepareOwnFolder(join(all, figure), !quick && wan === undefined);
+}
+
+function defaultFolder({ wan, quick }: ExperimentOptions): string {
+  const root = OWN_PROTOCOLS.size > 0 ? "own-experiments" : "experiments";
+  return join(root, wan === undefined ? "" : folderOf(wan), quick ? "quick" : "");
+}
+
+function selectionOf({ protocols: names, replicas }: ExperimentOptions): Selection {
+  return {
+    ...(names !== undefined && { protocols: names }),
+    ...(replicas !== undefined && { sizes: replicas }),
+  };
+}
+
+function reportAll(left: Remainder, page: string, json?: true): void {
+  if (json) return printJson({ experiment: ALL, page, complete: left.runs === 0, left });
+  const time = left.processorSeconds
+    ? `, roughly ${formatSeconds(left.processorSeconds)} of one processor`
+    : "";
+  printLine(left.runs === 0 ? "All runs are made." : `About ${left.runs} runs are left${time}. ${GO_ON}`);
+  printLine(`All figures, for a browser: ${page}`);
+}
+
 function report(
   { figure, folder, page }: { readonly figure: string; readonly folder: string; readonly page: string },
-  { report: made, records }: FigureResult,
+  { report: made, records, complete = true }: FigureResult,
   json?: true,
 ): void {
   const { title, notes, drawings, tables } = made;
   if (json) {
     const files = ["README.md", ...drawings.map(({ file }) => file)];
-    printJson({ experiment: figure, folder, page, records, files, notes, tables });
+    printJson({ experiment: figure, folder, page, records, complete, files, notes, tables });
     return;
   }
   printLine(title);
   const [first] = tables;
   if (first !== undefined) printLine(`\n${formatTable(first.headings, first.rows)}`);
+  if (!complete) printLine("\nRuns are left. Without --draw, the same command goes on from here.");
   printLine(`\n${records} records; tables and drawings: ${join(folder, "README.md")}`);
   printLine(`All figures, for a browser: ${page}`);
 }

@@ -20,11 +20,16 @@ export function watchExperiment(watched: {
   const estimate = new Estimate(courses, jobs);
   const shares = new Map<Scenario, { readonly label: string; share: number }>();
 
-  const show = (): void => {
+  estimate.learn(outcomeOf);
+  // An estimate replays every course, so it is made only when a run has ended.
+  const estimated = (): string => {
     const left = estimate.secondsLeft(outcomeOf);
-    const end = left === undefined ? "" : `, about ${formatSeconds(left)} left`;
+    return runs(estimate, outcomeOf) + (left === undefined ? "" : `, about ${formatSeconds(left)} left`);
+  };
+  let state = estimated();
+  const show = (): void => {
     const now = [...shares.values()].map(({ label, share }) => `${label} ${Math.round(share * PERCENT)} %`);
-    progress.update(`${figure}: ${runs(estimate, outcomeOf)}${end} | ${now.join(" | ")}`);
+    progress.update(`${figure}: ${state} | ${now.join(" | ")}`);
   };
   return {
     started(scenario, course) {
@@ -39,7 +44,8 @@ export function watchExperiment(watched: {
     finished(outcome, course) {
       shares.delete(runningAs(shares, outcome));
       estimate.add(course, outcome);
-      progress.stage(`${figure}: ${runs(estimate, outcomeOf)}: ${course.label}, ${summary(outcome)}`);
+      state = estimated();
+      progress.stage(`${figure}: ${state}: ${course.label}, ${summary(outcome)}`);
       show();
     },
   };

@@ -26,13 +26,22 @@ export async function runAblations(options: Omit<FigureOptions, "figure">): Prom
         (selection?.protocols?.includes(protocol) ?? true) && (selection?.sizes?.includes(replicas) ?? true),
     );
     const courses = ablationCourses(chosen, evidence);
-    await execute({ courses, outcomes: store, run, jobs, signal, observer: observe(courses, store.lookup) });
+    await execute({
+      courses,
+      outcomes: store,
+      run,
+      jobs,
+      signal,
+      isTimeUp: options.isTimeUp,
+      observer: observe(courses, store.lookup),
+    });
   }
   const all = ablationCourses(runs, evidence);
   const records = store.recordsOf(usedBy(all, store.lookupAny));
   if (!drawOnly) store.keepOnly(records);
   const claims = judgeClaims(new Evidence(recordsIn(dirname(folder))));
   const report = ablationsReport(claims, originOf(records));
+  const complete = !options.isTimeUp?.() || all.every((course) => course.next(store.lookup).length === 0);
   writeReport(report, folder);
-  return { report, records: records.length };
+  return { report, records: records.length, complete };
 }

@@ -1,18 +1,23 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { openWan } from "@destiny/simulator/network/wan";
+import { openProfile } from "../profiles/open-profile.ts";
+import { profileVariants } from "../profiles/variants.ts";
 import { countCourses } from "./counting.ts";
 import type { Course } from "./course.ts";
 import { exists } from "./protocols.ts";
-import type { Specification, Specifications } from "./specification.ts";
+import { slowCourses } from "./slow.ts";
+import type { Grid, Specification, Specifications } from "./specification.ts";
 import { FIG2 } from "./specifications/fig2.ts";
 import { FIG7 } from "./specifications/fig7.ts";
 import { FIG8, FIG9 } from "./specifications/fig8.ts";
 import { FIG10 } from "./specifications/fig10.ts";
+import { HEADLINES } from "./specifications/headlines.ts";
+import { SLOW } from "./specifications/slow.ts";
 import { sweepCourses } from "./sweep.ts";
 import { timelineCourses } from "./timeline.ts";
 
 /** The figures that can be regenerated. */
-export const FIGURES = ["fig2", "fig3", "fig7", "fig8", "fig9", "fig10"] as const;
+export const FIGURES = ["fig2", "fig3", "fig7", "fig8", "fig9", "fig10", "slow", "headlines"] as const;
 export type FigureName = (typeof FIGURES)[number];
 
 /** What each figure runs; Figure 3 runs nothing. */
@@ -23,6 +28,8 @@ export const SPECIFICATIONS: Readonly<Record<FigureName, Specifications | null>>
   fig8: FIG8,
   fig9: FIG9,
   fig10: FIG10,
+  slow: SLOW,
+  headlines: HEADLINES,
 };
 
 /** The courses of a specification, for the protocols that exist. */
@@ -34,6 +41,16 @@ export function coursesOf(specification: Specification): Course[] {
       return timelineCourses(specification);
     case "count":
       return countCourses(specification);
+    case "slow":
+      return slowCourses(specification);
+    case "headlines": {
+      const { parts, wan, profile, protocols } = specification;
+      const scales = [{}, ...profileVariants(openProfile(profile)).map(({ scale }) => ({ scale }))];
+      const courses = scales.flatMap((scale) =>
+        parts.flatMap((part) => coursesOf({ ...onNetwork(part, wan), ...scale })),
+      );
+      return courses.filter(({ protocol }) => protocols.includes(protocol));
+    }
   }
 }
 
@@ -55,7 +72,7 @@ export function restrictedTo(specification: Specification, { protocols, sizes }:
   const within = (size: number): boolean => sizes.includes(size);
   switch (chosen.kind) {
     case "sweep": {
-      const grids = chosen.grids.map((grid) => ({ ...grid, replicas: grid.replicas.filter(within) }));
+      const grids = chosen.grids.map((grid) => ({ ...grid, replicas: sizesIn(grid).filter(within) }));
       return { ...chosen, grids };
     }
     case "timeline": {
@@ -65,17 +82,32 @@ export function restrictedTo(specification: Specification, { protocols, sizes }:
     }
     case "count":
       return { ...chosen, replicas: chosen.replicas.filter(within) };
+    case "slow":
+      return chosen;
+    case "headlines": {
+      const parts = chosen.parts.filter((part) => sizesOf(part).some(within));
+      return { ...chosen, parts: parts.map((part) => restrictedTo(part, { sizes })) };
+    }
   }
 }
 
-function sizesOf(specification: Specification): readonly number[] {
+function sizesIn({ replicas, onRequest = [] }: Grid): number[] {
+  return [...replicas, ...onRequest];
+}
+
+/** The sizes of cluster that a selection may name. */
+export function sizesOf(specification: Specification): readonly number[] {
   switch (specification.kind) {
     case "sweep":
-      return [...new Set(specification.grids.flatMap(({ replicas }) => replicas))];
+      return [...new Set(specification.grids.flatMap(sizesIn))];
     case "timeline":
       return [...specification.clusters, specification.kills.cluster].map(({ replicas }) => replicas);
     case "count":
       return specification.replicas;
+    case "slow":
+      return [specification.replicas];
+    case "headlines":
+      return [...new Set(specification.parts.flatMap(sizesOf))];
   }
 }
 

@@ -20,7 +20,7 @@ export function countCourses(specification: CountSpecification): Course[] {
         return {
           protocol,
           label: `${label}, N = ${replicas}, ${ordering}`,
-          weight: replicas * replicas,
+          weight: replicas,
           expectedRuns: 1,
           next: (outcomeOf) => (outcomeOf(scenario) === undefined ? [scenario] : []),
         };

@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
 import type { Course, Lookup } from "./course.ts";
@@ -26,6 +27,17 @@ export interface Execution {
   readonly jobs: number;
   readonly signal: AbortSignal;
   readonly observer: Observer;
+  /** Once it is true no run is started; those under way are finished. */
+  readonly isTimeUp?: (() => boolean) | undefined;
+}
+
+const GIGABYTE = 1e9;
+/** Bytes that runs may need together. */
+const MEMORY = 0.8 * Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+
+/** What the dearest protocols have needed: 4.2 GB with 301 replicas, and 7.3 GB if f of them crash. */
+function memoryOf({ replicas, events }: Scenario): number {
+  return (0.4 + (events.length > 0 ? 7 : 4) * (replicas / 301) ** 2) * GIGABYTE;
 }
 
 /** A run in which safety was violated: nothing of the experiment can be believed. */
@@ -49,7 +61,9 @@ export class SafetyViolation extends Error {
  * aborts, with {@link SafetyViolation}, or with whatever a run rejects with; what was finished before is kept.
  */
 export async function execute({ courses, ...execution }: Execution): Promise<void> {
-  const { outcomes, run, jobs, signal, observer } = execution;
+  const { outcomes, run, jobs, signal, observer, isTimeUp } = execution;
+  let reserved = 0;
+  const fits = (scenario: Scenario): boolean => running.size === 0 || reserved + memoryOf(scenario) <= MEMORY;
   const byCost = [...courses].sort((a, b) => b.weight - a.weight);
   const running = new Map<string, Promise<void>>();
   const aborted = new Promise<never>((_, reject) => {
@@ -59,10 +73,12 @@ export async function execute({ courses, ...execution }: Execution): Promise<voi
 
   const start = (course: Course, scenario: Scenario): void => {
     const name = JSON.stringify(scenario);
+    reserved += memoryOf(scenario);
     observer.started(scenario, course);
     const finish = (outcome: RunResult): void => {
       if (outcome.violations.length > 0) throw new SafetyViolation(outcome);
       outcomes.keep(outcome);
+      reserved -= memoryOf(scenario);
       running.delete(name);
       observer.finished(outcome, course);
     };
@@ -71,7 +87,9 @@ export async function execute({ courses, ...execution }: Execution): Promise<voi
   /** The first run that can be started, if there is one. */
   const startOne = (): boolean => {
     for (const course of byCost) {
-      const scenario = course.next(outcomes.lookup).find((each) => !running.has(JSON.stringify(each)));
+      const scenario = course
+        .next(outcomes.lookup)
+        .find((each) => fits(each) && !running.has(JSON.stringify(each)));
       if (scenario === undefined) continue;
       start(course, scenario);
       return true;
@@ -81,7 +99,7 @@ export async function execute({ courses, ...execution }: Execution): Promise<voi
 
   for (;;) {
     signal.throwIfAborted();
-    while (running.size < jobs && startOne());
+    while (running.size < jobs && !isTimeUp?.() && startOne());
     if (running.size === 0) return;
     await Promise.race([aborted, ...running.values()]);
   }

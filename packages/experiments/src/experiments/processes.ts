@@ -22,7 +22,7 @@ const KEPT_BYTES_MAX = 1_073_741_824;
 /** Every processor has a run of its own, so helper threads gain nothing. A run with 301 replicas can exceed the default heap. */
 const RUNTIME_OPTIONS = [
   "--single-threaded-gc",
-  "--max-semi-space-size=32",
+  "--max-semi-space-size=128",
   "--initial-old-space-size=1000",
   "--max-old-space-size=8000",
 ];

@@ -8,6 +8,7 @@ import { readRecords } from "../records/record-store.ts";
 import type { Scenario } from "../run/scenario.ts";
 import { SafetyViolation } from "./execute.ts";
 import type { RunScenario } from "./processes.ts";
+import { runAll } from "./run-all.ts";
 import { type FigureOptions, runFigure } from "./run-figure.ts";
 
 let folder: string;
@@ -110,7 +111,7 @@ test("a violation of safety ends the experiment, and is not recorded", async () 
   };
   const failed = runFigure(options(unsafe));
   await expect(failed).rejects.toThrow(SafetyViolation);
-  await expect(failed).rejects.toThrow(/destiny with 49 replicas, seed 1.*two orders at slot 7/);
+  await expect(failed).rejects.toThrow(/destiny with 10 replicas, seed 1.*two orders at slot 7/);
   expect(readRecords(folder).filter(({ outcome }) => outcome.scenario.protocol === "destiny")).toEqual([]);
 });
 
@@ -147,4 +148,23 @@ test("what a figure beside it has recorded with the same sources is taken", asyn
   const version = { commit: "def", sources: "2" };
   await runFigure(options(changed.run, { figure: "fig7", folder: join(folder, "fig7"), selection, version }));
   expect(changed.made).toHaveLength(readRecords(join(folder, "fig7")).length);
+});
+
+test("all stops when its time is up, goes on after an edit of comments, and refuses another behaviour", async () => {
+  const { run, made } = counting();
+  const all = (sources: string, digest: string, limit: number, replace = false) => {
+    const version = { commit: "abc", sources, behaviour: () => digest };
+    const changes = {
+      version,
+      selection: { protocols: ["destiny"], sizes: [10] },
+      isTimeUp: () => made.length >= limit,
+    };
+    return runAll({ ...options(run, changes), replace, observe: () => () => NOBODY });
+  };
+  expect((await all("1", "a", 4)).runs).toBeGreaterThan(0);
+  await all("2", "a", 8);
+  expect(new Set(made.map(keyOf)).size).toBe(8);
+  await expect(all("3", "b", 9)).rejects.toThrow("--replace");
+  await all("3", "b", 9, true);
+  expect(readRecords(join(folder, "fig7")).map(({ behaviour }) => behaviour)).toEqual(["b"]);
 });

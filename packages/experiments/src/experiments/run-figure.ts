@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { reportOf, writeReport } from "../figures/figure-report.ts";
 import type { Report } from "../figures/report.ts";
-import type { CodeVersion } from "../records/record.ts";
-import { RecordStore } from "../records/record-store.ts";
+import type { RunningVersion } from "../records/record.ts";
+import { RecordStore, settingOf } from "../records/record-store.ts";
 import { recordedBeside } from "../records/recorded-beside.ts";
 import {
   coursesOf,
@@ -29,13 +29,15 @@ export interface FigureOptions {
   readonly wan?: string;
   /** Runs at a time. */
   readonly jobs: number;
-  readonly version: CodeVersion;
+  readonly version: RunningVersion;
   /** Whether records that other code has made stand for a run. */
   readonly anyVersion: boolean;
   /** Whether nothing is to be run: the report is made of the records that there are. */
   readonly drawOnly: boolean;
   readonly run: RunScenario;
   readonly signal: AbortSignal;
+  /** Once it is true no run is started. */
+  readonly isTimeUp?: () => boolean;
   /** Who watches, given the courses that will be run and what is known of them already. */
   readonly observe: (courses: readonly Course[], outcomeOf: Lookup) => Observer;
 }
@@ -45,6 +47,18 @@ export interface FigureResult {
   readonly report: Report;
   /** Runs that the report is made of. */
   readonly records: number;
+  /** False if runs are still to be made. */
+  readonly complete?: boolean;
+}
+
+/** What a figure runs with these options; null if it runs nothing. */
+export function specificationOf(
+  options: Pick<FigureOptions, "figure" | "quick" | "wan">,
+): Specification | null {
+  const specification = SPECIFICATIONS[options.figure]?.[options.quick ? "quick" : "full"] ?? null;
+  return specification === null || options.wan === undefined
+    ? specification
+    : onNetwork(specification, options.wan);
 }
 
 /**
@@ -52,15 +66,14 @@ export interface FigureResult {
  * made until then stay, and are not made again.
  */
 export async function runFigure(options: FigureOptions): Promise<FigureResult> {
-  const { figure, quick, folder, wan } = options;
-  const specifications = SPECIFICATIONS[figure];
-  if (specifications === null) {
+  const { figure, quick, folder } = options;
+  const specification = specificationOf(options);
+  if (specification === null) {
     const report = reportOf({ figure, quick, specification: null, records: [] });
     writeReport(report, folder);
     return { report, records: 0 };
   }
-  const specification = specifications[quick ? "quick" : "full"];
-  return runSpecification(wan === undefined ? specification : onNetwork(specification, wan), options);
+  return runSpecification(specification, options);
 }
 
 async function runSpecification(specification: Specification, options: FigureOptions): Promise<FigureResult> {
@@ -68,18 +81,24 @@ async function runSpecification(specification: Specification, options: FigureOpt
   const store = new RecordStore({ experiment: figure, folder, version, anyVersion });
   const courses = coursesOf(restrictedTo(specification, selection));
   if (!drawOnly) {
-    const { run, jobs, signal, observe } = options;
+    const { run, jobs, signal, observe, isTimeUp } = options;
     const observer = observe(courses, store.lookup);
     const beside = recordedBeside(folder, version);
     const runOrTake: RunScenario = async (scenario, onProgress) =>
       beside(scenario) ?? run(scenario, onProgress);
-    await execute({ courses, outcomes: store, run: runOrTake, jobs, signal, observer });
+    await execute({ courses, outcomes: store, run: runOrTake, jobs, signal, observer, isTimeUp });
   }
-  const records = store.recordsOf(usedBy([...coursesOf(specification), ...courses], store.lookupAny));
+  // In a setting that these courses have run, records that they do not use are of an earlier specification.
+  const used = new Set(drawOnly ? [] : store.recordsOf(usedBy(courses, store.lookup)));
+  const settings = new Set([...used].map(({ outcome }) => settingOf(outcome.scenario)));
+  const complete = courses.every((course) => course.next(store.lookup).length === 0);
+  const records = store
+    .all()
+    .filter((each) => !complete || used.has(each) || !settings.has(settingOf(each.outcome.scenario)));
   if (!drawOnly) store.keepOnly(records);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "specification.json"), `${JSON.stringify(specification, undefined, 2)}\n`);
   const report = reportOf({ figure, quick, specification, records });
   writeReport(report, folder);
-  return { report, records: records.length };
+  return { report, records: records.length, complete };
 }

@@ -23,7 +23,7 @@ export interface Choice {
 }
 
 /** A run as the paper makes them: closed loop, a client's request is a batch, nothing left out of the model. */
-export function paperScenario({ wan, profile }: Surroundings, choice: Choice): Scenario {
+export function paperScenario({ wan, profile, scale }: Surroundings, choice: Choice): Scenario {
   const { protocol, replicas, seed, batch, payloadBytes, load, warmUp, duration, events = [] } = choice;
   return {
     protocol,
@@ -40,6 +40,7 @@ export function paperScenario({ wan, profile }: Surroundings, choice: Choice): S
     load: { type: "closed", clientsPerRegion: load, inFlight: 1 },
     events,
     exact: false,
+    ...(scale !== undefined && { scale }),
   };
 }
 
@@ -65,7 +66,9 @@ export function loadPointOf(outcome: RunResult): LoadPoint {
   const { scenario, latencyMs } = outcome;
   const throughput = Math.min(outcome.throughput, sustained(outcome));
   const settled =
-    latencyMs.mean * MICROS_PER_MILLI <= scenario.warmUp - (scenario.loadFrom ?? 0) && !inWaves(outcome);
+    outcome.executed > 0 &&
+    latencyMs.mean * MICROS_PER_MILLI <= scenario.warmUp - (scenario.loadFrom ?? 0) &&
+    !inWaves(outcome);
   return {
     load: loadOf(scenario),
     throughput,
@@ -87,7 +90,10 @@ function sustained({ scenario, regions, latencyMs }: RunResult): number {
 }
 
 /** Whether the mean depends on where between two waves the measured span begins and ends. */
-function inWaves({ scenario, throughput, timeline }: RunResult): boolean {
+function inWaves({ scenario, throughput, timeline, latencyMs }: RunResult): boolean {
+  // Where a request takes seconds, single seconds differ anyway. The measured span then holds a whole period.
+  const latency = latencyMs.mean * MICROS_PER_MILLI;
+  if (latency > SECOND && scenario.duration - scenario.warmUp >= latency) return false;
   const seconds = timeline.slice(Math.ceil(scenario.warmUp / SECOND), Math.floor(scenario.duration / SECOND));
   return seconds.some((second) => Math.abs(second - throughput) > WAVE_SHARE * throughput);
 }

@@ -28,7 +28,8 @@ describe.each(CASES)("$figure, $version", ({ specification }) => {
 
   test("begins with runs that can be made, all different", () => {
     expect(scenarios.length).toBeGreaterThan(0);
-    expect(new Set(scenarios.map(keyOf)).size).toBe(scenarios.length);
+    // Parts of the headlines share searches.
+    if (specification.kind !== "headlines") expect(new Set(scenarios.map(keyOf)).size).toBe(scenarios.length);
     const wan = openWan(specification.wan);
     openProfile(specification.profile);
     for (const { protocol, replicas, batch, bundle, warmUp, duration, events } of scenarios) {

@@ -2,9 +2,10 @@ import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
 import { keyOf } from "../records/record.ts";
 import type { RunResult } from "../run/run-result.ts";
+import { latencyAt } from "../statistics/interpolation.ts";
 import { linesOf } from "../statistics/line.ts";
 import { type Course, usedBy } from "./course.ts";
-import { crashedAtStart, crashedReplicas, loadOf, loadPointOf } from "./scenarios.ts";
+import { crashedAtStart, crashedReplicas, loadPointOf } from "./scenarios.ts";
 import { SECOND, type SweepSpecification } from "./specification.ts";
 import { sweepCourses } from "./sweep.ts";
 
@@ -14,15 +15,8 @@ const SPECIFICATION: SweepSpecification = {
   profile: "paper-2022",
   protocols: ["destiny", "no-such-protocol", "single-pbft"],
   grids: [{ replicas: [7], batches: [200], payloadBytes: [512] }],
-  efforts: [
-    {
-      replicasMax: 301,
-      warmUp: SECOND,
-      measured: 2 * SECOND,
-      seeds: [1, 2, 3],
-      steps: { loads: [1, 2, 4, 8, 16, 32, 64], gain: 0.02 },
-    },
-  ],
+  measuredMin: 2 * SECOND,
+  repeats: { replicasMax: 7, seeds: [2, 3] },
   crashed: "none",
 };
 
@@ -50,30 +44,20 @@ test("protocols that the catalogue lacks are passed over", () => {
   expect(sweepCourses(SPECIFICATION).map(({ protocol }) => protocol)).toEqual(["destiny", "single-pbft"]);
 });
 
-test("the load rises until two in a row bring no more, and is repeated at the knee", () => {
-  const runs = follow(only(sweepCourses(SPECIFICATION)), 50_000);
-  expect(runs.map(({ scenario }) => [loadOf(scenario), scenario.seed])).toEqual([
-    [1, 1],
-    [2, 1],
-    [4, 1],
-    [8, 1],
-    [16, 1],
-    [32, 1],
-    // 5 x 10 requests of 200 in 0.2 s are 50,000 a second.
-    [8, 2],
-    [8, 3],
-  ]);
-  const line = only(linesOf(runs));
-  expect(line).toMatchObject({ crashed: 0, peak: { load: 8 }, knee: { load: 8 } });
-  expect(line.kneeThroughput).toEqual({ count: 3, mean: 50_000, deviation: 0 });
-  expect(line.points.map(({ load }) => load)).toEqual([1, 2, 4, 8, 16, 32]);
+test.each([4_000, 50_000, 300_000])("a peak of %d is found and shown, with a curve below it", (capacity) => {
+  const line = only(linesOf(follow(only(sweepCourses(SPECIFICATION)), capacity)));
+  expect(line).toMatchObject({ search: "plateau", peak: { throughput: capacity } });
+  expect(line.kneeThroughput.count).toBe(3);
+  expect(latencyAt(line.points, capacity / 2)).toBeCloseTo(200);
+  expect(linesOf([line.peak.outcome])).toMatchObject([{ search: "open" }]);
 });
 
-test("no load is tried beyond one whose run has not settled, and that one is no peak", () => {
-  // 1 x 10 requests of 200 take 0.4 s, 2 x 10 take 0.8 s, 4 x 10 take longer than the warm-up of one second.
-  const runs = follow(only(sweepCourses(SPECIFICATION)), 5_000);
-  expect(runs.map(({ scenario }) => loadOf(scenario))).toEqual([1, 2, 4, 1, 1]);
-  expect(only(linesOf(runs))).toMatchObject({ peak: { load: 1 }, knee: { load: 1, settled: true } });
+test("a run that has not settled is made again for longer", () => {
+  const [first, second] = follow(only(sweepCourses(SPECIFICATION)), 4_000).map(loadPointOf);
+  expect([first, second]).toMatchObject([
+    { load: 2, settled: false },
+    { load: 2, settled: true },
+  ]);
 });
 
 test("a load whose answers come in waves has not settled", () => {
@@ -111,18 +95,6 @@ test("with failures, f replicas are down from the start, never the first, spread
     return event.replicas.filter((replica) => replica % 10 === region).length;
   });
   expect(Math.max(...perRegion) - Math.min(...perRegion)).toBeLessThanOrEqual(1);
-});
-
-test("a sweep ends at the first load that saturates a resource", () => {
-  const loadsWith = (saturation: number): number[] => {
-    const steps = { loads: [1, 2, 4], gain: 0.02, saturation };
-    const efforts = [{ ...only(SPECIFICATION.efforts), seeds: [1], steps }];
-    return follow(only(sweepCourses({ ...SPECIFICATION, efforts })), 50_000).map(({ scenario }) =>
-      loadOf(scenario),
-    );
-  };
-  // The fake's busiest resource is at 0.95.
-  expect([loadsWith(0.9), loadsWith(0.97)]).toEqual([[1], [1, 2, 4]]);
 });
 
 test.each(["destiny", "dqpbft"])(

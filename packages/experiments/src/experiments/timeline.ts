@@ -1,8 +1,10 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Scenario, ScenarioEvent } from "../run/scenario.ts";
 import type { Course } from "./course.ts";
+import { plannedCourse } from "./plan.ts";
 import { exists, shownAs } from "./protocols.ts";
 import { paperScenario } from "./scenarios.ts";
+import { loadForShare, TYPICAL_SEARCH } from "./search.ts";
 import { SECOND, type TimelineCluster, type TimelineSpecification } from "./specification.ts";
 
 /** How long nobody is suspected of being slow, and how long a view change may take. Not compressed: round trips are not either. */
@@ -18,14 +20,20 @@ export function timelineCourses(specification: TimelineSpecification): Course[] 
     specification.clusters.map((cluster) => ({ protocol, cluster })),
   );
   const courses = runs.map(({ protocol, cluster }): Course => {
-    const scenario = timelineScenario(specification, protocol, cluster);
-    return {
-      protocol,
-      label: `${shownAs(protocol).label}, N = ${cluster.replicas}`,
-      weight: scenario.duration,
-      expectedRuns: 1,
-      next: (outcomeOf) => (outcomeOf(scenario) === undefined ? [scenario] : []),
-    };
+    const { batch, payloadBytes, seed, share, duration, compression } = specification;
+    const { replicas } = cluster;
+    const expectedRuns = TYPICAL_SEARCH.runs + 1;
+    const seconds = TYPICAL_SEARCH.runs * TYPICAL_SEARCH.seconds + duration / compression / SECOND;
+    const label = `${shownAs(protocol).label}, N = ${replicas}`;
+    const about = { protocol, label, weight: (replicas * seconds) / expectedRuns, expectedRuns };
+    return plannedCourse(about, function* () {
+      const load = yield* loadForShare(
+        specification,
+        { protocol, replicas, batch, payloadBytes, seed },
+        share,
+      );
+      yield [timelineScenario(specification, protocol, cluster, load)];
+    });
   });
   return [...courses, ...protocols.map((protocol) => killCourse(specification, protocol))];
 }
@@ -38,7 +46,7 @@ function killCourse(specification: TimelineSpecification, protocol: string): Cou
   return {
     protocol,
     label: `${shownAs(protocol).label}, N = ${cluster.replicas}, ${moments} kills`,
-    weight: from + watched,
+    weight: (cluster.replicas * (from + watched)) / SECOND,
     expectedRuns: moments,
     next: (outcomeOf) => scenarios.filter((scenario) => outcomeOf(scenario) === undefined),
   };
@@ -64,7 +72,8 @@ function killedOf(protocol: string, victim: number): number {
 function timelineScenario(
   specification: TimelineSpecification,
   protocol: string,
-  { replicas, load, victim }: TimelineCluster,
+  { replicas, victim }: TimelineCluster,
+  load: number,
 ): Scenario {
   const { batch, payloadBytes, seed, compression, duration, doubling, killedAt } = specification;
   const compressed = (at: Micros): Micros => Math.round(at / compression);

@@ -1,4 +1,4 @@
-import type { Course, Lookup } from "../experiments/course.ts";
+import { type Course, type Lookup, usedBy } from "../experiments/course.ts";
 import type { RunResult } from "../run/run-result.ts";
 
 interface Spent {
@@ -25,12 +25,20 @@ export class Estimate {
     return this.#finished;
   }
 
+  /** Takes in the runs that were made earlier. */
+  learn(outcomeOf: Lookup): void {
+    for (const course of this.#courses) {
+      for (const outcome of usedBy([course], outcomeOf).flatMap((each) => outcomeOf(each) ?? []))
+        this.add(course, outcome);
+    }
+  }
+
   /** A run was made. */
   add(course: Course, outcome: RunResult): void {
     const { protocol } = course;
     const spent = this.#byProtocol.get(protocol) ?? { seconds: 0, weight: 0 };
     for (const each of [spent, this.#all]) {
-      each.seconds += outcome.wall.seconds;
+      each.seconds += outcome.wall.processorSeconds ?? outcome.wall.seconds;
       each.weight += course.weight;
     }
     this.#byProtocol.set(protocol, spent);

@@ -24,7 +24,7 @@ export const behaviourOf: Behaviour = (protocol) => {
 };
 
 /** Hash of what these runs show, but for their cost. */
-export function digestOf(scenarios: readonly Scenario[]): string {
+function digestOf(scenarios: readonly Scenario[]): string {
   const hash = createHash("sha256");
   for (const scenario of scenarios) {
     const { traceHash, executed, latencyMs, roles } = simulate(scenario);
@@ -36,7 +36,7 @@ export function digestOf(scenarios: readonly Scenario[]): string {
 }
 
 /** One run that is large enough for time slices, and one with a slow replica and a crash of the first primary. */
-export function probesOf(protocol: string): Scenario[] {
+function probesOf(protocol: string): Scenario[] {
   const common = { protocol, seed: 1, batch: 200, payloadBytes: PAYLOAD_BYTES, warmUp: SECOND / 10 };
   const loaded = paperScenario(PAPER, { ...common, replicas: 19, load: 3, duration: 0.6 * SECOND });
   const troubled = paperScenario(PAPER, {

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { RunResults } from "../experiments/execute.ts";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
-import { type CodeVersion, keyOf, type PointRecord } from "./record.ts";
+import { isCurrent, keyOf, type PointRecord, type RunningVersion } from "./record.ts";
 
 /** The file of an experiment's records in its folder. */
 const RECORDS_FILE = "records.jsonl";
@@ -13,7 +13,7 @@ const RECORDS_FILE = "records.jsonl";
 export class RecordStore implements RunResults {
   readonly #experiment: string;
   readonly #file: string;
-  readonly #version: CodeVersion;
+  readonly #version: RunningVersion;
   readonly #anyVersion: boolean;
   readonly #records = new Map<string, PointRecord>();
 
@@ -24,7 +24,7 @@ export class RecordStore implements RunResults {
   constructor(options: {
     readonly experiment: string;
     readonly folder: string;
-    readonly version: CodeVersion;
+    readonly version: RunningVersion;
     readonly anyVersion: boolean;
   }) {
     this.#experiment = options.experiment;
@@ -40,7 +40,7 @@ export class RecordStore implements RunResults {
 
   readonly lookup = (scenario: Scenario): RunResult | undefined => {
     const record = this.#records.get(keyOf(scenario));
-    const usable = this.#anyVersion || record?.sources === this.#version.sources;
+    const usable = this.#anyVersion || (record !== undefined && isCurrent(record, this.#version));
     return usable ? record?.outcome : undefined;
   };
 
@@ -49,7 +49,10 @@ export class RecordStore implements RunResults {
     this.#records.get(keyOf(scenario))?.outcome;
 
   keep(outcome: RunResult): void {
-    const record: PointRecord = { experiment: this.#experiment, ...this.#version, outcome };
+    const { commit, sources, behaviour } = this.#version;
+    const digest = behaviour && { behaviour: behaviour(outcome.scenario.protocol) };
+    const record: PointRecord = { experiment: this.#experiment, commit, sources, ...digest, outcome };
+    this.#forgetOutdated(outcome.scenario);
     this.#records.set(keyOf(outcome.scenario), record);
     appendFileSync(this.#file, `${JSON.stringify(record)}\n`);
   }
@@ -58,6 +61,21 @@ export class RecordStore implements RunResults {
   recordsOf(scenarios: readonly Scenario[]): PointRecord[] {
     const found = scenarios.flatMap((scenario) => this.#records.get(keyOf(scenario)) ?? []);
     return [...new Set(found)].sort(inOrder);
+  }
+
+  /** All of them, in the same order. */
+  all(): PointRecord[] {
+    return [...this.#records.values()].sort(inOrder);
+  }
+
+  /** The runs of one setting make one curve, so its first new run removes those of other code. */
+  #forgetOutdated(scenario: Scenario): void {
+    const outdated = [...this.#records].filter(
+      ([, { outcome }]) =>
+        settingOf(outcome.scenario) === settingOf(scenario) && this.lookup(outcome.scenario) === undefined,
+    );
+    for (const [key] of outdated) this.#records.delete(key);
+    if (outdated.length > 0) this.#rewrite();
   }
 
   /** Forgets all but these, and writes them in their order. */
@@ -90,6 +108,11 @@ export function readRecords(folder: string): PointRecord[] {
       );
     }
   });
+}
+
+/** A name for the protocol, size and batch of a run. */
+export function settingOf({ protocol, replicas, batch, payloadBytes }: Scenario): string {
+  return `${protocol} ${replicas} ${batch} ${payloadBytes}`;
 }
 
 function inOrder(a: PointRecord, b: PointRecord): number {

@@ -9,6 +9,18 @@ export interface CodeVersion {
   readonly sources: string;
 }
 
+/** The code that runs now. */
+export interface RunningVersion extends CodeVersion {
+  /** The digest of a protocol's behaviour. Without it, only records of the same sources are current. */
+  readonly behaviour?: (protocol: string) => string;
+}
+
+/** Whether the running code would make this record again. */
+export function isCurrent(record: PointRecord, { sources, behaviour }: RunningVersion): boolean {
+  if (behaviour === undefined || record.behaviour === undefined) return record.sources === sources;
+  return record.behaviour === behaviour(record.outcome.scenario.protocol);
+}
+
 /** One line of a file of records: a point of an experiment. The outcome has the scenario, with seed and configuration. */
 export interface PointRecord extends CodeVersion {
   readonly experiment: string;

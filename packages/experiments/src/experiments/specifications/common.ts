@@ -1,8 +1,14 @@
 import { PAPER_PROTOCOLS } from "../protocols.ts";
-import type { Surroundings } from "../specification.ts";
+import { SECOND, type Searching, type Surroundings } from "../specification.ts";
 
 /** The paper's machines and regions. */
 export const PAPER: Surroundings = { wan: "azure", profile: "paper-2022" };
+
+/** The search of all figures, so that figures with a setting in common share its runs. */
+export const SEARCH: Searching = { ...PAPER, measuredMin: SECOND };
+
+/** The same with shorter runs. */
+export const QUICK_SEARCH: Searching = { ...PAPER, measuredMin: SECOND / 2 };
 
 /** RCC over SBFT: the paper compares it at N = 97 with batches of 200, in one sentence. */
 export const MENTIONED = "rcc-sbft";

@@ -4,7 +4,7 @@ import {
   type TimelineCluster,
   type TimelineSpecification,
 } from "../specification.ts";
-import { PAPER, PAYLOAD_BYTES } from "./common.ts";
+import { PAYLOAD_BYTES, QUICK_SEARCH, SEARCH } from "./common.ts";
 
 /** All but Southeast Asia. */
 const DOUBLED_REGIONS = [
@@ -19,23 +19,24 @@ const DOUBLED_REGIONS = [
   "westeurope",
 ];
 
-const SMALL: TimelineCluster = { replicas: 20, load: 20, victim: 7 };
+const SMALL: TimelineCluster = { replicas: 20, victim: 7 };
 
 const FULL: TimelineSpecification = {
-  ...PAPER,
+  ...SEARCH,
   kind: "timeline",
   // The paper's three first, then what else there is to compare with.
   protocols: ["rcc", "mirbft-static", "dqpbft", "destiny", "dqsbft", "single-pbft", "single-linear-hybster"],
   clusters: [
-    // The paper's. It gives no number for the load. That DQPBFT gains 25 % by (a) says that it does four fifths of what it can do before,
-    // and so it does here. The victim was drawn once; in Northern Europe.
-    { replicas: 97, load: 14, victim: 57 },
+    // The paper's. The victim was drawn once; in Northern Europe.
+    { replicas: 97, victim: 57 },
     // Every protocol takes minutes. Each region has two replicas.
     SMALL,
   ],
   batch: 200,
   payloadBytes: PAYLOAD_BYTES,
   seed: 1,
+  // The paper gives no load. At half its peak, every protocol has room for the doubled load.
+  share: 0.5,
   // An eighth of the time shows the same course: what happens settles in seconds.
   compression: 8,
   duration: 200 * SECOND,
@@ -54,5 +55,11 @@ const FULL: TimelineSpecification = {
 /** Figure 10: load doubled in nine of ten regions, then a replica killed. */
 export const FIG10: Specifications<TimelineSpecification> = {
   full: FULL,
-  quick: { ...FULL, clusters: [SMALL] },
+  quick: {
+    ...FULL,
+    ...QUICK_SEARCH,
+    clusters: [SMALL],
+    compression: 25,
+    kills: { ...FULL.kills, moments: 1 },
+  },
 };

@@ -1,11 +1,10 @@
 import type { Specifications, SweepSpecification } from "../specification.ts";
-import { ALL_PROTOCOLS, MENTIONED, PAPER, PAYLOAD_BYTES } from "./common.ts";
-import { EFFORTS, QUICK_EFFORTS } from "./efforts.ts";
+import { ALL_PROTOCOLS, MENTIONED, PAYLOAD_BYTES, QUICK_SEARCH, SEARCH } from "./common.ts";
 
 const REPLICAS = [97];
 
 const FULL: SweepSpecification = {
-  ...PAPER,
+  ...SEARCH,
   kind: "sweep",
   protocols: ALL_PROTOCOLS,
   grids: [
@@ -26,7 +25,7 @@ const FULL: SweepSpecification = {
       payloadBytes: [2 * PAYLOAD_BYTES],
     },
   ],
-  efforts: EFFORTS,
+  repeats: { replicasMax: 0, seeds: [] },
   crashed: "none",
 };
 
@@ -35,7 +34,7 @@ export const FIG7: Specifications<SweepSpecification> = {
   full: FULL,
   quick: {
     ...FULL,
-    grids: [{ replicas: [19], batches: [100, 200, 400], payloadBytes: [PAYLOAD_BYTES] }],
-    efforts: QUICK_EFFORTS,
+    grids: [{ replicas: [10], onRequest: [19], batches: [200, 400, 800], payloadBytes: [PAYLOAD_BYTES] }],
+    ...QUICK_SEARCH,
   },
 };

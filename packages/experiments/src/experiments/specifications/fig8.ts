@@ -1,20 +1,23 @@
-import { PAPER_SIZES, type Specifications, type SweepSpecification } from "../specification.ts";
-import { ALL_PROTOCOLS, MENTIONED, PAPER, PAYLOAD_BYTES } from "./common.ts";
-import { afterTimeOut, EFFORTS, EFFORTS_WITH_FAILURES, QUICK_EFFORTS } from "./efforts.ts";
+import { PAPER_SIZES, SECOND, type Specifications, type SweepSpecification } from "../specification.ts";
+import { ALL_PROTOCOLS, MENTIONED, PAYLOAD_BYTES, QUICK_SEARCH, SEARCH } from "./common.ts";
+
+/** Clients begin when a time-out of 10 s has replaced the replicas that are down, and all others know that they are silent. */
+const FAILED = { crashed: "f", loadFrom: 18 * SECOND, repeats: { replicasMax: 0, seeds: [] } } as const;
 
 const FULL: SweepSpecification = {
-  ...PAPER,
+  ...SEARCH,
   kind: "sweep",
   protocols: ALL_PROTOCOLS.filter((name) => name !== MENTIONED),
   grids: [{ replicas: PAPER_SIZES, batches: [200], payloadBytes: [PAYLOAD_BYTES] }],
-  efforts: EFFORTS,
+  repeats: { replicasMax: 19, seeds: [2, 3] },
   crashed: "none",
 };
 
 const QUICK: SweepSpecification = {
   ...FULL,
-  grids: [{ replicas: [19, 49], batches: [200], payloadBytes: [PAYLOAD_BYTES] }],
-  efforts: QUICK_EFFORTS,
+  grids: [{ replicas: [7, 10], onRequest: [19, 49], batches: [200], payloadBytes: [PAYLOAD_BYTES] }],
+  ...QUICK_SEARCH,
+  repeats: { replicasMax: 0, seeds: [] },
 };
 
 /** Figure 8: the number of replicas. */
@@ -22,6 +25,6 @@ export const FIG8: Specifications<SweepSpecification> = { full: FULL, quick: QUI
 
 /** Figure 9: the same with f replicas stopped from the start. */
 export const FIG9: Specifications<SweepSpecification> = {
-  full: { ...FULL, crashed: "f", efforts: EFFORTS_WITH_FAILURES },
-  quick: { ...QUICK, crashed: "f", efforts: afterTimeOut(QUICK_EFFORTS) },
+  full: { ...FULL, ...FAILED },
+  quick: { ...QUICK, ...FAILED },
 };

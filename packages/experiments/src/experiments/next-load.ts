@@ -1,0 +1,61 @@
+import { byLoad, type LoadPoint, peakOf } from "../statistics/knee.ts";
+import { searchResultOf } from "../statistics/search.ts";
+
+/** A load to try, and the latency that is expected of it. */
+export type Trial = Pick<LoadPoint, "load" | "latencyMs">;
+
+/** Every search begins here. */
+export const FIRST_TRIAL: Trial = { load: 2, latencyMs: 400 };
+
+/** Factors from one load to the next higher one. */
+const STEP = { least: 1.5, most: 4 } as const;
+/** Below this busy share, the busiest resource tells how much room is left. A step aims at this share. */
+const ROOMY = 0.85;
+/** Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than `STEEP`. */
+const GAP = { flat: 0.45, steep: 0.25 } as const;
+const STEEP = 1.3;
+/** Higher loads are given up after so many that have not settled. */
+const UNSETTLED_MAX = 2;
+
+/** A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. */
+export function nextTrial(points: readonly LoadPoint[], regions: number): Trial | undefined {
+  const settled = byLoad(points.filter((point) => point.settled));
+  const top = settled.at(-1);
+  if (top === undefined) return undefined;
+  const failed = points.filter((point) => !point.settled && point.load > top.load);
+  const isRising = searchResultOf(points) === "open" && top.throughput >= 0.95 * peakOf(points).throughput;
+  if (isRising && failed.length < UNSETTLED_MAX) return higher(top, settled.at(-2), failed.at(-1));
+  return inGaps(settled)
+    .map((trial) => ({ ...trial, load: wholeClients(trial.load, regions) }))
+    .find(({ load }) => points.every((point) => point.load !== load));
+}
+
+/** Equally many clients in each region, or at least one client in all. */
+export function wholeClients(load: number, regions: number): number {
+  return load >= 1 ? Math.round(load) : Math.max(1, Math.round(load * regions)) / regions;
+}
+
+/** Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. */
+function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint | undefined): Trial {
+  const busy = top.busy ?? 0;
+  const alone = busy < ROOMY ? 1 : 0.5;
+  const slope = below && Math.log(top.throughput / below.throughput) / Math.log(top.load / below.load);
+  const growth = Math.min(1, Math.max(0, slope ?? alone));
+  const room = busy < ROOMY ? ROOMY / busy : STEP.most;
+  const step = Math.max(STEP.least, Math.min(STEP.most ** (growth * growth), room));
+  const load = Math.ceil(failed === undefined ? top.load * step : failed.load * STEP.least);
+  return { load, latencyMs: top.latencyMs * (load / top.load) ** (1 - growth) };
+}
+
+/** Loads beside a peak whose higher neighbour is far and worse, and between points whose throughputs are far apart. */
+function inGaps(settled: readonly LoadPoint[]): Trial[] {
+  const peak = peakOf(settled);
+  return settled.flatMap((above, index): Trial[] => {
+    const below = settled[index - 1] ?? { load: 0, throughput: 0, latencyMs: above.latencyMs };
+    const gap = (above.throughput - below.throughput) / peak.throughput;
+    const limit = above.latencyMs > STEEP * below.latencyMs ? GAP.steep : GAP.flat;
+    const hidesPeak = below === peak && gap < -0.05 && above.load > 2 * below.load;
+    if (gap <= limit && !hidesPeak) return [];
+    return [{ load: (below.load + above.load) / 2, latencyMs: (below.latencyMs + above.latencyMs) / 2 }];
+  });
+}

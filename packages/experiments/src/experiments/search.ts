@@ -1,0 +1,85 @@
+import { present } from "@destiny/core/kernel/invariant";
+import { openWan } from "@destiny/simulator/network/wan";
+import type { Scenario } from "../run/scenario.ts";
+import { loadAt } from "../statistics/interpolation.ts";
+import { type LoadPoint, peakOf } from "../statistics/knee.ts";
+import { FIRST_TRIAL, nextTrial, type Trial, wholeClients } from "./next-load.ts";
+import type { Plan } from "./plan.ts";
+import { type Choice, loadPointOf, paperScenario } from "./scenarios.ts";
+import { SECOND, type Searching } from "./specification.ts";
+
+/** The runs of one search differ only in load and length. */
+export type Subject = Omit<Choice, "load" | "warmUp" | "duration"> & Pick<Scenario, "loadFrom">;
+
+/** A load's result, and the last run that was made of it. */
+type Found = LoadPoint & { readonly scenario: Scenario };
+
+/** About how many runs a search takes, and how many virtual seconds each. */
+export const TYPICAL_SEARCH = { runs: 6, seconds: 2 } as const;
+
+const LOADS_MAX = 14;
+const RUNS_OF_LOAD_MAX = 5;
+/** The measured span is doubled until it is so many times the first. */
+const STRETCH_MAX = 4;
+/** A run is steady if the counted throughput and that of Little's law differ by less than this share. */
+const AGREEMENT = 0.1;
+/** Lengths are multiples of this. */
+const GRAIN_MS = 20;
+const MILLI = SECOND / 1_000;
+
+/** Finds the peak of one protocol in one setting, and the curve below the peak. */
+export function* search(searching: Searching, subject: Subject): Plan<Found[]> {
+  const regions = regionsOf(searching.wan);
+  const points: Found[] = [];
+  let trial: Trial | undefined = FIRST_TRIAL;
+  while (trial !== undefined && points.length < LOADS_MAX) {
+    points.push(yield* settle(searching, subject, trial));
+    trial = nextTrial(points, regions);
+  }
+  return points;
+}
+
+/** Requests under way per region with which a protocol does this share of its own peak; one at least. */
+export function* loadForShare(searching: Searching, subject: Subject, share: number): Plan<number> {
+  const points = yield* search(searching, subject);
+  const load = loadAt(points, share * peakOf(points).throughput) ?? 1;
+  return wholeClients(Math.max(1, load), regionsOf(searching.wan));
+}
+
+/** Runs one load, and again for longer until the run is steady. */
+function* settle(searching: Searching, subject: Subject, first: Trial): Plan<Found> {
+  const underWay = first.load * regionsOf(searching.wan) * subject.batch;
+  let { latencyMs } = first;
+  let stretch = 1;
+  for (let runs = 1; ; runs += 1) {
+    const scenario = scenarioOf(searching, subject, { load: first.load, latencyMs }, stretch);
+    const outcome = present((yield [scenario])[0], "an outcome");
+    const point = { ...loadPointOf(outcome), scenario };
+    const byLittle = (underWay * 1_000) / outcome.throughput;
+    const isSteady = point.settled && Math.abs(point.latencyMs / byLittle - 1) <= AGREEMENT;
+    if (isSteady || runs === RUNS_OF_LOAD_MAX) return point;
+    const seen = Math.max(point.latencyMs, byLittle);
+    if (seen > 1.5 * latencyMs) latencyMs = Math.min(seen, 4 * latencyMs);
+    else if (stretch < STRETCH_MAX) stretch *= 2;
+    else return point;
+  }
+}
+
+/** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */
+function scenarioOf(searching: Searching, subject: Subject, trial: Trial, stretch: number): Scenario {
+  const { loadFrom = 0, ...choice } = subject;
+  const latency = Math.max(1, Math.ceil(trial.latencyMs / GRAIN_MS)) * GRAIN_MS * MILLI;
+  const warmUp = loadFrom + 2 * latency;
+  const duration = warmUp + stretch * Math.ceil(searching.measuredMin / latency) * latency;
+  const scenario = paperScenario(searching, { ...choice, load: trial.load, warmUp, duration });
+  return loadFrom === 0 ? scenario : { ...scenario, loadFrom };
+}
+
+const regionCounts = new Map<string, number>();
+
+/** A search is replayed from its start after every run, so the network's file is read only once. */
+function regionsOf(wan: string): number {
+  const count = regionCounts.get(wan) ?? openWan(wan).regions.length;
+  regionCounts.set(wan, count);
+  return count;
+}

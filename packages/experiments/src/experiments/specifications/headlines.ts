@@ -1,0 +1,35 @@
+import type { HeadlinesSpecification, Specifications } from "../specification.ts";
+import { PAPER, PAYLOAD_BYTES } from "./common.ts";
+import { FIG8 } from "./fig8.ts";
+import { FIG10 } from "./fig10.ts";
+import { SLOW } from "./slow.ts";
+
+/** MirBFT is left out here: its peak is near RCC's, and the two are the dearest to simulate. */
+const COMPARED = ["destiny", "dqsbft", "prime", "dispel", "rcc"];
+const UNEVEN = ["dqpbft", "rcc", "mirbft-static"];
+const USUAL = { batches: [200], payloadBytes: [PAYLOAD_BYTES] };
+const COMMON = { ...PAPER, kind: "headlines", protocols: [...new Set([...COMPARED, ...UNEVEN])] } as const;
+
+/** The parts of the figures on which the headline results rest, on the profile and on each of its variants. */
+export const HEADLINES: Specifications<HeadlinesSpecification> = {
+  full: {
+    ...COMMON,
+    parts: [
+      { ...FIG8.full, protocols: COMPARED, grids: [{ ...USUAL, replicas: [97] }] },
+      { ...FIG8.full, protocols: ["destiny"], grids: [{ ...USUAL, replicas: [19, 301] }] },
+      {
+        ...FIG10.full,
+        protocols: UNEVEN,
+        clusters: FIG10.quick.clusters,
+        kills: { ...FIG10.full.kills, moments: 0 },
+      },
+      { ...SLOW.full, protocols: ["destiny", ...UNEVEN], counts: [0, 1], countsWithPrimary: [] },
+    ],
+  },
+  quick: {
+    ...COMMON,
+    parts: [
+      { ...FIG8.quick, protocols: ["destiny", "dqsbft", "prime"], grids: [{ ...USUAL, replicas: [10] }] },
+    ],
+  },
+};
