@@ -61,6 +61,7 @@ const EXPERIMENTS = [
     "Looking into a run": "/traces",
     "Slow replicas": "/experiments/slow",
     Claims: "/experiments/claims",
+    Runs: "/experiments/runs",
     "Error of the model": "/experiments/model-error",
   }),
   group(

@@ -41,8 +41,8 @@ export async function runAll(options: AllOptions): Promise<Remainder> {
 function isChosen(figure: FigureName, options: AllOptions): boolean {
   const specification = specificationOf({ ...options, figure });
   const sizes = options.selection?.sizes;
-  if (specification === null || sizes === undefined) return true;
-  return sizesOf(specification).some((size) => sizes.includes(size));
+  if (sizes === undefined) return true;
+  return specification !== null && sizesOf(specification).some((size) => sizes.includes(size));
 }
 
 function storeOf(experiment: string, options: AllOptions): RecordStore {

@@ -156,7 +156,7 @@ test("all stops when its time is up, goes on after an edit of comments, and refu
     const version = { commit: "abc", sources, behaviour: () => digest };
     const changes = {
       version,
-      selection: { protocols: ["destiny"], sizes: [10] },
+      selection: { protocols: ["destiny"], sizes: [49] },
       isTimeUp: () => made.length >= limit,
     };
     return runAll({ ...options(run, changes), replace, observe: () => () => NOBODY });
@@ -166,5 +166,5 @@ test("all stops when its time is up, goes on after an edit of comments, and refu
   expect(new Set(made.map(keyOf)).size).toBe(8);
   await expect(all("3", "b", 9)).rejects.toThrow("--replace");
   await all("3", "b", 9, true);
-  expect(readRecords(join(folder, "fig7")).map(({ behaviour }) => behaviour)).toEqual(["b"]);
+  expect(readRecords(join(folder, "fig2")).map(({ behaviour }) => behaviour)).toEqual(["b"]);
 });
