@@ -3,7 +3,7 @@ import type { Scenario } from "../run/scenario.ts";
 import type { Course } from "./course.ts";
 
 /** Yields the scenarios that it wants next, and is given their outcomes in the same order. */
-export type Plan<Result = unknown> = Generator<readonly Scenario[], Result, readonly RunResult[]>;
+export type Plan<Result = void> = Generator<readonly Scenario[], Result, readonly RunResult[]>;
 
 /** The course that follows a plan from its start, as far as outcomes are known. */
 export function plannedCourse(about: Omit<Course, "next">, begin: () => Plan): Course {
