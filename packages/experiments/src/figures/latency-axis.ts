@@ -55,6 +55,11 @@ function lowerMedian(values: readonly number[]): number {
 
 /** Round numbers between the two; more of them in each power of ten where the range is narrow. */
 function ticksOf(low: number, high: number): number[] {
+  if (high / low < 2) {
+    const step = Number(((high - low) / 5).toPrecision(1));
+    const multiples = Array.from({ length: 9 }, (_, index) => (Math.ceil(low / step) + index) * step);
+    return multiples.map((tick) => significant(tick)).filter((tick) => tick <= high);
+  }
   const steps = high / low > 12 ? [10, 20, 50] : [10, 12, 15, 20, 25, 30, 40, 50, 60, 80];
   const all = [-2, -1, 0, 1, 2, 3, 4].flatMap((power) => steps.map((step) => Number(`${step}e${power}`)));
   return all.filter((tick) => tick >= low && tick <= high);
