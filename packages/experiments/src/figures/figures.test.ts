@@ -45,7 +45,7 @@ test("a protocol that the paper does not have is drawn under its own name", () =
 test("a figure says what could have been run and was not", () => {
   const specification = { ...FIG8.quick, protocols: ["rcc", "destiny"] };
   const choice = { seed: 1, batch: 200, payloadBytes: 512, warmUp: 0, duration: 1_000_000, load: 8 };
-  const scenario = paperScenario(PAPER, { ...choice, protocol: "destiny", replicas: 19 });
+  const scenario = paperScenario(PAPER, { ...choice, protocol: "destiny", replicas: 7 });
   const record = {
     experiment: "fig8",
     commit: "c",
@@ -59,8 +59,8 @@ test("a figure says what could have been run and was not", () => {
     records: [record],
     outdated: [],
   });
-  expect(notes.at(-1)).toContain("Not run: RCC at N = 19, 49; Destiny at N = 49.");
-  expect(tables.at(-1)?.headings).toEqual(["protocol", "19", "together"]);
+  expect(notes.at(-1)).toContain("Not run: RCC at N = 7, 10; Destiny at N = 10.");
+  expect(tables.at(-1)?.headings).toEqual(["protocol", "7", "together"]);
 });
 
 test("drawings are files of their own: one root, nothing that depends on the moment", () => {
