@@ -8,6 +8,8 @@ const LAB = new URL(
 /**
  * For `module.register`: `destiny/lab` is always that of the running program. A protocol's file therefore needs no `node_modules`
  * beside it, and never gets the message classes of a second copy, which `instanceof` would not recognise.
+ *
+ * @public Node calls this function.
  */
 export const resolve: ResolveHook = (specifier, context, nextResolve) =>
   nextResolve(specifier === "destiny/lab" ? LAB : specifier, context);
