@@ -106,9 +106,11 @@ async function loadCommands() {
     .flatMap(Object.entries)
     .filter(([name, make]) => /Command$/.test(name) && make.length === 0);
   const commands = factories.map(([, make]) => make());
-  const nested = new Set(commands.flatMap((command) => command.commands.map((each) => each.name())));
+  // A subcommand may have the name of a command, as `signer start` has.
+  const titleOf = (command) => `${command.name()}: ${command.description()}`;
+  const nested = new Set(commands.flatMap((command) => command.commands.map(titleOf)));
   const named = factories.map(([, make], index) => [commands[index].name(), make]);
-  return new Map(named.filter(([name]) => !nested.has(name)));
+  return new Map(named.filter((_, index) => !nested.has(titleOf(commands[index]))));
 }
 
 function* namesOfCommand(command, parent) {

@@ -58,7 +58,7 @@ test.each([
 });
 
 test("PBFT as one's own protocol has the traces of the built-in protocols, alone and under DQBFT", () => {
-  const mine = defineProtocol({ name: "mine", agreement: PBFT });
+  const mine = defineProtocol({ name: "mine", agreement: PBFT, macs: true });
   expect(simulate(mine, LIGHT)).toEqual(simulate("single-pbft", LIGHT));
   expect(simulate(mine, { ...LIGHT, compose: "dqbft" })).toEqual(simulate("dqpbft", LIGHT));
   const whole = defineProtocol({ name: "whole", ordering: single(PBFT) });
@@ -93,10 +93,10 @@ test("the suites fail a protocol that ignores its peers", () => {
   expect(() => check(mine, { seeds: { first: 2, last: 1 } })).toThrow(/range/);
 });
 
-test("a user's proposal pays for its bytes, and another message of a user does not", () => {
+test("under a profile with prices by name, a user's proposal pays for its bytes, and another message does not", () => {
   const priced = { 240: { name: "Offer", ...PROPOSAL, roles: ["proposal"] }, 241: { name: "Nod", ...VOTE } };
   simulate(defineProtocol({ name: "priced", agreement: withMessages(priced) }), LIGHT);
-  const { receive } = priceList(openProfile("paper-2022"), true);
+  const { receive } = priceList(openProfile("modern"), true);
   expect(receive[240]).toBe(receive[MessageKind.PrePrepare]);
   expect(receive[241]).not.toBe(receive[MessageKind.PrePrepare]);
 });

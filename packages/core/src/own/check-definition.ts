@@ -7,7 +7,7 @@ import type { Orderer } from "../ordering/orderer.ts";
 import type { MessageEntry, MessageTable } from "../wire/message-table.ts";
 import { OWN_MESSAGE_KINDS, type ProtocolDefinition } from "./definition.ts";
 
-const FIELDS = ["name", "summary", "faults", "replies", "fastPath", "agreement", "ordering"];
+const FIELDS = ["name", "summary", "faults", "replies", "fastPath", "macs", "agreement", "ordering"];
 /** Names that the experiments give to variants of built-in protocols. */
 const RESERVED = ["mirbft-static", "dqpbft-signed"];
 const ROLES = ["proposal", "vote", "proof", "view-change", "new-view", "answer"];

@@ -31,8 +31,13 @@ export function isProtocolDefinition(value: unknown): value is ProtocolDefinitio
 
 /** The protocol that a cluster runs. With one primary it has the definition's name, otherwise a name such as `dqbft-NAME`. */
 export function composeProtocol(definition: ProtocolDefinition, compose?: Composition): Protocol {
-  const { name, summary = name, replies = "plain", fastPath } = definition;
-  const common = { faults: faultsOfDefinition(definition), replies, ...(fastPath === true && { fastPath }) };
+  const { name, summary = name, replies = "plain", fastPath, macs } = definition;
+  const common = {
+    faults: faultsOfDefinition(definition),
+    replies,
+    ...(fastPath === true && { fastPath }),
+    ...(macs === true && { macs }),
+  };
   if (definition.agreement === undefined) {
     if (compose === undefined)
       return { ...common, name, summary, ordering: checked(name, definition.ordering) };

@@ -20,6 +20,8 @@ interface Common {
   readonly replies?: ReplyStyle;
   /** Whether the protocol signs `fast` claims, which need all but `slow` replicas. */
   readonly fastPath?: true;
+  /** Whether the simulator charges a MAC for signed messages too, as it does for PBFT. Unsigned messages always pay for one. */
+  readonly macs?: true;
 }
 
 /** Agreement on one log, which runs in any of the {@link COMPOSITIONS}. */

@@ -2,12 +2,20 @@ import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
 import { FIG10 } from "../experiments/specifications/fig10.ts";
 import { timelineCourses } from "../experiments/timeline.ts";
+import type { ScenarioEvent } from "../run/scenario.ts";
 import { reactionOf, timelineOf } from "./timeline.ts";
 
 test("how a run takes what happens: dip, gain, standstill, recovery", () => {
   const [course] = timelineCourses({ ...FIG10.full, compression: 1, protocols: ["dqpbft"] });
-  const [scenario] = course?.next(() => undefined) ?? [];
-  if (scenario === undefined) throw new Error("no scenario");
+  // The course begins with the search for the peak, whose runs have no events.
+  const [first] = course?.next(() => undefined) ?? [];
+  if (first === undefined) throw new Error("no scenario");
+  const { duration, doubling, killedAt } = FIG10.full;
+  const events: ScenarioEvent[] = [
+    { at: doubling.at, type: "scale-load", factor: 2, regions: doubling.regions },
+    { at: killedAt, type: "crash", replicas: [0] },
+  ];
+  const scenario = { ...first, duration, events };
   const throughputAt = (second: number): number => {
     if (second < 50) return 100;
     if (second < 65) return 70;
