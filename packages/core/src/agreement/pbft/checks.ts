@@ -21,7 +21,7 @@ import {
 /** How messages are authenticated: by their channel, or by a signature that other replicas can verify too. */
 export type Authentication = "mac" | "signature";
 
-/** Messages that are authentic by their channel in both variants. */
+/** The classes of messages that are never signed. Their authenticated channel is sufficient. */
 const PLAIN = [PbftViewChangeAck, Pull, PbftStatus, FetchStatement, FetchBodies, Body, FetchNewView];
 
 /**
@@ -40,7 +40,9 @@ export function checks(
   return signedChecks(address, message);
 }
 
-/** The checks for messages that both variants treat alike: always signed, or never signed. */
+/**
+ * The checks for messages that the MAC and the signature variant treat alike: always signed, or never signed.
+ */
 function signedChecks(address: InstanceAddress, message: Message): readonly Check[] | null {
   if (message instanceof Proposal) return proposalChecks(address, message);
   if (message instanceof Certificate) return evidenceChecks(address, message);
@@ -67,7 +69,8 @@ function voteChecks(
 }
 
 /**
- * Evidence needs `f + 1` commit statements, which prove that a correct replica sent Commit (dqbft.md H30).
+ * Evidence of a decision needs `f + 1` signed commit statements, which prove that a correct replica sent
+ * Commit (dqbft.md H30).
  */
 function evidenceChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {
   if (message.kind !== MessageKind.PbftEvidence) return null;

@@ -12,18 +12,22 @@ const Tag = {
   ViewChange: 0x5643, // "VC"
 } as const;
 
-/** What a signed Prepare's signature covers. */
+/** The bytes that a replica signs for a Prepare, in the signature variant of PBFT. */
 export function prepareClaim(instance: InstanceId, subject: SlotDigest): StatementClaim {
   return voteClaim(instance, Tag.Prepare, subject);
 }
 
-/** "I sent Commit for this digest": a signed Commit, and a commit statement (dqbft.md 2). */
+/**
+ * The bytes that a replica signs to state "I sent Commit for this digest". A signed Commit and a commit
+ * statement have the same bytes (dqbft.md 2).
+ */
 export function commitClaim(instance: InstanceId, subject: SlotDigest): StatementClaim {
   return voteClaim(instance, Tag.Commit, subject);
 }
 
 /**
- * The claim of a view change. It covers a digest of the content, because signers accept only short messages.
+ * The bytes that a replica signs for a view change. They hold only a digest of the content, because the
+ * signer accepts only short messages.
  */
 export function viewChangeClaim({ instance, hash }: Signing, message: PbftViewChange): StatementClaim {
   return statement(instance, new Writer(34).u16(Tag.ViewChange).digest(hash(viewChangeContent(message))));

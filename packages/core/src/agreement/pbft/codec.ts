@@ -47,7 +47,7 @@ const PREPARED = made(
   (fields) => new PreparedCertificate(fields),
 );
 
-/** What a view change's digest and signature cover. */
+/** The fields of a view change that its digest and its signature cover: all but the signature. */
 const VIEW_CHANGE_CONTENT = {
   view: u48,
   sender: u16,

@@ -9,16 +9,20 @@ export interface Rules extends Ground {
 }
 
 /**
- * The decision procedure of a new view (pbft.md 7, and 8 with signatures), a pure function of view changes that are valid and
- * of different senders. Null if it needs more of them.
+ * PBFT's decision procedure for a new view (pbft.md 7; with signatures, pbft.md 8): computes which digests
+ * the new primary may propose again in each slot. `changes` must be valid and from different senders. Returns
+ * null if more view changes are needed.
  *
- * Deviation: a checkpoint needs no `f + 1` claims in `C`, for an anchor proves itself, so the highest one is chosen. All
- * senders' watermarks are then at most as high, and the clauses `m.h < n` of A1 and B hold for all. Dropping slots up to it
- * is safe: the state after them was signed by a correct replica, which had executed them, so they were decided.
+ * Deviation: the paper accepts a checkpoint only if `f + 1` view changes list it. Here each view change
+ * carries the certificate of its stable checkpoint, so the highest checkpoint is chosen. No sender's low
+ * watermark is then higher, and the paper's clauses `m.h < n` in conditions A1 and B always hold. Dropping
+ * the slots up to that checkpoint is safe: a correct replica executed them before it signed the checkpoint,
+ * so they were decided.
  *
- * Deviation: the procedure names all digests that its conditions admit, and a primary may take any. Where two are admitted
- * (a lie with a higher view beside the truth) neither slot can have been decided otherwise, and a primary that had to take
- * the first would wait for ever for a body that nobody has.
+ * Deviation: the procedure returns all digests that the conditions admit for a slot, and the primary may
+ * choose any. Two digests can be admitted if a faulty replica reports one with a higher view. The slot is
+ * then undecided, so either is safe, and a primary that had to take the first could wait forever for a value
+ * that no replica has.
  */
 export function decide(changes: readonly PbftViewChange[], rules: Rules): Decision | null {
   if (changes.length < rules.faults.quorum) return null;
@@ -30,7 +34,7 @@ function lastOf({ prepared }: PbftViewChange): SequenceNumber {
   return prepared.at(-1)?.seq ?? 0;
 }
 
-/** One view change's `P` and `Q`, by slot. */
+/** One view change's sets `P` (prepared digests) and `Q` (pre-prepared digests), indexed by slot. */
 interface Report {
   readonly prepared: ReadonlyMap<SequenceNumber, { readonly digest: Digest; readonly view: View }>;
   readonly preprepared: ReadonlyMap<SequenceNumber, ReadonlyMap<Digest, View>>;

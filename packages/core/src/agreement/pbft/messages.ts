@@ -16,7 +16,7 @@ export class PreparedCertificate implements Message {
   readonly view: View;
   readonly seq: SequenceNumber;
   readonly digest: Digest;
-  /** The extension in the pre-prepare's header. */
+  /** The `extension` field of the pre-prepare's header, needed to verify the primary's signature. */
   readonly extension: number;
   /** The primary's signature of the header. */
   readonly certificate: Uint8Array;
@@ -33,7 +33,10 @@ export class PreparedCertificate implements Message {
   }
 }
 
-/** A digest that a replica pre-prepared, and the latest view in which it did: an entry of `Q` (pbft.md 7). */
+/**
+ * A digest that a replica pre-prepared, and the latest view in which it did so: an entry of PBFT's set `Q`
+ * (pbft.md 7).
+ */
 export interface PrePrepared {
   readonly seq: SequenceNumber;
   readonly digest: Digest;
@@ -50,13 +53,16 @@ export class PbftViewChange implements Message {
   readonly sender: ReplicaId;
   /** The newest stable checkpoint that the sender knows; null before the first. */
   readonly anchor: Anchor | null;
-  /** `P`, in ascending order of slots. */
+  /** PBFT's set `P`: the sender's newest prepared certificate of each slot, in ascending order of slots. */
   readonly prepared: readonly PreparedCertificate[];
-  /** `Q`, in ascending order of slots, then of digests. Empty with signatures. */
+  /**
+   * PBFT's set `Q`: the digests that the sender pre-prepared, in ascending order of slots, then of digests.
+   * Empty in the signature variant.
+   */
   readonly preprepared: readonly PrePrepared[];
   /** `c` of dqbft.md 4.2: the number of established view changes, which decays as slots are decided. */
   readonly count: number;
-  /** Empty with MACs. */
+  /** The sender's signature of the other fields. Empty in the MAC variant. */
   readonly signature: Uint8Array;
 
   constructor(fields: Omit<PbftViewChange, "kind">) {

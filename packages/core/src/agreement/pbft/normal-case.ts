@@ -94,14 +94,14 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   /**
-   * Limits the digests in `Q` per slot. This affects only liveness: condition A2 gets harder to meet (pbft.md
-   * 7).
+   * Whether a proposal may be pre-prepared, given the limit on digests per slot in PBFT's set `Q`. The limit
+   * affects only liveness: condition A2 of the view change gets harder to meet (pbft.md 7).
    */
   mayAccept({ preprepared }: Slot, { digest }: Proposal): boolean {
     return preprepared.size < DIGESTS_PER_SLOT_MAX || preprepared.has(digest);
   }
 
-  /** Adds the proposal to `Q` before the Prepare is sent (pbft.md 3). */
+  /** Records the proposal as pre-prepared (PBFT's set `Q`); a backup then sends its Prepare (pbft.md 3). */
   onAccepted(slot: Slot, proposal: Proposal): void {
     slot.preprepared.set(proposal.digest, proposal.view);
     if (!this.#instance.leads(slot.seq)) this.#sendPrepare(slot, proposal);
@@ -117,7 +117,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     this.#checkCommitted(slot);
   }
 
-  /** `P` and `Q` as they were when we left the view before. */
+  /**
+   * After a restart, restores the prepared and pre-prepared digests (PBFT's sets `P` and `Q`) from this
+   * replica's last logged view change.
+   */
   restoreViews(own: PbftViewChange): void {
     const { slots } = this.#instance;
     for (const prepared of own.prepared) {
@@ -156,7 +159,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   #onVote(from: ReplicaId, vote: Vote): void {
     const { slots, low, view, active } = this.#instance;
     if (vote.seq <= low) return;
-    // This is not misbehaviour: the sender may have a newer stable checkpoint.
+    // A vote above the window is not misbehaviour: the sender may have a newer stable checkpoint.
     if (!slots.contains(vote.seq)) return this.#around.pursue(vote.seq);
     const sender = this.#authentication === "mac" ? from : (openShare(vote.share)?.signer ?? from);
     if (vote.view > view || (vote.view === view && !active)) this.#around.ahead(from, vote.view);
@@ -256,8 +259,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   /**
-   * A quorum of Commits decides even if this replica has not prepared, because `f + 1` correct replicas have
-   * (pbft.md 4).
+   * Decides a slot that has a quorum of Commits. This replica need not have prepared the slot itself, because
+   * `f + 1` correct replicas have (pbft.md 4).
    */
   #checkCommitted(slot: Slot): void {
     if (slot.decision !== null) return;
@@ -270,8 +273,9 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   /**
-   * Treats the slot as existing only after `f + 1` votes, which prove that a correct replica has the proposal
-   * (dqbft.md H22).
+   * Reports the slot as in use only after `f + 1` votes, which prove that a correct replica has the proposal.
+   * With fewer votes the slot is only fetched, so faulty voters cannot get the primary suspected (dqbft.md
+   * H22).
    */
   #noticeExistence(slot: Slot): void {
     if (slot.proposal?.view === this.#instance.view) return;

@@ -10,7 +10,7 @@ export interface PbftOptions {
   readonly authentication: Authentication;
 }
 
-/** PBFT as an instance: byzantine faults, n > 3f, three phases among all (pbft.md). */
+/** PBFT as an agreement protocol: Byzantine faults, n > 3f, a proposal and two all-to-all votes (pbft.md). */
 export function pbft({ authentication }: PbftOptions): AgreementProtocol {
   return {
     name: authentication === "mac" ? "pbft" : "pbft-signed",

@@ -12,7 +12,10 @@ export class Retransmitter {
     this.#instance = instance;
   }
 
-  /** Our own messages about a slot, to a peer that asks. Others' votes are never passed on. Returns bytes of values. */
+  /**
+   * Answers a peer's pull for a slot with this replica's own votes and decision, and with the proposal if
+   * `values` is true. Other replicas' votes are never relayed. Returns the size of the value sent, in bytes.
+   */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     const { port } = this.#instance.context;
     const { decision, proposal } = slot;
@@ -45,7 +48,7 @@ export class Retransmitter {
   }
 }
 
-/** Whether a stalled slot lacks its value, which is always so if the slot is already decided. */
+/** Whether a stalled slot lacks its value. A decided slot can be stalled for no other reason. */
 function needsValue({ decision, proposal }: Slot): boolean {
   return decision !== null || proposal === null || proposal.value === null;
 }

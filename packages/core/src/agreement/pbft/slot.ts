@@ -6,9 +6,9 @@ import type { CommitStatement, PreparedCertificate } from "./messages.ts";
 
 /** PBFT's state for one sequence number. */
 export class Slot extends UntrustedSlot {
-  /** This replica's prepared certificate of the newest view: an entry of `P` (pbft.md 7). */
+  /** This replica's prepared certificate of the newest view: an entry of PBFT's set `P` (pbft.md 7). */
   override prepared: PreparedCertificate | null = null;
-  /** In which view each digest was pre-prepared here last: entries of `Q`. */
+  /** For each digest, the last view in which this replica pre-prepared it: entries of PBFT's set `Q`. */
   readonly preprepared: Map<Digest, View> = new Map();
   readonly prepares: Votes<Vote>;
   readonly commits: Votes<Vote> = new Votes(false);

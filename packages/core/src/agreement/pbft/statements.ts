@@ -9,9 +9,10 @@ import { CommitStatement, FetchStatement } from "./messages.ts";
 import type { Slot } from "./slot.ts";
 
 /**
- * Collects evidence of decisions (dqbft.md 2, H30): `f + 1` signed statements "I sent Commit for this
- * digest", of any views. In the signature variant, the Commits are the statements. With MACs, a replica signs
- * a statement at once for slots on probation, and for other slots on request.
+ * Collects transferable evidence of decisions (dqbft.md 2, H30): `f + 1` signed statements "I sent Commit for
+ * this digest", of any views. In the signature variant, the Commits are the statements. With MACs, a replica
+ * signs a statement on request, or at once if the slot is on probation (shortly after a view change, when the
+ * layer above needs evidence for every slot).
  */
 export class Statements {
   readonly #authentication: Authentication;
@@ -47,7 +48,7 @@ export class Statements {
     if (slots.contains(statement.seq)) this.#add(slots.obtain(statement.seq), statement);
   }
 
-  /** Answers with our last Commit of the slot, signed; nothing if there was none. */
+  /** Answers with a signed statement of this replica's last Commit in the slot, if it has sent a Commit. */
   onFetch(from: ReplicaId, { seq }: FetchStatement): void {
     const slot = this.#instance.slots.find(seq);
     if (slot === undefined) return;

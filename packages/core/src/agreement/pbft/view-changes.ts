@@ -32,7 +32,10 @@ const KINDS = {
  */
 const DIGESTS = new WeakMap<PbftViewChange, Digest>();
 
-/** How PBFT changes views: with MACs by vouching, with signatures by proofs (pbft.md 7 and 8). */
+/**
+ * PBFT's rules for making and judging view changes. With MACs, other replicas acknowledge each view change to
+ * vouch for its authenticity; with signatures, a view change carries its own proofs (pbft.md 7 and 8).
+ */
 export class PbftChanges implements ChangeRules<PbftViewChange> {
   readonly kinds: ChangeRules<PbftViewChange>["kinds"] = KINDS;
   readonly #authentication: Authentication;
@@ -135,7 +138,10 @@ function isValidViewChange(message: PbftViewChange, context: AgreementContext): 
   );
 }
 
-/** Whether `Q` is in canonical order and has at most `DIGESTS_PER_SLOT_MAX` digests per slot. */
+/**
+ * Whether the pre-prepared digests (PBFT's set `Q`) are sorted by slot, then by digest, with at most
+ * `DIGESTS_PER_SLOT_MAX` digests per slot.
+ */
 function isOrdered({ preprepared }: PbftViewChange): boolean {
   let digests = 0;
   return preprepared.every(({ seq, digest }, i) => {

@@ -21,7 +21,10 @@ export class VoteSender {
     this.#instance = instance;
   }
 
-  /** Sends this vote, unless its view is over by then. */
+  /**
+   * Broadcasts a vote and passes it to `then`. Does neither if this replica has left the vote's view, which
+   * may happen while the vote is being signed.
+   */
   cast(kind: Kind, { view, seq, digest }: SlotDigest, then: (vote: Vote) => void): void {
     const { context, jobs, self } = this.#instance;
     const send = (share: Uint8Array): void => {

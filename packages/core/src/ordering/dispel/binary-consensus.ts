@@ -54,7 +54,9 @@ class Supports extends ReplicaSet {
 class Round {
   /** The replicas that sent the estimate 0, and the replicas that sent the estimate 1. */
   readonly estimates: readonly [ReplicaSet, ReplicaSet] = [new ReplicaSet(), new ReplicaSet()];
-  /** The values known to have been proposed by a correct replica. */
+  /**
+   * The values that may be decided in this round, because a correct replica is known to have proposed them.
+   */
   valid: Values | 0 = 0;
   suggestion: Values | 0 = 0;
   readonly supports = new Supports();
@@ -91,7 +93,8 @@ export class BinaryConsensus {
   }
 
   /**
-   * Called when the batch is delivered: 1 becomes valid, and this replica supports it unless it has started.
+   * Called when reliable broadcast delivers the batch. The value 1 becomes valid, and this replica supports 1
+   * unless it has already voted in this consensus.
    */
   onDelivered(): void {
     const isNew = (this.#at(1).valid & ONE) === 0;
@@ -103,7 +106,10 @@ export class BinaryConsensus {
     if (isNew) this.#advance();
   }
 
-  /** Starts with the estimate 0, unless already started: the epoch has enough batches without this one. */
+  /**
+   * Votes to exclude the batch (estimate 0), unless this replica has already voted. Called when the epoch has
+   * enough other batches.
+   */
   giveUp(): void {
     if (this.#hasStarted) return;
     this.#hasStarted = true;
@@ -188,8 +194,9 @@ export class BinaryConsensus {
   }
 
   /**
-   * Sets the next estimate, and decides if only the round's parity value is supported. Safe under any timing:
-   * if one replica decides, all correct replicas leave the round with that estimate (dispel.md 5.1).
+   * Ends the round: sets the next estimate, and decides if the only supported value is the round's parity (1
+   * in odd rounds, 0 in even ones). If one correct replica decides, all correct replicas leave the round with
+   * that value as their estimate, whatever the timing (dispel.md 5.1).
    */
   #conclude(at: Round, supported: Values): void {
     const parity = this.#round % 2 === 1 ? ONE : ZERO;
@@ -216,8 +223,8 @@ export class BinaryConsensus {
   }
 
   /**
-   * Suggests a valid value if this replica coordinates the round. In round 1 it does so only after an
-   * estimate was sent; until then replicas support 1 on delivery, and none waits for a suggestion.
+   * Suggests a valid value if this replica coordinates the round. In round 1 the coordinator waits until some
+   * replica has sent an estimate: until then replicas support 1 on delivery, and none waits for a suggestion.
    */
   #suggest(at: Round): void {
     const { valid, suggestion, estimates } = at;

@@ -33,8 +33,8 @@ import { EpochRules } from "./rulebook.ts";
 const INSTANCE: InstanceId = 0;
 const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly TimerId[] = [1, 2, 3] as const;
 /**
- * Largest cluster that sends votes at once. Larger clusters buffer votes (for 10 ms with 97 replicas), or
- * handling messages would take most of a replica's time.
+ * Largest cluster that sends votes at once. Larger clusters buffer votes (for 10 ms with 97 replicas),
+ * because otherwise handling messages would take most of a replica's time.
  */
 const SMALL = 16;
 const MICROS_PER_MESSAGE = 100;
@@ -56,7 +56,7 @@ class Dispel implements Orderer {
   readonly #repair: Repair;
   /** This replica's non-empty batches whose epochs have not executed yet, by epoch. */
   readonly #submitted = new Map<SequenceNumber, DispelBatch>();
-  /** By replica: the epoch up to which it knows all outcomes. */
+  /** By replica: the epoch up to which that replica knows all outcomes. */
   readonly #decidedBy: SequenceNumber[];
   /** Number of replicas that know the outcome of epoch `#settled + 1`. */
   #knowing = 0;
@@ -312,7 +312,7 @@ class Dispel implements Orderer {
   #executeNext(): boolean {
     const { superior, observer } = this.#context;
     const seq = this.#epochs.executed + 1;
-    // Epochs are kept until a checkpoint is stable here, so execution stops one window above the last one.
+    // Execution stops one window above the last stable checkpoint, which bounds the epochs in memory.
     if (seq > this.#low + this.#window) return false;
     const batches = seq <= this.#epochs.decided ? (this.#epochs.find(seq)?.batches() ?? null) : null;
     if (batches === null) return false;
@@ -328,7 +328,7 @@ class Dispel implements Orderer {
       }
     }
     this.#epochs.executed = seq;
-    // Others may have ended it without us: nothing that we propose there would ever be decided.
+    // Peers may have decided this epoch without this replica's batch, so do not propose in it any more.
     this.#next = Math.max(this.#next, seq + 1);
     const submitted = this.#submitted.get(seq);
     this.#submitted.delete(seq);
@@ -354,7 +354,8 @@ export const dispel: OrderingProtocol = {
 };
 
 /**
- * The signature checks that a message must pass; null if it is no valid Dispel message. Only clients sign.
+ * The signature checks that a message must pass; null if it is not a valid Dispel message. Dispel's replicas
+ * sign nothing, so only the clients' signatures in batches are checked.
  */
 function checks(message: Message, n: number, hash: Hash): readonly Check[] | null {
   if (message instanceof DispelBatch) return message.proposer < n ? checksWithMoves(message, hash) : null;

@@ -14,7 +14,10 @@ import {
   type Values,
 } from "./messages.ts";
 
-/** Ticks to wait for the remaining batches once n − f are included. Silent proposers get no wait. */
+/**
+ * Ticks to wait for the remaining batches once n − f are included. The batches of proposers that are presumed
+ * down are not awaited at all.
+ */
 const PATIENCE = 2;
 
 export interface EpochOptions {
@@ -47,7 +50,7 @@ export class Epoch {
   /** Number of batches decided to be included, and (`#undecided`) number of batches not decided yet. */
   #included = 0;
   #undecided: number;
-  /** By proposer: whether its consensus knows that the batch is delivered. */
+  /** By proposer: whether the binary consensus on its batch has been told that the batch is delivered. */
   readonly #delivered: boolean[];
   /** Proposers whose batches may still time out; null stands for all proposers. */
   #awaited: readonly ReplicaId[] | null = null;

@@ -23,7 +23,7 @@ const BATCH_TAG = 0x4450; // "DP"
 const VOTES_MAX = 64 * REPLICAS_MAX;
 const VOTE_BYTES_MIN = 6;
 
-/** A subset of {0, 1}: bit v stands for v. */
+/** A non-empty subset of {0, 1} as a bit mask: bit 0 stands for the value 0, and bit 1 for the value 1. */
 export type Values = 1 | 2 | 3;
 export const ZERO: Values = 1;
 export const ONE: Values = 2;
@@ -89,8 +89,8 @@ export class DispelVotes implements Message {
   /** The sender knows the outcomes of all epochs up to this one. */
   readonly decided: SequenceNumber;
   /**
-   * Marks a retransmission of all the sender's votes in this epoch. A receiver that knows the outcome
-   * replies.
+   * True if this message retransmits all the sender's votes in this epoch. A receiver that knows the epoch's
+   * outcome replies with that outcome.
    */
   readonly again: boolean;
   readonly votes: readonly DispelVote[];
@@ -116,7 +116,7 @@ export class DispelDecided implements Message {
   }
 }
 
-/** Asks for batches of an epoch. */
+/** Asks a peer for the batches of an epoch that have these digests. */
 export class DispelPull implements Message {
   readonly kind: MessageKind = DispelKind.Pull;
   readonly epoch: SequenceNumber;

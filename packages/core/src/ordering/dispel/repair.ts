@@ -40,7 +40,8 @@ export class Repair {
   }
 
   /**
-   * Sends this replica's votes and the epoch's outcome, if it is known, to a peer that still waits for it.
+   * Sends this replica's votes and the epoch's outcome to a peer that is still voting in the epoch. Does
+   * nothing if the outcome is not known here.
    */
   answer(to: ReplicaId, { seq, votes, outcome }: Epoch): void {
     if (outcome === null) return;

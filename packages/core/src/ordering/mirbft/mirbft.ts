@@ -305,8 +305,9 @@ class MirBft implements Orderer {
   }
 
   /**
-   * Complains about the epoch if a healthy replica is not a leader, so that the next epoch includes it. Does
-   * not complain if the next epoch's primary is doubted, since all replicas would wait for it (mirbft.md 5).
+   * Complains about the epoch if a healthy replica is not a leader, so that the next epoch includes that
+   * replica. Does not complain if the next epoch's primary is suspected, since that epoch would stall
+   * (mirbft.md 5).
    */
   #callBack(): void {
     const { view, active } = this.#agreement;
@@ -351,7 +352,7 @@ class MirBft implements Orderer {
     const client = String(key);
     if (row !== Row.Proposal) return;
     if (!this.#context.superior.forward(client)) this.#awaited.served(client, COUNTER_MAX);
-    // Blame the client's leader only if no slot is outstanding, since it may be waiting for that slot too.
+    // Blame the client's leader only if no slot is undecided: the leader may be waiting for that slot too.
     else if (this.#agreement.decided >= this.#schedule.goal)
       this.#suspected.onLate(this.routing.coordinatorOf(client, 0), client);
   }

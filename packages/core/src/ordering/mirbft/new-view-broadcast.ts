@@ -34,7 +34,8 @@ export class NewViewBroadcast {
   }
 
   /**
-   * Echoes a valid NewView. Returns whether a quorum is ready for it, so that the epoch may begin with it.
+   * Echoes the digest of a valid NewView. Returns whether a quorum has sent ready votes for that digest, in
+   * which case this replica may enter the epoch.
    */
   isAgreed(view: View, digest: Digest): boolean {
     const broadcast = this.#at(view);

@@ -53,7 +53,8 @@ export class Turns {
 }
 
 /**
- * The leader that proposes a client's commands in a turn. Each turn moves every bucket to the next leader.
+ * The leader that proposes a client's commands in a turn. Each turn moves every bucket of clients to the next
+ * leader.
  */
 export function ownerOf(client: Digest, turn: Turn, leaders: readonly ReplicaId[]): ReplicaId {
   return leaderAt(leaders, bucketOf(client) + turn + 1);

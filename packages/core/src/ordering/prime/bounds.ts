@@ -55,7 +55,10 @@ export class Bounds {
     return roundTrip === UNKNOWN ? UNKNOWN : Math.max(PATIENCE_MIN, VARIABILITY * roundTrip);
   }
 
-  /** The acceptable turnaround: at least one correct replica has reported that it would not take longer. */
+  /**
+   * The acceptable turnaround: the (f + 1)-th highest of the turnarounds that replicas say they could
+   * guarantee as primary. At least one correct replica has reported this value or a higher one.
+   */
   get acceptable(): number {
     const offers = [...this.#offers];
     offers[this.#self] = this.own;

@@ -25,7 +25,7 @@ export interface CheckContext {
   readonly summaries: Summaries;
 }
 
-/** Unsigned messages, for which the authenticated channel is sufficient. */
+/** The classes of unsigned messages. The authenticated channel on which they arrive is sufficient. */
 const PLAIN = [PrimeAcks, PrimePull, PrimeProbe, PrimePace];
 
 /** The signature checks that a message must pass; null if the message is not valid for this instance. */
@@ -66,7 +66,10 @@ function agreementChecks(context: CheckContext, message: Message): readonly Chec
   return [...found, ...rows.flatMap((row) => summaryChecks(context, row) ?? [])];
 }
 
-/** The signature check of a summary. It is skipped for a stored summary, as most rows of a matrix are. */
+/**
+ * The signature check of a summary. A summary that is already stored, as most rows of a matrix are, was
+ * verified before and needs no check. Returns null if the summary is malformed.
+ */
 function summaryChecks({ address, summaries }: CheckContext, summary: PrimeSummary): readonly Check[] | null {
   const { signer, reached, signature } = summary;
   const { faults, hash } = address;

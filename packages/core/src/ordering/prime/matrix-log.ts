@@ -4,7 +4,7 @@ import type { Matrix } from "./matrix.ts";
 import type { BatchName } from "./messages.ts";
 import type { PrimePart } from "./part.ts";
 
-/** The batches that one slot executes. */
+/** The batches that execute in one slot. */
 export interface Due {
   readonly seq: SequenceNumber;
   /** Sorted by coordinator, then by batch number. */

@@ -32,8 +32,8 @@ export class Matrix {
 
 /**
  * Encodes summaries as a value to propose. Each batch number is written as its difference from the largest
- * number in its coordinator's column. Most differences take one byte, so a matrix of 1024 replicas fits into
- * a value.
+ * number in its coordinator's column. Most differences take one byte, so a matrix of 1024 replicas stays
+ * below the size limit of a value.
  */
 export function encodeMatrix(rows: readonly PrimeSummary[], faults: FaultModel, hash: Hash): Value {
   const tops = rows.reduce((numbers, { reached }) => joined(numbers, reached), zeros(faults.n));

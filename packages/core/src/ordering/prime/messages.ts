@@ -96,9 +96,12 @@ export class PrimeAcks implements Message {
 export class PrimeSummary implements Message {
   readonly kind: MessageKind = PrimeKind.Summary;
   readonly signer: ReplicaId;
-  /** The signer has abandoned its own batches below this number, unless already eligible (prime.md 8). */
+  /**
+   * The signer has abandoned its own batches below this number, except those that are already eligible for
+   * execution (prime.md 8).
+   */
   readonly start: SequenceNumber;
-  /** By coordinator: all its batches up to this number are certified and held by the signer. */
+  /** By coordinator: the signer holds all that coordinator's batches up to this number, each certified. */
   readonly reached: readonly SequenceNumber[];
   readonly signature: Uint8Array;
 
@@ -127,7 +130,7 @@ export function summaryClaim(
 export class PrimePull implements Message {
   readonly kind: MessageKind = PrimeKind.Pull;
   readonly wanted: readonly BatchName[];
-  /** Whether the batches themselves are wanted, too. */
+  /** Whether the receiver should send the batches as well as its acknowledgements. */
   readonly values: boolean;
 
   constructor(wanted: readonly BatchName[], values: boolean) {

@@ -90,7 +90,10 @@ export class OwnBatches {
     this.skip(start - 1);
   }
 
-  /** Abandons the numbers in use and skips ahead. The new start takes effect once a decided matrix has it. */
+  /**
+   * Abandons the batch numbers in use and skips ahead. The other replicas skip the abandoned numbers once the
+   * agreement has decided a summary with the new start number.
+   */
   restart(): void {
     this.#start = this.#next + SKIPPED;
     this.#next = this.#start;

@@ -20,7 +20,7 @@ export function encodePart({ seq, eligible }: PrimePart): Uint8Array {
   return out.finish();
 }
 
-/** Throws {@link DecodeError}. */
+/** Decodes the result of {@link encodePart}. Throws {@link DecodeError}. */
 export function decodePart(part: Uint8Array): PrimePart {
   const input = new Reader(part);
   const [seq, eligible] = [input.u48(), numbers.read(input)];
@@ -28,7 +28,9 @@ export function decodePart(part: Uint8Array): PrimePart {
   return { seq, eligible };
 }
 
-/** The agreement's sequence number in an anchor; null if the anchor is invalid. */
+/**
+ * The last slot of the agreement that a stable checkpoint (the anchor) covers; null if the anchor is invalid.
+ */
 export function lowIn(anchor: Anchor, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => decodePart(part).seq);
 }

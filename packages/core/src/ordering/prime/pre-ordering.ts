@@ -89,7 +89,7 @@ export class PreOrdering {
     this.#unsent = [];
   }
 
-  /** Restores a batch from the log. `isCertified` says that this replica's last summary covers it. */
+  /** Restores a batch from the log. `isCertified` is true if this replica's last summary covers the batch. */
   recover(batch: PrimeBatch, isCertified: boolean): void {
     const slot = this.streams[batch.coordinator]?.at(batch.number);
     if (slot === undefined) return;
@@ -128,7 +128,8 @@ export class PreOrdering {
   }
 
   /**
-   * Acknowledges a batch. It must be logged first, so that no other batch is acknowledged after a restart.
+   * Acknowledges a batch. The caller must have logged the batch, so that this replica acknowledges no other
+   * batch with the same number after a restart.
    */
   #acknowledge(batch: PrimeBatch): void {
     const { self, faults, observer } = this.#options;

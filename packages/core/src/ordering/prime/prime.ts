@@ -246,7 +246,7 @@ class Prime implements Orderer {
   #superior(): Superior {
     const { superior, faults } = this.#context;
     return {
-      // Judge the bytes alone, so that correct replicas agree. A stale summary only makes a matrix useless.
+      // The verdict depends on the bytes alone, so correct replicas agree. Stale summaries are allowed.
       judge: ({ view, value }) => {
         if (matrixOf(present(value, "a fresh proposal has its value"), faults) !== null)
           return Verdict.Accept;
@@ -338,7 +338,7 @@ class Prime implements Orderer {
     });
   }
 
-  /** The primary proposes the newest summaries if they make more batches eligible. */
+  /** If this replica is the primary, proposes the newest summaries when they make more batches eligible. */
   #lead(): void {
     if (this.#timers.isRunning(Timer.Proposal) || !this.#agreement.mayPropose || !this.#summaries.isAhead)
       return;
@@ -390,7 +390,7 @@ export function prime(protocol: AgreementProtocol): OrderingProtocol {
   return {
     name: "prime",
     messages: mergeTables(protocol.messages, PRIME_MESSAGES),
-    // One matrix can make every batch eligible that a replica holds.
+    // One matrix can make eligible all batches that a replica holds, of all coordinators.
     entriesMax: (n, { disseminationWindow }) => n * WINDOWS * disseminationWindow,
     rulebook: (context) => new MatrixRules(context),
     create: (context) => new Prime(protocol, context),

@@ -83,7 +83,11 @@ export class Repair {
     return stream?.find(next)?.isDisputed === true;
   }
 
-  /** Answers once for each coordinator, as a correct peer asks. The acknowledgements then fit into one message. */
+  /**
+   * Answers a pull with acknowledgements, and with the batches if they are wanted. Only one entry per
+   * coordinator is served, which is all that a correct peer sends, so the acknowledgements fit into one
+   * message.
+   */
   onPull(from: ReplicaId, { wanted, values }: PrimePull): void {
     const { faults, port, ports, preOrdering } = this.#options;
     const countMax = Math.min(ANSWERED_MAX, Math.floor(ACKS_MAX / faults.n));
@@ -129,7 +133,7 @@ export class Repair {
 
   /**
    * Asks all peers for their acknowledgements of missing batches, and a few peers for the batches too. The
-   * number of these peers grows with the wait up to f + 1, so that one of them is correct.
+   * longer the wait, the more peers are asked for batches, up to f + 1, which include a correct one.
    */
   #ask(goal: Numbers): void {
     const { faults, port, preOrdering, ordered } = this.#options;

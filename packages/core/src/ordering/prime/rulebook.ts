@@ -67,7 +67,7 @@ export class MatrixRules extends ListedRules {
     return null;
   }
 
-  /** Names of one coordinator's batches that the next slot executes. */
+  /** The names ("coordinator number") of one coordinator's batches that execute in the next slot. */
   #named(rows: readonly Row[], coordinator: ReplicaId): readonly string[] {
     const start = rows.find(({ signer }) => signer === coordinator)?.start ?? 0;
     const before = this.#eligible[coordinator] ?? 0;
@@ -84,7 +84,7 @@ export class MatrixRules extends ListedRules {
     for (const { client, nonce } of assignments) this.expected.push({ type: "assign", client, nonce });
   }
 
-  /** The largest number that a quorum of rows has reached. */
+  /** The highest batch number of a coordinator that a quorum of the matrix's rows reports. */
   #namedByQuorum(rows: readonly Row[], coordinator: ReplicaId): number {
     const numbers = rows.map(({ reached }) => reached[coordinator] ?? 0);
     const isNamed = (number: number): boolean =>
@@ -93,8 +93,8 @@ export class MatrixRules extends ListedRules {
   }
 
   /**
-   * The batch with this name that a quorum acknowledged, or null. If the executing replica has sent no
-   * acknowledgement for this name yet, its own may still be buffered, and is counted.
+   * The batch with this name that a quorum acknowledged, or null. If the executing replica has not yet sent
+   * an acknowledgement for this name, its acknowledgement may still be buffered, and is counted.
    */
   #certified(name: string, replica: ReplicaId): PrimeBatch | null {
     const { quorum } = this.#context.faults;

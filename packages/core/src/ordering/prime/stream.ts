@@ -54,7 +54,10 @@ export class BatchSlot {
     if ((this.#acks?.count(from, digest) ?? 0) >= quorum) this.certify(digest);
   }
 
-  /** Counts a claim that the batch is certified. f + 1 equal claims include a correct one, and suffice. */
+  /**
+   * Counts a peer's claim that the batch is certified. f + 1 equal claims certify the batch here, because one
+   * of them is from a correct replica.
+   */
   onClaim(from: ReplicaId, digest: Digest, { oneCorrect }: FaultModel): void {
     this.#compare(digest);
     if (this.#certified === null) this.#claims ??= new Tally();
@@ -143,7 +146,8 @@ export class Stream {
   }
 
   /**
-   * Moves the low watermark to a new stable checkpoint, and deletes the slots that the previous one covered.
+   * Moves the low watermark to `number`, which a new stable checkpoint covers. Deletes only the slots below
+   * the previous low watermark, so that lagging peers can still pull the newer ones.
    */
   cover(number: SequenceNumber): void {
     if (number <= this.#low) return;

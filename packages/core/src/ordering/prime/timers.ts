@@ -11,7 +11,7 @@ const MICROS_PER_MESSAGE = 20;
  * with n because a matrix holds n² numbers and is sent to all replicas.
  */
 const PERIOD_PER_REPLICA = 200;
-/** Number of ticks per suspicion delay on the clock that measures the primary's turnaround. */
+/** The clock that measures the primary's turnaround ticks this many times per `suspicionDelay`. */
 const TICKS_PER_DELAY = 64;
 
 /** Prime's one-shot timers. They are armed on demand, so none runs in an idle cluster. */

@@ -1,8 +1,8 @@
 import { covers, joined, type Numbers } from "./eligibility.ts";
 
 /**
- * Maximum number of waits timed at once. Waits begin at least {@link APART} ticks apart. Dropping later waits
- * loses little, because the oldest wait is the longest.
+ * Maximum number of waits timed at once. Waits begin at least {@link APART} ticks apart. Leaving later waits
+ * untimed loses little, because the oldest wait is the longest.
  */
 const WAITS_MAX = 32;
 const APART = 4;
@@ -26,7 +26,7 @@ export class Turnaround {
     return this.#waits.length > 0;
   }
 
-  /** The longest wait of this view, ended or not. */
+  /** The duration of the longest wait in this view, including waits that are still in progress. */
   longest(now: number): number {
     const [first] = this.#waits;
     return Math.max(this.#longest, first === undefined ? 0 : now - first.since);

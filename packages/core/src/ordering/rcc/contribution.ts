@@ -9,13 +9,16 @@ import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
 
-/** Marks a filler. It takes the place of a batch's request count, which is never this large. */
+/** The first four bytes of a filler. A batch has its request count there, which is never this large. */
 const MARK = 0xffff_ffff;
 
 /** Maximum rounds that one filler covers, so that a faulty primary cannot exhaust the round numbers. */
 export const FILLED_ROUNDS_MAX = 1024;
 
-/** A value without commands, for one or more rounds (rcc.md 2). It may move clients to other coordinators, in the first of them. */
+/**
+ * A value without commands, by which an instance skips one or more rounds (rcc.md 2). A filler may carry
+ * `moves`: clients' requests for another coordinator, which execute in the filler's first round.
+ */
 export class Filler {
   readonly rounds: number;
   readonly moves: readonly AssignRequest[];
@@ -37,7 +40,7 @@ export function encodeFiller(rounds: number, moves: readonly AssignRequest[], ha
   return value;
 }
 
-/** The value as a filler, read once; null if it is a batch. */
+/** Decodes the filler in a value and caches the result in the value. Returns null if the value is a batch. */
 export function fillerOf(value: Value): Filler | null {
   if (value.meaning instanceof Filler) return value.meaning;
   const { bytes } = value;
@@ -47,7 +50,7 @@ export function fillerOf(value: Value): Filler | null {
   return filler;
 }
 
-/** Whether a value has anything to execute: it is a batch or has moves of clients. */
+/** Whether a value has anything to execute: a non-empty batch, or a filler with reassignment requests. */
 export function matters(value: Value): boolean {
   const filler = fillerOf(value);
   return filler === null ? value.bytes.length > 0 : filler.moves.length > 0;
@@ -67,7 +70,11 @@ function parse(bytes: Uint8Array): Filler {
   );
 }
 
-/** Whether backups vote for a fresh proposal: a function of its bytes and its view. A substitute proposes no commands. */
+/**
+ * Decides whether backups vote for a new proposal. The verdict depends only on the proposal's bytes and view,
+ * so correct replicas agree. Replica i is the primary of instance i in the views that are multiples of n. In
+ * other views the primary is a substitute, which must not propose commands.
+ */
 export function judgeContribution(
   { view, value }: Pick<Proposal, "view" | "value">,
   n: number,
@@ -83,7 +90,10 @@ export function judgeContribution(
   return isWellFormedBatch(value, hash) ? judgeBatch(value, hash) : Verdict.Fault;
 }
 
-/** What must hold for a message of an instance: its protocol's checks, and the signatures of clients in the value. */
+/**
+ * The checks that authenticate a message of an instance: those of the agreement protocol, and the clients'
+ * signatures in the message's value. Returns null if the message is invalid.
+ */
 export function contributionChecks(
   protocol: AgreementProtocol,
   address: InstanceAddress,

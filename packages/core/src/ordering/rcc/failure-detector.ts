@@ -16,7 +16,10 @@ import type { Instances } from "./instances.ts";
 import type { Round } from "./lane.ts";
 import type { Rounds } from "./rounds.ts";
 
-/** Windows of slots that may pass without a client's command: `F_D` of dqbft.md 11. */
+/**
+ * A primary may fill this many windows of slots without proposing an awaited client request. After that the
+ * request is overdue (`F_D` in dqbft.md 11).
+ */
 const TWIN_WINDOWS = 4;
 
 export interface FailureDetectorOptions {
@@ -28,7 +31,10 @@ export interface FailureDetectorOptions {
   readonly timer: TimerId;
 }
 
-/** Starts and stops the stopwatches for the duties of every instance's primary (rcc.md 5). */
+/**
+ * Times what the primary of each instance must do: propose clients' requests, get its slots decided, and keep
+ * up with the rounds of the other instances. A timeout leads to a complaint about the primary (rcc.md 5).
+ */
 export class FailureDetector {
   readonly blame: Blame;
   readonly #options: FailureDetectorOptions;
@@ -39,7 +45,7 @@ export class FailureDetector {
   readonly #coordinators = new Map<Digest, ReplicaId>();
   /** For each instance, the round that it must decide before its timeout; 0 if it is not behind. */
   readonly #due: Round[];
-  /** The value of `decidedGoal` when all instances were last checked. */
+  /** The value of `rounds.decidedGoal` when {@link lookAhead} last checked all instances. */
   #seen: Round = 0;
 
   constructor(options: FailureDetectorOptions) {
@@ -66,7 +72,7 @@ export class FailureDetector {
     return this.#watch(instance).account;
   }
 
-  /** The instance goes to a view of its home. */
+  /** Called when an instance returns to its original primary. Tells the instance's watch. */
   reinstated(instance: ReplicaId): void {
     this.#watch(instance).reinstated();
   }
@@ -127,7 +133,10 @@ export class FailureDetector {
     for (const instance of this.#due.keys()) this.#await(instance);
   }
 
-  /** Once a round is decided somewhere, each instance has to reach it in time: by a batch, or by a filler. */
+  /**
+   * Times an instance that lags. Once any instance has decided something to execute in a round, every
+   * instance must decide that round before a timeout, with a batch or with an empty filler.
+   */
   #await(instance: ReplicaId): void {
     const { rounds } = this.#options;
     const { round } = rounds.lane(instance).decided;

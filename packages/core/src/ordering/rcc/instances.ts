@@ -78,7 +78,8 @@ export class Instances {
   }
 
   /**
-   * Whether the instance is in, or changing to, a view of its home. Otherwise a substitute fills its rounds.
+   * Whether the primary of the instance's current or target view is the instance's home: replica i for
+   * instance i. In other views a substitute primary proposes values without commands.
    */
   isHome(instance: ReplicaId): boolean {
     return this.of(instance).view % this.#context.faults.n === 0;

@@ -13,14 +13,17 @@ interface Known {
 
 /** The end of a gapless prefix of slots. */
 interface Front {
-  /** The first slot after the prefix, and the first round that this slot covers. */
+  /** The first slot after the prefix, and (`round`) the first round that this slot covers. */
   seq: SequenceNumber;
   round: Round;
   /** The last round of the prefix that has anything to execute; 0 if there is none. */
   goal: Round;
 }
 
-/** One instance's slots above the executed ones, and which rounds each covers: a function of the values before it (rcc.md 3). */
+/**
+ * The unexecuted slots of one RCC instance, and the rounds that they cover. A batch covers one round and a
+ * filler may cover many, so a slot's round is known only when the values of all earlier slots are (rcc.md 3).
+ */
 export class Lane {
   /** The next slot to execute, and its round. */
   #seq: SequenceNumber = 1;
@@ -81,7 +84,7 @@ export class Lane {
     this.#seq += 1;
   }
 
-  /** Goes on above this slot, from a state that covers it. */
+  /** Resumes from a checkpoint that covers the slots up to `cut`. The next slot begins at `round`. */
   restart(cut: SequenceNumber, round: Round): void {
     for (const seq of this.#slots.keys()) if (seq <= cut) this.#slots.delete(seq);
     this.#seq = cut + 1;

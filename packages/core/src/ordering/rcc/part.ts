@@ -10,7 +10,7 @@ export interface RccPart {
   readonly executed: SequenceNumber;
   /** Last executed slot of every instance. */
   readonly cut: readonly SequenceNumber[];
-  /** The round that the next slot of every instance covers first. */
+  /** For each instance, the first round that its next slot covers. */
   readonly rounds: readonly Round[];
 }
 
@@ -20,7 +20,7 @@ export function encodePart({ executed, cut, rounds }: RccPart): Uint8Array {
   return out.finish();
 }
 
-/** Reads the part of a cluster of n. Throws {@link DecodeError}. */
+/** Decodes RCC's part of the state for a cluster of n replicas. Throws {@link DecodeError}. */
 export function decodePart(part: Uint8Array, n: number): RccPart {
   const input = new Reader(part);
   const executed = input.u48();
@@ -30,7 +30,9 @@ export function decodePart(part: Uint8Array, n: number): RccPart {
   return { executed, cut: cut ?? [], rounds: rounds ?? [] };
 }
 
-/** The low watermark of an instance according to an anchor; null if the anchor is invalid. */
+/**
+ * The last slot of an instance that a stable checkpoint (the anchor) covers; null if the anchor is invalid.
+ */
 export function lowIn(anchor: Anchor, instance: InstanceId, n: number, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => decodePart(part, n).cut[instance] ?? null);
 }

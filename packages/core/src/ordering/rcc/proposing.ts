@@ -11,7 +11,10 @@ import { encodeFiller, FILLED_ROUNDS_MAX } from "./contribution.ts";
 import type { Instances } from "./instances.ts";
 import type { Rounds } from "./rounds.ts";
 
-/** Rounds that a substitute leaves out at once after a first view change; twice as many after each further one. */
+/**
+ * Rounds that a substitute primary skips in advance with one filler after the instance's first view change.
+ * The number doubles with each further view change, at most `PAUSE_DOUBLINGS_MAX` times.
+ */
 const PAUSE_ROUNDS = 16;
 const PAUSE_DOUBLINGS_MAX = 5;
 
@@ -23,19 +26,19 @@ export interface ProposingOptions {
 }
 
 /**
- * Makes this replica's proposals: batches in its own instance, and fillers for rounds that would otherwise
- * block execution (rcc.md 3).
+ * Makes this replica's proposals: batches in its own instance, and fillers (values without commands) for
+ * rounds that would otherwise block execution (rcc.md 3).
  */
 export class Proposing {
   readonly submissions: Submissions = new Submissions();
   readonly #options: ProposingOptions;
   /** The clients' reassignment requests that this replica must propose. */
   readonly #moves = new Assignments();
-  /** Slot of the last batch that we have proposed. */
+  /** The slot of the last batch that this replica proposed. */
   #lastBatch: SequenceNumber = 0;
   /** Other replicas' instances in which this replica is currently the substitute primary. */
   readonly #substituted = new Set<ReplicaId>();
-  /** Instances whose current view belongs to a substitute. Their homes serve no new commands. */
+  /** Instances that a substitute leads. The replicas with these ids cannot propose clients' commands. */
   readonly #away = new Set<ReplicaId>();
 
   constructor(options: ProposingOptions) {
@@ -52,7 +55,7 @@ export class Proposing {
     return !this.#away.has(self) && this.#mayPropose(self);
   }
 
-  /** Whether all batches of ours are executed. */
+  /** Whether all batches that this replica proposed have executed. */
   get idle(): boolean {
     return this.#options.rounds.lane(this.#options.context.self).cut >= this.#lastBatch;
   }
@@ -110,7 +113,7 @@ export class Proposing {
     this.#moves.settle(request);
   }
 
-  /** An instance has left its view, or entered one. */
+  /** Called when an instance leaves or enters a view. Records whether a substitute leads the instance. */
   onView(instance: ReplicaId): void {
     const { instances, context } = this.#options;
     const { active, primary } = instances.of(instance);
@@ -120,7 +123,10 @@ export class Proposing {
     else this.#substituted.delete(instance);
   }
 
-  /** Called when this replica's instance enters a view. Proposals above the view's maximum are dropped. */
+  /**
+   * Called when this replica's instance enters a view. Batches proposed above `maximum`, the last slot that
+   * the view change preserved, are lost and go back to the queue of commands.
+   */
   onOwnEntered({ maximum }: Standing): void {
     const { superior } = this.#options.context;
     for (const value of this.submissions.dropAbove(maximum)) superior.dropped(value);
@@ -145,7 +151,10 @@ export class Proposing {
     return filled;
   }
 
-  /** The rounds of our next slot are known only once all slots before it are. */
+  /**
+   * Whether this replica may propose in the instance. Besides the agreement's permission, it needs the values
+   * of all earlier slots, because they determine the round of the next slot.
+   */
   #mayPropose(instance: ReplicaId): boolean {
     const { instances, rounds } = this.#options;
     const agreement = instances.of(instance);

@@ -48,7 +48,12 @@ import { RoundRules } from "./rulebook.ts";
 
 const Timer = { Blame: 1, Rejoin: 2, Grant: 16 } as const;
 
-/** RCC: every replica is the primary of an instance, and a round executes once all instances have decided their part of it (rcc.md). */
+/**
+ * The RCC orderer (rcc.md). Every replica is the primary of one agreement instance (`Instances`). `Proposing`
+ * proposes this replica's batches, and empty fillers for rounds in which it has no commands. `Rounds`
+ * executes a round once every instance has decided its value for that round. `FailureDetector` replaces a
+ * primary that stalls, and `Reinstatement` gives the instance back when that replica works again.
+ */
 class Rcc implements Orderer {
   readonly routing: Routing;
   readonly #protocol: AgreementProtocol;
@@ -190,7 +195,7 @@ class Rcc implements Orderer {
       return true;
     }
     const moved = movesByResult(this.#instances.of(instance), ticket, result) || this.#instances.hasNotices;
-    // A primary may go on proposing once its signature is here.
+    // If this replica is the primary, the finished job may be a signature that lets it propose again.
     if (!moved && this.#instances.of(instance).primary !== this.#context.self) return false;
     this.#settle(instance);
     return true;
@@ -335,7 +340,7 @@ class Rcc implements Orderer {
   }
 }
 
-/** The composition over an agreement (Gupta, Hellings and Sadoghi, ICDE 2021). */
+/** RCC with instances of the given agreement protocol (Gupta, Hellings and Sadoghi, ICDE 2021). */
 export function rcc(protocol: AgreementProtocol): OrderingProtocol {
   return {
     name: `rcc(${protocol.name})`,

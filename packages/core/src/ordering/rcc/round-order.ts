@@ -6,8 +6,9 @@ import { Writer } from "../../wire/writer.ts";
 const DRAWS_PER_BLOCK = 8;
 
 /**
- * The order in which the contributions to a round are executed: a shuffle that depends on all of them, so that whoever proposes last
- * cannot choose its place without trying many batches (rcc.md 4). `digests` are those of all instances that the round needs.
+ * Shuffles the contributions to a round into their order of execution. The seed is the hash of `digests`, the
+ * digests of all values decided for the round, so the primary that proposes last cannot choose its position
+ * without trying many batches (rcc.md 4).
  */
 export function shuffled<Item>(
   items: readonly Item[],
@@ -28,7 +29,7 @@ export function shuffled<Item>(
   return order;
 }
 
-/** Numbers of 32 bits: a digest, then the digest of that, and so on. */
+/** Pseudo-random 32-bit numbers, read from a hash chain: the seed, the hash of the seed, and so on. */
 class Draws {
   readonly #hash: Hash;
   #block: Digest;

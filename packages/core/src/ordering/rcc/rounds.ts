@@ -10,7 +10,7 @@ import { shuffled } from "./round-order.ts";
 export interface RoundsOptions {
   readonly n: number;
   readonly hash: Hash;
-  /** Executed rounds, and slots of one instance, after which a checkpoint is due. */
+  /** A checkpoint is due after this many rounds, or after `slotsPerCheckpoint` slots of any one instance. */
   readonly checkpointPeriod: number;
   readonly slotsPerCheckpoint: number;
   readonly superior: Pick<OrdererSuperior, "assign" | "checkpoint" | "isCheckpointDue"> & {
@@ -33,7 +33,10 @@ interface Turn {
   readonly value: Value;
 }
 
-/** Executes round after round, each once every instance has decided what it contributes (rcc.md 3 and 4). */
+/**
+ * Executes rounds in order. A round executes once every instance has decided its value for that round (rcc.md
+ * 3 and 4).
+ */
 export class Rounds {
   readonly #options: RoundsOptions;
   readonly #lanes: readonly Lane[];
@@ -41,9 +44,9 @@ export class Rounds {
   #executed: SequenceNumber = 0;
   #goal: Round = 0;
   #decidedGoal: Round = 0;
-  /** The instance that everything waits for, until its next slot is decided. */
+  /** The instance whose next slot is undecided and blocks execution; null if none is known to block. */
   #blocked: ReplicaId | null = null;
-  /** The last checkpoint taken, stable or not: part of the replicated state. */
+  /** The position of the last checkpoint taken, stable or not. It is the same at all correct replicas. */
   #checkpoint: { readonly seq: SequenceNumber; readonly cut: readonly SequenceNumber[] };
 
   constructor(options: RoundsOptions) {
@@ -61,7 +64,10 @@ export class Rounds {
     return this.#lanes.map((lane) => lane.cut);
   }
 
-  /** The last round for which anybody has proposed something to execute: every instance has to cover it. */
+  /**
+   * The last round in which any instance has proposed something to execute. Every instance must propose
+   * values up to this round.
+   */
   get goal(): Round {
     return this.#goal;
   }
@@ -88,7 +94,7 @@ export class Rounds {
     this.#decidedGoal = Math.max(this.#decidedGoal, lane.decided.goal);
   }
 
-  /** Executes all that is ready. */
+  /** Executes rounds until one has an undecided contribution. */
   run(): void {
     while (this.#blocked === null || this.lane(this.#blocked).next !== null) {
       const turns = this.#collect();
@@ -106,7 +112,7 @@ export class Rounds {
     });
   }
 
-  /** Takes over a state that a checkpoint vouches for, from the start or while running. */
+  /** Resumes from a checkpoint's state, at startup or after a state transfer. */
   restore({ executed, cut, rounds }: RccPart): void {
     this.#executed = executed;
     this.#checkpoint = { seq: executed, cut };

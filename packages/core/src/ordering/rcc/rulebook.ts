@@ -6,7 +6,10 @@ import { Writer } from "../../wire/writer.ts";
 import { type Expected, ListedRules } from "../listed-rules.ts";
 import type { RulebookContext } from "../orderer.ts";
 
-/** What one slot holds: a batch for one round, or a filler (rcc.md 2). */
+/**
+ * The content of one slot: a batch, which covers one round, or a filler, which has no commands, covers
+ * `rounds` rounds and may move clients to other coordinators (rcc.md 2).
+ */
 interface Held {
   readonly rounds: number;
   readonly isBatch: boolean;
@@ -26,7 +29,7 @@ export class RoundRules extends ListedRules {
   readonly #values = new Map<Digest, Uint8Array>();
   /** For each instance, its next slot and the first round that this slot covers. */
   readonly #next: { seq: SequenceNumber; round: number }[];
-  /** The present round's number in the order. */
+  /** The sequence number of the current round in the global order. */
   #seq: SequenceNumber = 0;
 
   constructor(context: RulebookContext) {
@@ -88,7 +91,10 @@ function read(bytes: Uint8Array): Held {
   return { rounds, isBatch: false, moves };
 }
 
-/** Fisher and Yates, with numbers of 32 bits from the digest of all digests, then from the digest of that, and so on. */
+/**
+ * The Fisher-Yates shuffle. Its 32-bit random numbers come from a hash chain that starts with the hash of all
+ * `digests`.
+ */
 function shuffle<Item>(items: readonly Item[], digests: readonly Digest[], hash: Hash): readonly Item[] {
   const order = [...items];
   const all = new Writer(digests.length * 32);
