@@ -18,30 +18,39 @@ import type { MessageTable } from "../wire/message-table.ts";
 import type { Evidence, Message, Proposal } from "../wire/messages.ts";
 import type { Hash, Value } from "../wire/value.ts";
 
-/** The superior's judgement of a new proposal: vote for it, hold it until `reconsider`, or reject it. */
+/**
+ * The judgement of a new proposal by the layer above the instance: vote for the proposal (`Accept`), keep it
+ * without voting until {@link Agreement.reconsider} is called (`Hold`), or reject it as invalid (`Fault`).
+ */
 export const Verdict = { Accept: 1, Hold: 2, Fault: 3 } as const;
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** A view that this replica has entered: its NewView is accepted. The same at every correct replica of the hybrid family. */
+/**
+ * The facts about a view that this replica has entered, taken from the view's NewView message. In protocols
+ * with trusted counters they are the same at every correct replica.
+ */
 export interface Standing {
   readonly view: View;
   /**
-   * Highest slot that the view's NewView covers or re-proposes. New proposals lie above it (C4). 0 for view
-   * 0.
+   * The highest slot that the view's NewView covers or proposes again. New proposals use higher slots
+   * (dqbft.md C4). 0 for view 0.
    */
   readonly maximum: SequenceNumber;
   /**
-   * Number of established view changes, reduced as slots are decided (see {@link faded}). Probation grows
-   * with this number (dqbft.md 4.2, `nvCount`). 0 for view 0.
+   * The number of completed view changes, reduced as slots are decided (see {@link faded}). The probation
+   * grows with this number (`nvCount` in dqbft.md 4.2). 0 for view 0.
    */
   readonly count: number;
-  /** `x` of every proposal of the view: the last slot of its probation, `maximum + probation(count)`. 0 for view 0. */
+  /**
+   * The last slot of the view's probation: `maximum + probation(count)`, or 0 for view 0. During probation,
+   * DQBFT orders a slot only once it is committed. Every proposal of the view carries this number.
+   */
   readonly extension: number;
   /** The replicas that take turns proposing in the view. Absent if only the primary proposes. */
   readonly leaders?: readonly ReplicaId[];
 }
 
-/** The standing in which every instance starts. */
+/** The facts about view 0, in which every instance starts. */
 export const FIRST_STANDING: Standing = { view: 0, maximum: 0, count: 0, extension: 0 };
 
 /** Agreement on a log of values, independent of the layer that uses it: contract C1 to C10 of dqbft.md 1. */
@@ -58,17 +67,20 @@ export interface Agreement {
   readonly mayPropose: boolean;
   /** The slot that {@link propose} would use. */
   readonly nextSlot: SequenceNumber;
-  /** Every slot up to this one is decided here and its value known, or covered by the state that we have. */
+  /**
+   * Every slot up to this one is decided with its value known here, or is covered by this replica's state.
+   */
   readonly decided: SequenceNumber;
   /** The highest slot for which this replica has seen a proposal, a vote or a certificate, or which a NewView covers. */
   readonly known: SequenceNumber;
   /** Whether this slot is decided here and its value known. */
   hasDecided(seq: SequenceNumber): boolean;
-  /** Proposes at the next slot, which it returns. Only when {@link mayPropose}. */
+  /** Proposes a value in the next slot and returns that slot. Call only while {@link mayPropose} is true. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber;
   /**
-   * The header of this replica's proposal while its signer is certifying it, otherwise null. A message that
-   * refers to the proposal can then be certified together with it.
+   * The header of this replica's proposal in a slot while the signer is still certifying the proposal,
+   * otherwise null. A message that refers to the proposal can then be certified in the same call to the
+   * signer.
    */
   draft?(seq: SequenceNumber): Proposal | null;
   /** Handles a message that has passed {@link AgreementProtocol.checks}. */
@@ -83,7 +95,10 @@ export interface Agreement {
    * Tells a peer which view this replica is in, so that the peer can obtain the NewView. No effect in view 0.
    */
   show(to: ReplicaId): void;
-  /** Starts a view change to `view`, skipping the views between (C6). No effect unless `view` is higher. */
+  /**
+   * Starts a view change to `view`, skipping the views between (dqbft.md C6). No effect unless `view` is
+   * higher than the current view.
+   */
   suspect(view: View): void;
   /**
    * Called when {@link Members.executed} has grown: starts a view change into that configuration. No effect
@@ -91,15 +106,15 @@ export interface Agreement {
    */
   reconfigure(): void;
   /**
-   * Sets the low watermark from outside (C5): slots up to `low` are covered by a stable checkpoint, which the anchor
-   * proves to others, and executed here or part of a state that was transferred.
+   * Moves the low watermark (dqbft.md C5). The slots up to `low` are covered by a stable checkpoint, and this
+   * replica has executed them or received their state. `anchor` proves the checkpoint to other replicas.
    */
   advance(low: SequenceNumber, anchor: Anchor): void;
   /** The low watermark. */
   readonly low: SequenceNumber;
   /**
-   * Transferable proof that a slot is decided or can be decided, or null if this replica has none (dqbft.md
-   * 2, Committed).
+   * A proof, verifiable by any replica, that a slot is decided or can be decided; null if this replica has no
+   * such proof (the commit certificate of dqbft.md 2).
    */
   certificate(seq: SequenceNumber): Evidence | null;
   /**
@@ -118,36 +133,53 @@ export interface Superior {
   /** Judges a new proposal, without side effects. Never called for the re-proposals of a NewView. */
   judge(proposal: Proposal): Verdict;
   /**
-   * The evidence to send with this replica's proposal once it is certified. Without this method, the evidence
-   * that was passed to `propose` is sent.
+   * The evidence to send with this replica's proposal once the signer has certified the proposal. If this
+   * method is absent, the evidence that was passed to `propose` is sent.
    */
   evidence?(proposal: Proposal): readonly Evidence[];
-  /** A certified proposal of the present view was accepted into the log, re-proposals too; its header is transferable. */
+  /**
+   * Called when the instance stores a signed proposal of the current view, including one that a NewView
+   * proposes again. Any replica can verify the proposal's header.
+   */
   proposed(proposal: Proposal): void;
-  /** The primary of the present view has signed two proposals for one slot; the headers of both are transferable. */
+  /**
+   * Called when the primary of the current view has signed two different proposals for one slot. The two
+   * headers prove this equivocation to any replica.
+   */
   contradicted(first: Proposal, second: Proposal): void;
-  /** A slot is decided. Slots may be decided out of order. */
+  /** Called when a slot is decided and its value is known. Slots may be decided out of order. */
   committed(seq: SequenceNumber, value: Value): void;
-  /** A view was entered, the first one after a restart too. Proposals of earlier views that it does not re-propose are gone. */
+  /**
+   * Called when the instance enters a view, and when it resumes a view after a restart. Proposals of earlier
+   * views that the view's NewView does not propose again are lost.
+   */
   entered(standing: Standing): void;
-  /** The instance has left its view and is changing to {@link Agreement.view}. */
+  /** Called when the instance leaves its view and begins a view change to {@link Agreement.view}. */
   left(): void;
-  /** The instance has moved to a stable checkpoint above what is executed here: the state must be transferred. */
+  /**
+   * Called when the instance learns of a stable checkpoint above the slots that this replica has executed.
+   * The replica must then fetch that checkpoint's state.
+   */
   outrun(anchor: Anchor): void;
 }
 
 export interface AgreementParameters {
-  /** Slots between the watermarks. */
+  /** The number of slots between the low and the high watermark. */
   readonly window: number;
-  /** How long to wait before asking again for what is missing. */
+  /** How long a replica waits for a missing message before it asks its peers again. */
   readonly pullDelay: Micros;
-  /** How long a view change may take before the next view is tried, doubling (hybster.md 6.6, pbft.md 11). */
+  /**
+   * How long a view change may take before the next view is tried. The time grows after failed view changes
+   * (hybster.md 6.6, pbft.md 11).
+   */
   readonly viewChangeDelay: Micros;
 }
 
 /**
- * Which trusted subsystems speak for the replicas (hybster.md 10.1). A view names its configuration (`kernel/configurations.ts`);
- * each admission makes a new one, in which one replica has another identity.
+ * The identities (keys) of the replicas' trusted subsystems (hybster.md 10.1). A configuration is one table
+ * of all identities. A subsystem that lost its memory gets a new identity through an ordered command, an
+ * admission, which starts the next configuration. A view's number encodes its configuration
+ * (`kernel/configurations.ts`).
  */
 export interface Members {
   /** The newest configuration whose key table is known. */
@@ -159,8 +191,8 @@ export interface Members {
   /** The configuration that admitted the identity which `replica` has in `configuration`. */
   since(replica: ReplicaId, configuration: Configuration): Configuration;
   /**
-   * Digest of a configuration's key table. Null for the genesis configuration, which the preamble already
-   * names, and for a configuration that is not known yet.
+   * The digest of a configuration's key table. Null for the genesis configuration, to which every signature
+   * is already bound, and for a configuration that is not known yet.
    */
   table(configuration: Configuration): Digest | null;
 }
@@ -177,30 +209,36 @@ export const GENESIS_MEMBERS: Members = {
 /** The facts about an instance that are needed to authenticate its messages. */
 export interface InstanceAddress {
   readonly instance: InstanceId;
-  /** Primary of view 0; that of view v is `(home + v) mod n`. */
+  /** The primary of view 0. The primary of view v is `(home + v) mod n`. */
   readonly home: ReplicaId;
   readonly faults: FaultModel;
   readonly members: Members;
   /**
-   * The last slot of this instance that an anchor covers, or null if the anchor's page is invalid. Does not
-   * verify the anchor's certificate.
+   * The last slot of this instance that a stable checkpoint (the anchor) covers, or null if the anchor's page
+   * is invalid. Does not verify the anchor's certificate.
    */
   readonly lowOf: (anchor: Anchor) => SequenceNumber | null;
   /** The number of probation slots after `count` view changes, or 0 without probation (dqbft.md 4.2). */
   readonly probation: (count: number) => number;
   readonly hash: Hash;
-  /** Present if the log has several leaders: the replicas whose view changes the NewView names. */
+  /**
+   * Present only if several leaders take turns in the log, as in MirBFT. The leaders of a view are the
+   * senders of the view changes that its NewView names.
+   */
   readonly leadership?: Leadership;
 }
 
 /** Questions that an instance with several leaders asks the layer above during a view change. */
 export interface Leadership {
   /**
-   * Whether a replica should not lead; never true of this replica. The next NewView omits that replica's view
-   * change if there are enough others.
+   * Whether a replica is suspected and should not lead; never true of this replica. The next NewView omits
+   * that replica's view change if there are enough others.
    */
   doubts(replica: ReplicaId): boolean;
-  /** Whether this NewView is agreed to be the only one for its view. The view is not entered before that. */
+  /**
+   * Whether the replicas have agreed that this NewView is the only one for its view. The instance does not
+   * enter the view before they have.
+   */
   isAgreed(view: View, newView: Digest): boolean;
 }
 
@@ -221,7 +259,10 @@ export interface AgreementContext extends InstanceAddress {
 export interface AgreementProtocol {
   readonly name: string;
   readonly messages: MessageTable;
-  /** Whether votes go to the primary alone. Another replica can then collect them instead, by sending a Pull to all. */
+  /**
+   * Whether replicas send their votes only to the primary. Another replica can collect the votes instead, by
+   * sending a Pull to all replicas.
+   */
   readonly primaryCollects?: boolean;
   create(context: AgreementContext): Agreement;
   /** The checks that authenticate the message, or null if it does not belong to this protocol. */
@@ -237,8 +278,9 @@ export function primaryOf(
 }
 
 /**
- * `c(x)` of dqbft.md 4.2: the view change count, reduced by one for each probation length of slots decided
- * after the probation ended. Without probation the count is not reduced.
+ * The number of view changes that still count towards the length of a probation (`c(x)` in dqbft.md 4.2).
+ * `count` drops by one for each probation length of slots decided between the probation's end and the slot
+ * `reached`. Without probation the count is not reduced.
  */
 export function faded({ maximum, count, extension }: Standing, reached: SequenceNumber): number {
   const length = extension - maximum;

@@ -15,7 +15,7 @@ export function judgeBatch(value: Value, hash: Hash): Verdict {
   return requestsOf(value, hash).every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }
 
-/** A batch that comes with moves of clients to other coordinators. */
+/** A batch together with clients' requests for other coordinators, which execute after its commands. */
 export interface BatchWithMoves {
   readonly value: Value;
   readonly assignments: readonly AssignRequest[];
@@ -36,7 +36,10 @@ export function checksWithMoves({ value, assignments }: BatchWithMoves, hash: Ha
   return found;
 }
 
-/** What must hold for a message of an instance whose values are batches: its protocol's checks and client signatures. */
+/**
+ * The checks that authenticate a message of an instance whose values are batches: those of the agreement
+ * protocol, and the clients' signatures in the batch. Returns null if the message is invalid.
+ */
 export function batchChecks(
   protocol: AgreementProtocol,
   address: InstanceAddress,
@@ -52,7 +55,10 @@ export function batchChecks(
   return all;
 }
 
-/** The value in a proposal or a `Body` message. A value that arrives in either form may be executed. */
+/**
+ * The value in a proposal or in a `Body` message; null for other messages. Values of both kinds may end up
+ * executed, so the client signatures in both must be checked.
+ */
 export function valueIn(message: Message): Value | null {
   return message instanceof Proposal || message instanceof Body ? message.value : null;
 }

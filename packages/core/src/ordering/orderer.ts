@@ -13,10 +13,13 @@ import type { Request } from "../wire/request.ts";
 import type { Hash, Value } from "../wire/value.ts";
 import type { WatchAccount } from "./suspicion/watch.ts";
 
-/** The address of an orderer itself, beside those of its instances. */
+/**
+ * The instance id under which an orderer sends its own messages and sets its own timers, as opposed to those
+ * of its agreement instances.
+ */
 export const COMPOSITION: InstanceId = 0xfffe;
 
-/** Combines an instance's own progress with the statistics of its watch. */
+/** Combines an instance's progress with the statistics of its failure detector, for status reports. */
 export function instanceStatus(
   instance: InstanceId,
   agreement: Agreement,
@@ -29,9 +32,9 @@ export function instanceStatus(
 
 /** One ordered entry, ready to execute (DQBFT 3.2.2). */
 export interface Delivery {
-  /** Slot of the global order. */
+  /** The entry's slot in the global order. */
   readonly seq: SequenceNumber;
-  /** Place within the slot. */
+  /** The entry's index within its slot. */
   readonly entry: number;
   /** The replica whose instance disseminated the batch, and the first collector of its proof of execution. */
   readonly coordinator: ReplicaId;
@@ -39,39 +42,49 @@ export interface Delivery {
 }
 
 /**
- * The orderer's interface to the replica. These callbacks call back into the orderer only through {@link
+ * The replica as its orderer sees it. The implementations call back into the orderer only through {@link
  * Routing}.
  */
 export interface OrdererSuperior {
-  /** Executes the next entry of the one order. */
+  /** Executes the next entry of the global order. */
   execute(delivery: Delivery): void;
-  /** Executes an assignment whose place in the order has come. */
+  /** Executes a client's request for another coordinator, at the request's position in the global order. */
   assign(assignment: AssignRequest): void;
-  /** Whether executing the assignment would still change anything, as far as this replica has executed. */
+  /** Whether a client's request for another coordinator would still take effect in the current state. */
   wants(assignment: AssignRequest): boolean;
-  /** A slot is executed to its end, and a checkpoint is due after it. `part` is the orderer's part of the replicated state. */
+  /**
+   * Takes a checkpoint after slot `seq`, whose entries have all executed. `part` is the orderer's part of the
+   * replicated state.
+   */
   checkpoint(seq: SequenceNumber, part: Uint8Array): void;
   /** Whether a checkpoint is due after the slot that has just executed, however recent the previous checkpoint is. */
   isCheckpointDue(): boolean;
-  /** An instance has moved to a stable checkpoint above what is executed here: the state must be transferred. */
+  /**
+   * Called when an instance learns of a stable checkpoint above the slots that this replica has executed. The
+   * replica must then fetch that checkpoint's state.
+   */
   outrun(anchor: Anchor): void;
   /**
-   * Whether a stable checkpoint above the executed slot is known. A replica that is behind accuses nobody
-   * (dqbft.md 8).
+   * Whether a stable checkpoint above the executed slot is known. A replica that is behind does not complain
+   * about primaries, because the delays may be its own (dqbft.md 8).
    */
   readonly behind: boolean;
   /**
-   * Forwards a client's waiting requests to its coordinator, after half of the timeout (dqbft.md 8, help
-   * first). Returns false if there are none, in which case the coordinator must not be blamed.
+   * Forwards a client's waiting requests to the client's coordinator, which may not have received them.
+   * Called when half of the timeout has passed (dqbft.md 8). Returns false if no request is waiting, in which
+   * case the coordinator must not be blamed.
    */
   forward(client: Digest): boolean;
-  /** A value that this replica submitted is not decided where it was proposed, and never will be there (dqbft.md 4.1, re-queue). */
+  /**
+   * Called when a batch that this replica proposed can no longer be decided in its slot. The replica queues
+   * the batch's commands again (dqbft.md 4.1).
+   */
   dropped(value: Value): void;
   /** Called when a view was entered, which may have changed the coordinators of clients. */
   moved(): void;
 }
 
-/** How far a batch has got at this replica, before it executes. */
+/** The stages that a batch passes at this replica before it executes. */
 export type BatchStage = "proposed" | "disseminated" | "ordered";
 
 /**
@@ -102,7 +115,9 @@ export interface OrdererContext {
   readonly superior: OrdererSuperior;
   /** Replicas presumed down. This is only a hint, and instances also add and remove entries. */
   readonly silent: Set<ReplicaId>;
-  /** Replicas that have sent no status for two whole periods: most likely they are down, or cannot be reached. */
+  /**
+   * Replicas that have sent no status message for two whole periods, and are probably down or unreachable.
+   */
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly observer?: BatchObserver | undefined;
 }
@@ -125,7 +140,7 @@ export interface InstanceStatus extends WatchAccount {
   readonly known: SequenceNumber;
 }
 
-/** Which replica has to propose a client's commands, and what happens if it does not. */
+/** Says which replica must propose a client's commands, and watches that the replica does so. */
 export interface Routing {
   /** Whether every client is assigned a coordinator in the client table, and only that one's proposals of its commands count. */
   readonly partitioned: boolean;
@@ -134,7 +149,9 @@ export interface Routing {
    * table.
    */
   coordinatorOf(client: Digest, assigned: ReplicaId): ReplicaId;
-  /** Coordinators that serve no new commands now. */
+  /**
+   * The coordinators that currently cannot propose new commands, because a substitute leads their instance.
+   */
   readonly away: readonly ReplicaId[];
   /**
    * Starts waiting for the coordinator to propose a request that this replica holds. Called again when the
@@ -152,13 +169,13 @@ export interface Batches {
   /** Whether any commands are waiting. */
   readonly waiting: boolean;
   /**
-   * The next batch to propose; null if it is better to wait for more commands. `idle` says that everything that this replica
-   * proposed has executed.
+   * The next batch to propose, or null if it is better to wait for more commands. `idle` is true if all
+   * batches that this replica proposed have executed.
    */
   next(idle: boolean): Value | null;
 }
 
-/** What an orderer restarts from. */
+/** The durable data from which an orderer restarts. */
 export interface Saved {
   /** The orderer's part of the saved state; null if there is no saved state. */
   readonly part: Uint8Array | null;
@@ -178,14 +195,17 @@ export interface Orderer {
   readonly executed: SequenceNumber;
   /** Starts the orderer from saved data. Called once, before any event. Throws DecodeError. */
   start(saved: Saved): void;
-  /** After every event: proposes what may be proposed now, and whatever else the protocol needs to go on. */
+  /**
+   * Called after every event. Proposes the batches that may be proposed now, and any empty values that the
+   * protocol needs in order to make progress.
+   */
   propose(batches: Batches): void;
   /**
    * Whether a message should be verified at all; false if its sender exceeds a rate limit. If the method is
    * absent, all messages are admitted.
    */
   admits?(from: ReplicaId, instance: InstanceId, message: Message): boolean;
-  /** What must hold for a message to be authentic, or null if it is none for this instance. */
+  /** The checks that authenticate a message, or null if the message is not valid for this instance. */
   checks(instance: InstanceId, message: Message): readonly Check[] | null;
   /**
    * Handles a message. Returns false if its only effect was one more counted vote, so no other progress is
@@ -203,20 +223,23 @@ export interface Orderer {
    */
   pursue(from: ReplicaId, status: Status): void;
   /**
-   * Advances the low watermarks for a new stable checkpoint. `own` is the orderer's part of the newest local
-   * checkpoint that the anchor covers, and the log up to there may be discarded. `own` is null after a state
-   * transfer: ordering then continues from the anchor. Throws DecodeError.
+   * Advances the low watermarks for a new stable checkpoint, and returns the slots up to which the log may be
+   * discarded. `own` is the orderer's part of the newest local checkpoint that the anchor covers. `own` is
+   * null after a state transfer: ordering then continues from the anchor. Throws DecodeError.
    */
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[];
   /** The status of every instance, in the order of their ids. */
   status(): readonly InstanceStatus[];
 }
 
-/** What a rulebook may ask the checker. */
+/** The facts about a simulated run that the checker provides to a rulebook. */
 export interface RulebookContext {
   readonly faults: FaultModel;
   readonly hash: Hash;
-  /** The value that a quorum stands behind in this slot, as far as a replica that executes it can know; null if there is none. */
+  /**
+   * The digest of the value that a quorum has voted for in this slot, judged by the votes that `replica` can
+   * know of; null if there is no such value.
+   */
   readonly certified: (instance: InstanceId, seq: SequenceNumber, replica: ReplicaId) => Digest | null;
 }
 
@@ -227,24 +250,29 @@ export interface RulebookContext {
  */
 export interface Rulebook {
   sent?(message: Message, from: ReplicaId): string | null;
-  /** A replica has signed a claim, with its own key or by its trusted subsystem. */
+  /** Called when a replica has signed a claim, with its own key or through its trusted subsystem. */
   signed?(replica: ReplicaId, claim: Claim): string | null;
-  /** A correct replica is the first to execute this entry. */
+  /** Called when the first correct replica executes this entry. */
   executed(replica: ReplicaId, delivery: Delivery): string | null;
-  /** A correct replica is the first to execute this move of a client to another coordinator. */
+  /** Called when the first correct replica executes this move of a client to another coordinator. */
   assigned?(replica: ReplicaId, move: Pick<AssignRequest, "client" | "nonce">): string | null;
 }
 
-/** A way to make an orderer: `single(agreement)`, `dqbft({ disseminate, order })`. */
+/** A protocol that creates orderers, such as `single(agreement)` or `dqbft({ disseminate, order })`. */
 export interface OrderingProtocol {
   readonly name: string;
   /** The messages of the ordering and of its agreement protocols. */
   readonly messages: MessageTable;
-  /** By id: what recordings call the timers of {@link COMPOSITION}. Timers without a name show their number. */
+  /**
+   * The names under which recordings show the timers of {@link COMPOSITION}, by timer id. A timer without a
+   * name is shown by its number.
+   */
   readonly timerNames?: Readonly<Record<TimerId, string>>;
-  /** Windows of slots that a correct replica may have executed above the last stable checkpoint; one if absent. */
+  /**
+   * How many windows of slots a correct replica may execute above its last stable checkpoint. Defaults to 1.
+   */
   readonly windowsMax?: number;
-  /** The most entries that one slot can have, if that can be more than `orderEntriesMax` and more than n. */
+  /** The maximum number of entries in one slot. Needed only if it can exceed both `orderEntriesMax` and n. */
   readonly entriesMax?: (n: number, parameters: Parameters) => number;
   /**
    * The rules for the checker. Absent if the protocol executes decided slots, directly or by references as in

@@ -3,7 +3,7 @@ import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { Random } from "../kernel/random.ts";
 import type { Message } from "../wire/messages.ts";
 
-/** Clusters up to this size pass everything on to all. */
+/** In clusters of up to this many replicas, a relayed message is broadcast to all peers. */
 const BROADCAST_MAX = 16;
 
 /**
@@ -45,7 +45,7 @@ export function seedOf(digest: Digest): number {
   return digest.charCodeAt(0) * 65_536 + digest.charCodeAt(1) * 256 + digest.charCodeAt(2);
 }
 
-/** `r = ceil(2 ln N)` (dqbft.md 7). */
+/** The number of peers to which each replica relays a message: `ceil(2 ln n)` (dqbft.md 7). */
 export function relayFanout(n: number): number {
   return Math.min(n - 1, Math.ceil(2 * Math.log(n)));
 }

@@ -15,13 +15,19 @@ export interface Broadcastable {
   readonly proposer: ReplicaId;
 }
 
-/** The reliable broadcast of one replica's batch (dispel.md 3): if one correct replica delivers it, all do, and the same one. */
+/**
+ * Bracha's reliable broadcast of one replica's batch (dispel.md 3). If one correct replica delivers a batch,
+ * all correct replicas deliver the same batch. A replica echoes the first batch from the proposer, votes
+ * ready after a quorum of echoes or f + 1 ready votes, and delivers after a quorum of ready votes.
+ */
 export class ReliableBroadcast<Batch extends Broadcastable> {
   readonly #options: ReliableBroadcastOptions;
   readonly #faults: FaultModel;
   readonly #echoes = new Tally();
   readonly #readies = new Tally();
-  /** The first batch received from the proposer, and the certified batch if that differs. */
+  /**
+   * The first batch received from the proposer, and (`#second`) the certified batch if that is another one.
+   */
   #first: Batch | null = null;
   #second: Batch | null = null;
   #isReady = false;
@@ -41,7 +47,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
     return this.#certified === null ? null : (this.has(this.#certified) ?? null);
   }
 
-  /** The batch that came first: of a correct proposer, its only one. */
+  /** The first batch received. A correct proposer sends no other. */
   get first(): Batch | null {
     return this.#first;
   }
@@ -91,7 +97,7 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
     if (this.#isReady) return;
     this.#isReady = true;
     const { self, vote } = this.#options;
-    // After a restart the vote comes from the log.
+    // After a restart, this replica's ready vote may already have been restored from the log.
     if (this.#readies.has(self)) return;
     vote("ready", digest);
     this.onReady(self, digest);
@@ -100,7 +106,9 @@ export class ReliableBroadcast<Batch extends Broadcastable> {
 
 /** Counts votes by digest. Only the first vote of each replica counts. */
 export class Tally extends ReplicaSet {
-  /** The digest of the first vote, and the votes for it. Without faults there is no other. */
+  /**
+   * The digest of the first vote, and (`#count`) the votes for it. Without faults there is no other digest.
+   */
   #digest: Digest | null = null;
   #count = 0;
   #others: Map<Digest, number> | null = null;

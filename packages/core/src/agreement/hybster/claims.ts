@@ -6,14 +6,17 @@ import { Writer } from "../../wire/writer.ts";
 /** Domain separation tags, so that a certificate is invalid for any other message kind or protocol. */
 const Tag = { Prepare: 0x4850, Commit: 0x4843 } as const; // "HP", "HC"
 
-/** `("P", v, o, d, x)` at `[v|o]`: the primary's proposal, and its own commit (hybster.md 2). */
+/**
+ * The claim that the primary's trusted counter certifies for a Prepare: view, slot, digest and extension, at
+ * the counter value (view, slot). The Prepare also counts as the primary's commit (hybster.md 2).
+ */
 export function prepareClaim(instance: InstanceId, content: SlotContent): UniqueClaim {
   return at(instance, content, begin(52, Tag.Prepare, content).u48(content.extension));
 }
 
 /**
- * `("C", v, o, d)` at `[v|o]`: a backup's commit. It omits the extension, because only one proposal can exist
- * per view and slot.
+ * The claim that a backup's trusted counter certifies for a Commit: view, slot and digest, at the counter
+ * value (view, slot). It omits the extension, because only one proposal can exist per view and slot.
  */
 export function commitClaim(instance: InstanceId, content: SlotDigest): UniqueClaim {
   return at(instance, content, begin(46, Tag.Commit, content));

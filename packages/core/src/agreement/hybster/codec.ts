@@ -12,7 +12,7 @@ import { Writer } from "../../wire/writer.ts";
 /** Bytes that precede each signer's certificate: the signer's id and the certificate's length. */
 const SIGNER_BYTES = 6;
 
-/** What a commit certificate of Hybster is made of (hybster.md 4). */
+/** The contents of Hybster's commit certificate (hybster.md 4). */
 export interface CommitProof {
   /** The primary's certificate over its proposal. */
   readonly prepare: Uint8Array;
@@ -20,12 +20,12 @@ export interface CommitProof {
   readonly commits: readonly Signed[];
 }
 
-/** The commit certificate of a slot. */
+/** Encodes the certificates of a Prepare and its Commits as the commit certificate of a slot. */
 export function commitCertificate(
   { view, seq, digest, extension }: SlotContent,
   { prepare, commits }: CommitProof,
 ): Certificate {
-  // The buffer gets its exact size, because large clusters keep such a certificate for every slot.
+  // Allocate the exact size, because large clusters keep a commit certificate for every slot.
   const size = commits.reduce(
     (sum, { signature }) => sum + SIGNER_BYTES + signature.length,
     8 + prepare.length,
@@ -54,7 +54,7 @@ function readSigned(input: Reader): Signed {
   return { signer, signature: input.bytes(LIMITS.shareBytesMax) };
 }
 
-/** Messages of Hybster: its proposals and view changes are those of Linear Hybster. */
+/** Messages of Hybster. Its proposals and view changes are shared with Linear Hybster. */
 export const HYBSTER_MESSAGES: MessageTable = mergeTables(TRUSTED_MESSAGES, {
   [MessageKind.HybsterCommit]: {
     name: "HybsterCommit",

@@ -81,7 +81,8 @@ export class CommitPhase implements Phase<Slot> {
     const slot = slots.obtain(seq);
     if (slot.commit !== null) return;
     const signer = present(signerOf(vote.share), "a Commit that was checked");
-    // A trusted counter certifies one digest at one value, so a second one means a broken subsystem.
+    // A trusted counter certifies one digest per counter value, so a conflict means a faulty trusted
+    // subsystem.
     if (slot.commits.add(signer, vote) === "conflict") context.port.report(signer, Misbehaviour.Equivocation);
     // The voter has a Prepare that this replica lacks. The Commit may be the only sign that it was lost.
     if (!slot.hasProposalOf(view)) this.#around.pursue(seq);
@@ -89,7 +90,8 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   /**
-   * Nothing to do: every replica builds certificates from the broadcast Commits, so there is no collector.
+   * Does nothing. This hook tracks collectors, and Hybster has none: every replica builds certificates from
+   * the broadcast Commits.
    */
   onServed(): void {}
 
@@ -128,7 +130,8 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   /**
-   * Rebroadcasts the own Commit, or the own Prepare's header: a replica that lacks the value will pull it.
+   * Rebroadcasts this replica's Commit or, on the primary, the Prepare's header. A replica that lacks the
+   * value will pull it.
    */
   #repeat(slot: Slot): void {
     const { port } = this.#around.context;

@@ -8,7 +8,7 @@ export class Slot extends TrustedSlot {
   /** The backups' Commits of any view: a decision does not depend on this replica's view (hybster.md 4). */
   readonly commits: Votes<Vote> = new Votes();
 
-  /** The stored proposals: at most one each of the base view, a later view and an earlier view. */
+  /** The stored proposals: at most one each of the last accepted view, a later view and an earlier view. */
   get proposals(): readonly Proposal[] {
     return [this.proposal, this.later, this.earlier].filter((each) => each !== null);
   }

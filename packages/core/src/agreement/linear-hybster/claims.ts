@@ -6,8 +6,9 @@ import { Writer } from "../../wire/writer.ts";
 const SLOT_TAG = 0x4c48; // "LH": separates these claims from those of other message kinds.
 
 /**
- * `T = ("LH", v, o, d, x)` at `[v|o]` (linear-hybster.md 2): phase-free, so that the Prepare doubles as the primary's
- * commit share, and the same bytes for all signers, so that shares can be combined.
+ * The claim that every replica certifies for a slot: view, slot, digest and extension, at the counter value
+ * (view, slot) (linear-hybster.md 2). The bytes name no phase, so the Prepare also serves as the primary's
+ * commit share. They are the same for all signers, so shares can be combined.
  */
 export function slotClaim(instance: InstanceId, content: SlotContent): SlotClaim {
   const message = new Writer(52).u16(SLOT_TAG).u48(content.view).u48(content.seq);

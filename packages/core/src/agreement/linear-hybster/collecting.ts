@@ -27,8 +27,8 @@ export class Collecting {
   }
 
   /**
-   * Stores a share of the base view unverified. Only the combined result is verified, which is far cheaper
-   * (dependencies: 151 times cheaper).
+   * Stores a share of the last accepted view without verifying it. Only the combined certificate is verified,
+   * which is far cheaper than verifying each share.
    */
   onCommitSig(from: ReplicaId, slot: Slot, vote: Vote): void {
     slot.collecting = true;

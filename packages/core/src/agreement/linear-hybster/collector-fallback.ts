@@ -12,7 +12,10 @@ import type { Slot } from "./slot.ts";
 export class CollectorFallback implements CatchUpRules<Slot> {
   readonly #context: AgreementContext;
   readonly #position: { readonly baseView: View };
-  /** Rank of the collector that gets the next share: one that recently sent a certificate. */
+  /**
+   * The rank of the collector that gets the next share: a collector that recently sent a certificate. Rank r
+   * is the r-th replica after the primary.
+   */
   #lead = 0;
 
   constructor(context: AgreementContext, position: { readonly baseView: View }) {
@@ -20,7 +23,10 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     this.#position = position;
   }
 
-  /** Returns to rank 0, because a new base view has different collectors. */
+  /**
+   * Returns to rank 0, the primary. Called when a NewView is accepted, because each view has other
+   * collectors.
+   */
   rebase(): void {
     this.#lead = 0;
   }
@@ -42,17 +48,15 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     this.#sendShare(slot, this.#lead);
   }
 
-  /**
-   * Sends the share to the collector of this rank, unless that is this replica, whose slot has it already.
-   */
+  /** Sends the share to the collector of this rank, unless this replica is that collector. */
   #sendShare(slot: Slot, rank: number): void {
     const collector = this.#collector(rank);
     if (collector !== this.#context.self) this.#context.port.send(collector, ownVote(slot));
   }
 
   /**
-   * linear-hybster.md 4, onPull. Sends the Prepare (if `values`) and the Commit, or else this replica's
-   * share. Returns the number of value bytes sent.
+   * Answers a Pull with the Prepare (if `values` is true) and the Commit certificate, or with this replica's
+   * share if it has no certificate. Returns the size of the value sent, in bytes (linear-hybster.md 4).
    */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     const { proposal, shown, commit, share } = slot;
@@ -88,7 +92,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     }
   }
 
-  /** Rank 0 is the primary, as in the paper's Figure 6b. */
+  /** The collector of this rank. Rank 0 is the primary, as in Figure 6b of the DQBFT paper. */
   #collector(rank: number): ReplicaId {
     return (primaryOf(this.#context, this.#position.baseView) + rank) % this.#context.faults.n;
   }

@@ -20,7 +20,10 @@ const LINEAR_HYBSTER_MESSAGES: MessageTable = mergeTables(TRUSTED_MESSAGES, {
   },
 });
 
-/** Linear Hybster as an instance: hybrid faults, trusted counters, collectors, linear messages (linear-hybster.md). */
+/**
+ * Linear Hybster as an agreement protocol: trusted counters allow n > 2f, and collectors combine the votes,
+ * so a slot takes a linear number of messages (linear-hybster.md).
+ */
 export const linearHybster: AgreementProtocol = {
   name: "linear-hybster",
   messages: LINEAR_HYBSTER_MESSAGES,

@@ -9,7 +9,15 @@ import { Collecting } from "./collecting.ts";
 import { CollectorFallback } from "./collector-fallback.ts";
 import { Slot } from "./slot.ts";
 
-/** Votes are shares over the same bytes; collectors make a certificate of them (linear-hybster.md 2 to 4; paper 4.2 and 4.3.1). */
+/**
+ * Linear Hybster's voting phase (linear-hybster.md 2 to 4; DQBFT paper, 4.2 and 4.3.1). All replicas vote
+ * with signature shares over the same bytes.
+ *
+ * 1. The trusted signer certifies the `claim` of an accepted Prepare, and `onSigned` stores the share.
+ * 2. `sendVote` passes the share to `CollectorFallback`, which sends it to a collector, normally the primary.
+ * 3. At the collector, `onVote` passes the share to `Collecting`, which combines a quorum of shares into a
+ *    Commit certificate and sends the certificate to the peers. That certificate decides the slot.
+ */
 export class SharePhase implements Phase<Slot> {
   readonly #around: Around<Slot>;
   readonly #fallback: CollectorFallback;
@@ -35,7 +43,8 @@ export class SharePhase implements Phase<Slot> {
   }
 
   /**
-   * Counts the Prepare's share only if the primary itself sent it, because the certificate does not cover it.
+   * Counts the primary's share that a Prepare carries, but only if the primary itself sent the Prepare. The
+   * Prepare's certificate does not cover the share, so a relay could have replaced it.
    */
   onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (from === this.#primary) slot.addShare(from, proposal.digest, proposal.share);
@@ -55,7 +64,10 @@ export class SharePhase implements Phase<Slot> {
     this.#collecting.combine(slot);
   }
 
-  /** Collects a share of the base view. Shares of other views are not counted. */
+  /**
+   * Collects a share of the base view, the last view whose NewView this replica accepted. Shares of other
+   * views are not counted.
+   */
   onVote(from: ReplicaId, vote: Vote): void {
     const { context, position, slots } = this.#around;
     const { view, seq } = vote;

@@ -6,10 +6,10 @@ import { TrustedSlot } from "../shared/trusted/slot.ts";
 
 /** Linear Hybster's state for one sequence number. */
 export class Slot extends TrustedSlot {
-  /** A peer has sent us its share: we are a collector of this slot. */
+  /** Whether a peer has sent its share to this replica, which makes this replica a collector of the slot. */
   collecting = false;
   combining: Proposal | null = null;
-  /** First share of each sender, as it came: unverified. */
+  /** The first share of each sender, not yet verified. */
   readonly #shares = new ShareCollection();
 
   override rebase(proposal: Proposal | null, onTheWay: boolean): void {

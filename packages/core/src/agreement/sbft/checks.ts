@@ -27,7 +27,7 @@ export function checks(address: InstanceAddress, message: Message): readonly Che
 
 function certificateChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {
   const claim = claimOf(address, message);
-  // No signature covers the extension, so it must be 0.
+  // The `extension` field is not signed in SBFT's certificates, so only 0 is accepted.
   if (claim === null || message.extension !== 0) return null;
   return [{ type: "certificate", claim, aggregate: message.aggregate }];
 }

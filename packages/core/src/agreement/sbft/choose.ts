@@ -9,9 +9,9 @@ interface Support {
 }
 
 /**
- * The new-view decision procedure (sbft.md 7), a pure function. Returns null unless there are exactly
- * `faults.available` view changes: among more, two digests could both appear to have been decided on the fast
- * path (sbft.md 10.4).
+ * SBFT's decision procedure for a new view (sbft.md 7), a pure function. Returns null unless there are
+ * exactly `faults.available` view changes: among more, two digests could both appear to have been decided on
+ * the fast path (sbft.md 10.4).
  */
 export function decide(changes: readonly SbftViewChange[], ground: Ground): Decision | null {
   const { faults, noop } = ground;
@@ -39,7 +39,7 @@ export function choose(reports: readonly SlotReport[], witnesses: number): Diges
   const slow = preparedIn(reports);
   const fast = votedIn(reports, witnesses);
   if (fast === null) return slow?.digest ?? null;
-  // If both are of the same view, the prepare certificate wins (sbft.md 10.1).
+  // If the prepare certificate and the votes are of the same view, the certificate wins (sbft.md 10.1).
   return slow !== null && slow.view >= fast.view ? slow.digest : fast.digest;
 }
 

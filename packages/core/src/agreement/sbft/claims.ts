@@ -11,19 +11,26 @@ const Tag = {
   ViewChange: 0x5356, // "SV"
 } as const;
 
-/** `h` under sigma: all but c replicas have the proposal, and have voted for nothing else in its view. */
+/**
+ * The claim signed in a fast path vote (`h` under the scheme sigma in sbft.md). Its certificate shows that
+ * all but c replicas have the proposal and voted for no other in its view.
+ */
 export function fastClaim(instance: InstanceId, subject: SlotDigest): FastClaim {
   return { type: "fast", instance, message: contentOf(Tag.Proposal, subject) };
 }
 
-/** `h` under tau: a quorum has the proposal, and has voted for nothing else in its view. */
+/**
+ * The claim signed in a slow path vote (`h` under the scheme tau in sbft.md). Its certificate, the prepare
+ * certificate, shows that a quorum has the proposal and voted for no other in its view.
+ */
 export function proposalClaim(instance: InstanceId, subject: SlotDigest): VoteClaim {
   return { type: "vote", instance, message: contentOf(Tag.Proposal, subject) };
 }
 
 /**
- * `h2`: a quorum holds a prepare certificate. Deviation: the claim covers slot and digest rather than the
- * certificate's bytes, because the certificates of two collectors may have different signers.
+ * The claim signed in a commit share (`h2` in sbft.md). Its certificate shows that a quorum holds a prepare
+ * certificate. Deviation: the claim covers the slot and digest rather than the prepare certificate's bytes,
+ * because the certificates of two collectors may have different signers.
  */
 export function preparedClaim(instance: InstanceId, subject: SlotDigest): VoteClaim {
   return { type: "vote", instance, message: contentOf(Tag.Prepared, subject) };

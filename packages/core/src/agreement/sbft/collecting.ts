@@ -12,14 +12,14 @@ import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
 import { Collection, type Slot } from "./slot.ts";
 
 const WAIT_TIMER: TimerId = 4;
-/** Ticks after which the wait for the one missing share of the fast path counts as long. */
+/** When the fast path has lacked exactly one share for this many ticks, the slot may try the slow path. */
 const LONG_WAIT_TICKS = 3;
 
 /** Callbacks for the certificates that this collector builds. */
 export interface CollectingEvents {
-  /** A prepare certificate was made here, and sent to all. */
+  /** Called when this collector has built and broadcast a prepare certificate. */
   prepared(prepare: Certificate): void;
-  /** A slot is decided: its proof was made here, and sent to all. */
+  /** Called when this collector has built and broadcast the proof that decides a slot. */
   decided(slot: Slot, proof: Certificate): void;
 }
 
@@ -65,8 +65,8 @@ export class Collecting {
   }
 
   /**
-   * Marks a collector as silent and late after one of its slots has stalled. Any proof from it clears the
-   * silent mark, but only a timely share clears the late mark.
+   * Marks a collector as silent and as late after one of its slots has stalled. Any proof from that collector
+   * clears the silent mark, but only a timely share clears the late mark.
    */
   onOverdue(collector: ReplicaId): void {
     this.#instance.context.silent.add(collector);
@@ -74,8 +74,9 @@ export class Collecting {
   }
 
   /**
-   * Updates whether a share's sender is late. The primary is exempt: its share travels with its proposal, so
-   * it is in time however slow the primary is.
+   * Marks a share's sender as late if the slow path has already decided the slot, and clears the mark if the
+   * slot is undecided. The primary is exempt: its share travels with its proposal, so the share is always in
+   * time.
    */
   #noticeLateness(from: ReplicaId, { proof }: Slot): void {
     const instance = this.#instance;
@@ -85,7 +86,10 @@ export class Collecting {
     else if (proof.kind === MessageKind.SbftSlow) this.#patience.late.add(from);
   }
 
-  /** A primary that gets shares counts its own too. It may not know yet that the slot's collector is late. */
+  /**
+   * Adds the primary's own share when peers send it theirs. The primary may not know yet that the slot's
+   * collector is late, and so may not have given its share to itself.
+   */
   #addOwnShare({ vote }: Slot, { shares }: Collection): void {
     const { isPrimary, self, view } = this.#instance;
     if (isPrimary && vote?.view === view) shares.add(self, vote);
@@ -129,7 +133,9 @@ export class Collecting {
     if (collection?.made?.view === view) context.port.broadcast(collection.made);
   }
 
-  /** A slot was decided, here or by another collector. */
+  /**
+   * Adapts the wait for the fast path to the way in which a slot was decided, here or by another collector.
+   */
   onDecided({ prepared }: Slot, { kind, view }: Certificate): void {
     if (kind !== MessageKind.SbftFast) return this.#patience.missed();
     // A late replica is in time for its own proposals, which says nothing about other slots.
@@ -159,7 +165,10 @@ export class Collecting {
     if (this.#waiting.size > 0) this.#time();
   }
 
-  /** To be asked once in each tick: whether a slot that waits long for a single replica should try the slow path too. */
+  /**
+   * Whether a slot that has waited long for one last share should try the slow path too. Call once per tick,
+   * because the method counts the ticks.
+   */
   #triesSlowPath(collection: Collection): boolean {
     if (collection.shares.size !== this.#instance.context.faults.fastQuorum - 1) return false;
     collection.ticksForLastShare += 1;
@@ -192,8 +201,9 @@ export class Collecting {
   }
 
   /**
-   * Treats the slot as existing only after `f + 1` shares, which prove that a correct replica has the
-   * proposal (dqbft.md H22).
+   * Reports the slot as in use only after `f + 1` shares, which prove that a correct replica has the
+   * proposal. With fewer shares the slot is only fetched, so faulty voters cannot get the primary suspected
+   * (dqbft.md H22).
    */
   #noticeExistence({ proposal, seq }: Slot, { shares }: Collection): void {
     if (proposal?.view === this.#instance.view) return;
@@ -202,8 +212,8 @@ export class Collecting {
   }
 
   /**
-   * Whether this replica may collect now. Ranks 1 to c act only after a delay that grows with the rank
-   * (sbft.md 1).
+   * Whether this replica may combine shares now. The fallback collectors (ranks 1 to c) act only after a
+   * delay that grows with the rank (sbft.md 1).
    */
   #isDue({ seq, age }: Slot): boolean {
     const { context, self, view } = this.#instance;
@@ -245,7 +255,9 @@ export class Collecting {
     return false;
   }
 
-  /** Whether the fast path needs the share of a late replica. Such a share is not worth a wait. */
+  /**
+   * Whether the fast path needs the share of a replica that is known to be late. If so, waiting is pointless.
+   */
   #needsLateReplica({ shares }: Collection): boolean {
     const { n, fastQuorum } = this.#instance.context.faults;
     let missing = 0;
@@ -333,7 +345,10 @@ function certificate(
   return new Certificate({ kind, view, seq, digest, extension: 0, aggregate });
 }
 
-/** The shares for a subject, excluding those of culprits. `of` selects the fast or the slow path's share. */
+/**
+ * The shares for one view and digest, without those of the `culprits`, which have sent invalid shares. `of`
+ * selects the fast or the slow path's share from a vote.
+ */
 function sharesOf<Ballot extends { readonly view: View; readonly digest: Digest }>(
   votes: Votes<Ballot>,
   { digest, view }: SlotDigest,

@@ -3,7 +3,10 @@ import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { strideOf } from "../../kernel/stride.ts";
 import { primaryOf } from "../agreement.ts";
 
-/** Strides of this fraction of a circle spread evenly over the circle, for any number of strides. */
+/**
+ * The golden ratio less one. Steps of this fraction of the list of backups spread evenly over the list, for
+ * any number of steps.
+ */
 const GOLDEN_SECTION: number = (Math.sqrt(5) - 1) / 2;
 
 /**

@@ -20,7 +20,10 @@ import { type PbftNewView, VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/mes
 
 const SLOT_BYTES_MIN = 49;
 
-/** A replica's shares for a proposal, for the collectors: one for each path (`SignShare` of sbft.md 2). */
+/**
+ * A replica's vote for a proposal, sent to the collectors. It has one signature share for the fast path and
+ * one for the slow path (`SignShare` in sbft.md 2).
+ */
 export class SbftShare implements Message {
   readonly kind: MessageKind = MessageKind.SbftShare;
   readonly view: View;
@@ -44,7 +47,7 @@ export class SbftShare implements Message {
 export interface SlowReport {
   readonly view: View;
   readonly digest: Digest;
-  /** `tau(h)`. */
+  /** The combined signature of a quorum over the proposal (`tau(h)` in sbft.md). */
   readonly aggregate: Uint8Array;
 }
 
@@ -52,7 +55,7 @@ export interface SlowReport {
 export interface FastReport {
   readonly view: View;
   readonly digest: Digest;
-  /** `sigma_i(h)` of the view change's sender. */
+  /** The sender's fast path share for the proposal (`sigma_i(h)` in sbft.md). */
   readonly share: Uint8Array;
 }
 
@@ -74,11 +77,11 @@ export class SbftViewChange implements Message {
   readonly sender: ReplicaId;
   /** The newest stable checkpoint that the sender knows; null before the first. */
   readonly anchor: Anchor | null;
-  /** In ascending order of slots. */
+  /** The reports about the slots above the anchor, in ascending order of slots. */
   readonly slots: readonly SlotReport[];
   /** `c` of dqbft.md 4.2: the number of established view changes, which decays as slots are decided. */
   readonly count: number;
-  /** Empty in a draft. */
+  /** The sender's signature of `digest`. Empty until the message is signed. */
   readonly signature: Uint8Array;
   /**
    * Digest of the message without its signature. The sender signs it, and a NewView refers to the message by
@@ -100,7 +103,7 @@ export class SbftViewChange implements Message {
     return new SbftViewChange({ ...fields, digest: hash(encoded(record(CONTENT), fields)) });
   }
 
-  /** The same message, signed. */
+  /** Returns a copy of this message with the given signature. */
   signed(signature: Uint8Array): SbftViewChange {
     return new SbftViewChange({ ...this, signature });
   }
@@ -147,7 +150,7 @@ const SLOT: Field<SlotReport> = {
   },
 };
 
-/** What a view change's digest and signature cover. */
+/** The fields of a view change that its digest and its signature cover: all but the signature. */
 const CONTENT = {
   view: u48,
   sender: u16,

@@ -179,7 +179,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     else this.#voting.vote(slot, proposal);
   }
 
-  /** Accepts a proof of any view, because a decision is final (sbft.md 10.7). */
+  /**
+   * Handles the certificate that decides a slot. Its view does not matter: a decision is final (sbft.md
+   * 10.7).
+   */
   #onProof(from: ReplicaId, proof: Certificate): void {
     const { slots, low, view, context } = this.#instance;
     if (proof.seq <= low) return;

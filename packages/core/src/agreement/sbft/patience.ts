@@ -1,25 +1,29 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 
 /**
- * After this many consecutive slots miss the fast path, collectors wait for it in only one of this many
- * slots.
+ * After this many consecutive slots have missed the fast path, a collector waits for the fast path in only
+ * one of every `MISSES_MAX` slots.
  */
 export const MISSES_MAX = 8;
 /** Maximum number of ticks that a slot waits for the fast path. Together they equal one pull delay. */
 export const TICKS_MAX = 16;
-/** One in this many slots that wait long for a single replica tries the slow path. */
+/** Of the slots that wait long for one replica's share, one in this many tries the slow path. */
 const LONG_WAITS_PER_TRIAL = 12;
 
 /**
- * Decides whether, and how long, a collector with a quorum of shares waits for the fast path (sbft.md 4,
- * 10.9). It counts slots and ticks and reads no clock. No slot waits for a replica that is known to be
- * late. Any other cause delays eight slots and then one slot in eight, until a slot is decided on the fast
- * path again. Slots of other collectors adjust the wait too, in
- * both directions: among hundreds of collectors, each collects too rarely to adapt by itself. All instances
- * of one replica share one `Patience` ({@link patienceOf}).
+ * Decides whether, and how long, a collector with a quorum of shares waits for the remaining shares of the
+ * fast path (sbft.md 4, 10.9). The class counts slots and ticks and reads no clock.
+ *
+ * No slot waits for a replica that is known to be late. If the fast path fails for any other reason, eight
+ * slots wait, and then one slot in eight, until the fast path succeeds again. Slots of other collectors also
+ * lengthen and shorten the wait, because among hundreds of collectors each collects too rarely to adapt by
+ * itself. All instances of one replica share one `Patience` ({@link patienceOf}).
  */
 export class Patience {
-  /** Peers that were overdue as collectors or whose share arrived after the whole slow path, until a share of theirs is in time. */
+  /**
+   * The peers that were overdue as collectors, or whose share arrived after the slow path had finished. A
+   * peer is removed when one of its shares arrives in time.
+   */
   readonly late: Set<ReplicaId> = new Set();
   #misses = 0;
   #asked = 0;
@@ -34,15 +38,16 @@ export class Patience {
   }
 
   /**
-   * To be asked once for each slot that waits long for a single replica. Some of these slots try the slow path, and the wait becomes
-   * shorter if the slow path wins. Otherwise a long wait, once learned, would also be granted to a replica that becomes slow later.
+   * Whether a slot that has waited long for one replica's share should try the slow path. Call once per such
+   * slot. If the slow path wins the trial, the wait becomes shorter. Without trials, a long wait would never
+   * shrink, and a replica that becomes slow later could delay every slot.
    */
   triesSlowPath(): boolean {
     this.#longWaits = (this.#longWaits + 1) % LONG_WAITS_PER_TRIAL;
     return this.#longWaits === 0;
   }
 
-  /** Whole ticks for which a slot waits. */
+  /** The number of ticks for which a slot waits for the fast path. */
   get ticks(): number {
     return this.#ticks;
   }
@@ -58,7 +63,7 @@ export class Patience {
     this.#ticks = Math.min(TICKS_MAX, this.#ticks * 2);
   }
 
-  /** A slot was decided by the slow path. */
+  /** Records that a slot was decided on the slow path, and halves the wait. */
   missed(): void {
     this.#misses = Math.min(MISSES_MAX, this.#misses + 1);
     this.#ticks = Math.max(1, this.#ticks / 2);
@@ -69,9 +74,9 @@ export class Patience {
 const PATIENCES = new WeakMap<ReadonlySet<ReplicaId>, Patience>();
 
 /**
- * The `Patience` of the replica that owns this set of silent peers. A peer that ignores one instance ignores
- * all. With one `Patience` per instance, every coordinator would wait in vain in eight slots, and each wait
- * would delay the global order.
+ * The `Patience` of the replica that owns this set of silent peers. Instances share it because a peer that
+ * fails in one instance usually fails in all. Otherwise every instance would wait in vain in eight slots, and
+ * each wait would delay the global order.
  */
 export function patienceOf(silent: ReadonlySet<ReplicaId>): Patience {
   let patience = PATIENCES.get(silent);

@@ -5,7 +5,10 @@ import { SBFT_MESSAGES } from "./codec.ts";
 import { NormalCase } from "./normal-case.ts";
 import { Slot } from "./slot.ts";
 
-/** SBFT as an instance: byzantine faults, n > 3f + 2c, collectors, a fast path of n - c and a linear slow one (sbft.md). */
+/**
+ * SBFT as an agreement protocol: Byzantine faults and n > 3f + 2c. Collectors combine the votes, on a fast
+ * path with n − c votes or on a slow path with two rounds of a quorum's votes (sbft.md).
+ */
 export const sbft: AgreementProtocol = {
   name: "sbft",
   messages: SBFT_MESSAGES,

@@ -4,7 +4,10 @@ import { UntrustedSlot } from "../shared/untrusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
 import type { SbftShare } from "./messages.ts";
 
-/** What a collector makes of shares: a proof of the fast path, a prepare certificate, or a proof of the slow path. */
+/**
+ * The kinds of certificate that a collector builds from shares: the fast path's proof, the prepare
+ * certificate, and the slow path's proof.
+ */
 type Product = "fast" | "prepare" | "commit";
 
 /** A collector's state for one sequence number. */
@@ -25,7 +28,7 @@ export class Collection {
   waitingView: View = -1;
   /** The view in which the collector has taken the slow path; -1 if none. */
   hurriedView: View = -1;
-  /** The prepare certificate that we made last. */
+  /** The last prepare certificate that this collector built. */
   made: Certificate | null = null;
 }
 
@@ -35,11 +38,11 @@ export class Slot extends UntrustedSlot {
   override prepared: Certificate | null = null;
   /** This replica's last vote, with its shares: `fastVote` of sbft.md 3. */
   vote: SbftShare | null = null;
-  /** The view in which our shares are being signed. */
+  /** The view for which this replica's shares are being signed; -1 if none. */
   voting: View = -1;
-  /** Our commit share of the newest view. */
+  /** This replica's commit share of the newest view. */
   commit: Vote | null = null;
-  /** The view in which our commit share is being signed. */
+  /** The view for which this replica's commit share is being signed; -1 if none. */
   committing: View = -1;
   /**
    * The collectors that sent the current view's prepare certificate and await this replica's commit share.

@@ -17,7 +17,10 @@ const KINDS = {
   state: MessageKind.SbftViewState,
 } as const;
 
-/** How SBFT changes views: each slot's last prepare certificate and last vote are shown, and all is signed (sbft.md 7). */
+/**
+ * SBFT's rules for view changes. A view change is signed, and reports the sender's last prepare certificate
+ * and last vote in each slot (sbft.md 7).
+ */
 export class SbftChanges implements ChangeRules<SbftViewChange> {
   readonly kinds: ChangeRules<SbftViewChange>["kinds"] = KINDS;
   readonly signed: boolean = true;

@@ -9,7 +9,9 @@ import type { Slot } from "./slot.ts";
 
 /** Callbacks that send this replica's votes. */
 export interface VotingEvents {
-  /** The shares are signed and persisted. Later effects wait until they are durable. */
+  /**
+   * Called when this replica's shares are signed and logged. Messages sent now leave once the log is durable.
+   */
   voted(slot: Slot, vote: SbftShare): void;
   /** Sends the commit share to a collector that sent the prepare certificate. */
   committed(to: ReplicaId, vote: Vote): void;

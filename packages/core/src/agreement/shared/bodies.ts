@@ -5,13 +5,13 @@ import type { Proposal } from "../../wire/messages.ts";
 import type { Value } from "../../wire/value.ts";
 import { Body, type FetchBodies } from "../../wire/view-change.ts";
 
-/** An answer ends with the value that takes its size beyond this limit: 2 MiB. */
+/** The size limit of an answer to `FetchBodies`: 2 MiB. The last value of the answer may exceed it. */
 const BODIES_BYTES_MAX = 2_097_152;
 
 /** A slot that keeps values. */
 export interface BodySlot {
   readonly seq: SequenceNumber;
-  /** A proposal with the value of this digest, of any view, if one is here. */
+  /** A stored proposal, of any view, whose value has this digest; null if there is none. */
   body(digest: Digest): Proposal | null;
 }
 

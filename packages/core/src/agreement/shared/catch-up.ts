@@ -7,7 +7,9 @@ import type { AgreementContext } from "../agreement.ts";
 const PULL_TIMER: TimerId = 1;
 /** Maximum number of slots in one Pull and in its answer. */
 const PULL_SLOTS_MAX = 64;
-/** An answer to a Pull ends with the slot that takes its value bytes beyond this limit: 1 MiB. */
+/**
+ * The limit on the bytes of values in an answer to a Pull: 1 MiB. The last slot of the answer may exceed it.
+ */
 const RANGE_BYTES_MAX = 1_048_576;
 /** Maximum number of stalled slots handled per tick, lowest first. */
 const SLOTS_PER_TICK = 16;
@@ -15,7 +17,7 @@ const SLOTS_PER_TICK = 16;
 /** The fields of a slot that `CatchUp` uses. */
 export interface WaitingSlot {
   readonly seq: SequenceNumber;
-  /** Decided, and its value handed to the layer above. */
+  /** Whether the slot is decided and its value has been reported to the layer above. */
   readonly delivered: boolean;
   /**
    * Pull timer ticks for which the slot has been stalled. The protocol resets it when the slot progresses.
@@ -34,7 +36,10 @@ export interface Progress<Slot extends WaitingSlot> {
 
 /** The protocol-specific messages for a slot that this replica or a peer is missing. */
 export interface CatchUpRules<Slot extends WaitingSlot> {
-  /** Sends a peer the messages held for a slot, with the value if `values`. Returns the value bytes sent. */
+  /**
+   * Sends a peer this replica's messages for a slot, including the value if `values` is true. Returns the
+   * size of the value sent, in bytes.
+   */
   answer(to: ReplicaId, slot: Slot, values: boolean): number;
   /** Retransmits or requests messages for a slot that has been stalled for `age` ticks, at least one. */
   help(slot: Slot, age: number): void;
@@ -46,7 +51,8 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
 
 /**
  * Fetches messages that were lost in the normal case, and answers the Pulls of peers. Each instance has one
- * timer, which runs while a slot is outstanding or `rules.waiting` is true. A slot's age counts its ticks.
+ * timer, which runs while a slot is undecided or `rules.waiting` is true. A slot's age is the number of the
+ * timer's ticks for which the slot has waited.
  */
 export class CatchUp<Slot extends WaitingSlot> {
   readonly #context: AgreementContext;
@@ -57,12 +63,12 @@ export class CatchUp<Slot extends WaitingSlot> {
   #target: SequenceNumber = 0;
   /** The value of `#target` when the timer started. Later slots may still be in transit. */
   #due: SequenceNumber = 0;
-  /** End of the last range asked for while catching up. */
+  /** The last slot of the range that was pulled most recently; 0 if no range is being pulled. */
   #asked: SequenceNumber = 0;
   #armed = false;
-  /** Ticks in a row without a decision. */
+  /** The number of consecutive ticks without a decision. */
   #fruitless = 0;
-  /** Something was decided since the last tick. */
+  /** Whether a slot was decided or the window moved since the last tick. */
   #moved = false;
   /** The peer to ask first for the next range, modulo n. */
   #source: number;
@@ -96,7 +102,10 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#context.port.setTimer(PULL_TIMER, pullPause(this.#context, this.#fruitless));
   }
 
-  /** A slot was decided, or the window moved: while catching up, ask for the next range without waiting for the timer. */
+  /**
+   * Called when a slot is decided or the window moves. If the pulled range is complete, pulls the next range
+   * without waiting for the timer. Stops the timer if nothing is missing.
+   */
   progress(): void {
     this.#fruitless = 0;
     this.#moved = true;
@@ -201,7 +210,10 @@ export class CatchUp<Slot extends WaitingSlot> {
   }
 }
 
-/** Sends a proposal with its value to a peer that misses it, if both are here. Returns bytes of the value. */
+/**
+ * Sends a proposal to a peer, provided that the proposal is signed and has its value. Returns the size of the
+ * value sent, in bytes.
+ */
 export function sendProposal(port: Port, to: ReplicaId, proposal: Proposal | null): number {
   if (proposal === null || proposal.value === null || proposal.certificate.length === 0) return 0;
   port.send(to, proposal);

@@ -17,9 +17,10 @@ export function tableOf({ faults, members }: Address, view: View): Digest | null
 }
 
 /**
- * The view to change to after a newer configuration was executed, or null if there is none. This is the
- * corresponding view of the new configuration, with the same primary, unless that primary was just admitted:
- * it cannot send a ViewChange on an older base and so cannot build a NewView. Then the next view is used.
+ * The view to change to after a newer configuration has executed; null if `view` is already in the newest
+ * one. Normally this is the corresponding view of the new configuration, which has the same primary. If that
+ * primary's identity was just admitted, the next view is used: a new identity cannot certify a ViewChange
+ * about earlier views, and so cannot build a NewView.
  */
 export function successorOf(address: Address & Pick<InstanceAddress, "home">, view: View): View | null {
   const { faults, members } = address;

@@ -3,7 +3,10 @@ import type { Proposal } from "../../wire/messages.ts";
 
 /** Maximum number of values that one slot keeps by digest, including up to two pinned ones. */
 export const BODIES_PER_SLOT = 4;
-/** Proposals that a slot holds in its own fields: of the current, an earlier and a later view. */
+/**
+ * The number of proposals that a slot holds in its own fields: one each of the current, an earlier and a
+ * later view.
+ */
 const NAMED_PER_SLOT = 3;
 /** Maximum number of values in one slot, including one that a new primary has fetched. */
 export const VALUES_PER_SLOT: number = NAMED_PER_SLOT + BODIES_PER_SLOT + 1;

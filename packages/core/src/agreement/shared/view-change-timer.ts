@@ -4,19 +4,22 @@ import { CHAIN_MAX } from "../../wire/view-change.ts";
 import type { AgreementContext } from "../agreement.ts";
 
 /**
- * The timeout grows at least once per this many failed view changes. Deviation: dqbft.md 8 doubles it once
- * per round of all primaries. With hundreds of replicas that is so rare that the {@link CHAIN_MAX} counter
- * steps would be used up within days.
+ * The timeout grows at least once per this many failed view changes. Deviation: dqbft.md 8 doubles the
+ * timeout only after all n primaries have been tried. With hundreds of replicas the timeout would grow so
+ * slowly that the limit of {@link CHAIN_MAX} consecutive failed view changes would be reached within days.
  */
 const ROUND_MAX: number = CHAIN_MAX / 16;
 
-/** How long a view change may take before the next view is tried (hybster.md 6.6, pbft.md 11; dqbft.md 1, C10). */
+/**
+ * Limits how long a view change may take before the next view is tried (hybster.md 6.6, pbft.md 11, dqbft.md
+ * C10).
+ */
 export class ViewChangeTimer {
   readonly #context: Pick<AgreementContext, "faults" | "parameters" | "port">;
   readonly #timer: TimerId;
   /** Number of view changes that timed out, less one for each entered view that decided a slot. */
   #failures = 0;
-  /** A view was entered, and nothing was decided in it yet. */
+  /** Whether a view was entered and has not decided a slot yet. */
   #fresh = false;
   #running = false;
 
@@ -59,7 +62,9 @@ export class ViewChangeTimer {
     this.stop();
   }
 
-  /** The first decision in a view cancels one earlier failure, so the timeout shrinks again (C10). */
+  /**
+   * The first decision in a view cancels one earlier failure, so the timeout shrinks again (dqbft.md C10).
+   */
   decided(): void {
     if (this.#fresh) this.#failures = Math.max(0, this.#failures - 1);
     this.#fresh = false;

@@ -30,8 +30,9 @@ class Tally extends ReplicaSet {
 export type Counted = "counted" | "known" | "conflict";
 
 /**
- * Counts one vote per sender, that of its newest view, regardless of this replica's view. So memory is
- * bounded by n (pbft.md 0). The votes themselves are stored only if they must be shown to other replicas.
+ * Counts one vote per sender: the sender's vote of the newest view, regardless of this replica's view. Memory
+ * is thus bounded by n (pbft.md 0). The votes themselves are stored only if a certificate must be built from
+ * them.
  */
 export class Votes<Vote extends Ballot> {
   /** The votes by sender, or null if they are not stored. */

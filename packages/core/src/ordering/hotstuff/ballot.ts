@@ -20,7 +20,7 @@ export interface BallotOptions {
   readonly certified: (certificate: Certificate) => void;
 }
 
-/** Collects votes, and makes quorum certificates of them. Each replica has one vote in each view. */
+/** Collects votes and combines them into quorum certificates. Each replica has one vote in each view. */
 export class Ballot {
   readonly #options: BallotOptions;
   readonly #views = new Map<View, ShareCollection>();

@@ -13,12 +13,12 @@ export interface BlockPosition {
   readonly digest: Digest;
 }
 
-/** HotStuff's part of the replicated state: the last block executed. */
+/** Encodes HotStuff's part of the replicated state: the position of the last executed block. */
 export function encodePart({ seq, view, digest }: BlockPosition): Uint8Array {
   return new Writer(44).u48(seq).u48(view).digest(digest).finish();
 }
 
-/** Throws {@link DecodeError}. */
+/** Decodes the result of {@link encodePart}. Throws {@link DecodeError}. */
 export function decodePart(part: Uint8Array): BlockPosition {
   const input = new Reader(part);
   const place = { seq: input.u48(), view: input.u48(), digest: input.digest() };
@@ -71,9 +71,10 @@ export class Chain {
   }
 
   /**
-   * The certificate that caused the last commit, for a peer that has committed only up to height `committed`.
-   * Null if the peer is not behind, or if this is also the highest certificate. The certified block may be on
-   * an abandoned fork, in which case no later block proves the commit.
+   * The certificate that caused this replica's last commit, for a peer that has committed only up to height
+   * `committed`. The certified block may be on an abandoned fork, in which case no later block proves the
+   * commit. Returns null if the peer is not behind, or if the certificate is the highest one, which peers get
+   * anyway.
    */
   hiddenProof(committed: SequenceNumber): Certificate | null {
     const isHidden = this.#proof !== null && this.#proof.view < this.highView;
@@ -89,7 +90,9 @@ export class Chain {
     return this.#lockedView;
   }
 
-  /** The block of the highest quorum certificate; null if it lies below the checkpoint from which the chain starts here. */
+  /**
+   * The block of the highest quorum certificate; null if that block is older than the root of the local tree.
+   */
   get tip(): ChainedBlock | null {
     return this.#links.get(this.#high?.digest ?? GENESIS_BLOCK) ?? null;
   }

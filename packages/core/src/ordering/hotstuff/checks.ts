@@ -31,7 +31,7 @@ function addAll(instance: InstanceId, message: Message, hash: Hash, found: Check
     if (message instanceof HotStuffSync) addViewEnd(instance, message.viewEnd, found);
     return true;
   }
-  // Signature shares are verified when they are combined.
+  // A vote needs no check here: its signature share is verified when the shares are combined.
   if (message instanceof Vote) return message.kind === HotStuffKind.Vote;
   return message instanceof HotStuffWish || message instanceof HotStuffFetch;
 }

@@ -15,7 +15,7 @@ export class Demand {
   #goal: View = 0;
   /** View of the last committed block, as of the newest block added to the chain. */
   #shown: View = 0;
-  /** Views must go on at least until this one. */
+  /** Views must advance at least to this one, because a replica waits to lead or has timed out. */
   #turn: View = 0;
 
   constructor(n: number) {
@@ -33,7 +33,7 @@ export class Demand {
     this.#shown = Math.max(this.#shown, committed);
   }
 
-  /** Handles a peer's request to keep views advancing until `wished`, a view that the peer leads. */
+  /** Handles a peer's request that views keep advancing until one that the peer leads. */
   onWish(from: ReplicaId, wished: View, view: View): void {
     if (leaderOf(wished, this.#n) !== from || wished > view + ROUNDS_AHEAD * this.#n) return;
     this.#turn = Math.max(this.#turn, wished);

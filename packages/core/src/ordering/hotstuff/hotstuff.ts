@@ -61,7 +61,7 @@ class HotStuff implements Orderer {
   readonly #proposals: Proposals;
   /** The highest quorum certificate whose block is missing. */
   #unlinked: Certificate | null = null;
-  /** A peer's proof of a commit that later blocks do not show. It is applied once its block is fetched. */
+  /** A peer's certificate that proves a commit this replica missed. Applied once its block is fetched. */
   #missedProof: Certificate | null = null;
   /** This replica's proposed blocks with commands that have not executed yet. */
   readonly #submitted = new Map<Digest, ChainedBlock>();
@@ -184,7 +184,9 @@ class HotStuff implements Orderer {
     return true;
   }
 
-  /** Sends a lagging peer the certificates that prove our progress. The peer fetches the blocks itself. */
+  /**
+   * Sends a lagging peer the certificates that prove this replica's progress. The peer fetches the blocks.
+   */
   pursue(from: ReplicaId, { decided: [decided = 0], views: [view = 0] }: Status): void {
     if (decided < this.executed || view < this.#pacemaker.view) this.#show(from);
     const proof = this.#chain.hiddenProof(decided);
@@ -289,7 +291,9 @@ class HotStuff implements Orderer {
     }
   }
 
-  /** Adds a block to the chain and applies its parent's certificate. Null if the parent is missing. */
+  /**
+   * Adds a block to the chain and applies its parent's certificate. Returns null if the parent is missing.
+   */
   #link(block: HotStuffBlock): ChainedBlock | null {
     const isNew = this.#chain.get(block.digest) === undefined;
     const link = this.#chain.add(block);
@@ -347,7 +351,7 @@ class HotStuff implements Orderer {
   }
 
   #onVote(from: ReplicaId, vote: Vote): void {
-    // Votes for later views could evict the votes that are needed now.
+    // Ignore votes for far later views: they could evict the votes that are needed now.
     if (vote.view <= this.#pacemaker.view + 1) this.#ballot.add(from, vote);
   }
 
@@ -364,7 +368,7 @@ class HotStuff implements Orderer {
     if (viewEnd !== null) this.#pacemaker.onEnd(viewEnd);
   }
 
-  /** Handles a peer's proof of a commit (hotstuff.md 8): a certificate two heights above that commit. */
+  /** Handles a peer's proof of a commit: the certificate of the block two heights higher (hotstuff.md 8). */
   #onProof(certificate: Certificate, from: ReplicaId): void {
     if (certificate.seq <= this.executed + 2) return;
     if (this.#chain.get(certificate.digest) !== undefined) return this.#certify(certificate);

@@ -69,7 +69,7 @@ export interface ViewEnd {
 export class HotStuffBlock implements Message {
   readonly kind: MessageKind = HotStuffKind.Block;
   readonly view: View;
-  /** The quorum certificate for the parent; null if that is the genesis. */
+  /** The quorum certificate for the parent; null if the parent is the genesis block. */
   readonly justify: Certificate | null;
   readonly value: Value;
   /** Clients that move to other coordinators once the commands have executed. */
@@ -113,7 +113,7 @@ export class HotStuffBlock implements Message {
 export class HotStuffTimeout implements Message {
   readonly kind: MessageKind = HotStuffKind.Timeout;
   readonly view: View;
-  /** The highest quorum certificate that the sender knows; null if that is the genesis'. */
+  /** The highest quorum certificate that the sender knows; null if the sender knows none. */
   readonly high: Certificate | null;
   /**
    * The sender's last vote, repeated because the leader that was to collect it may be faulty
@@ -168,7 +168,7 @@ export class HotStuffFetch implements Message {
   }
 }
 
-/** A block that was asked for and as many of its ancestors as fit, the newest first. */
+/** Answers a fetch with the requested block and as many of its ancestors as fit, newest first. */
 export class HotStuffBlocks implements Message {
   readonly kind: MessageKind = HotStuffKind.Blocks;
   readonly blocks: readonly HotStuffBlock[];

@@ -20,8 +20,8 @@ export interface PacemakerOptions {
   /** Replicas presumed down. A view that one of them leads times out at once. */
   readonly unheard: ReadonlySet<ReplicaId>;
   /**
-   * Called when this replica times out in a view. It must never vote in that view again, even after a
-   * restart.
+   * Called when this replica times out in a view. The replica must never vote in that view again, even after
+   * a restart.
    */
   readonly givingUp: (view: View) => void;
   /** The highest certificate and the last vote, which this replica's time-out message carries. */
@@ -80,7 +80,7 @@ export class Pacemaker {
     else port.setTimer(timer, delay * multiplierAfter(this.#failures, faults.n));
   }
 
-  /** Enters the view after a certified one, and takes back one doubling of the time-out. */
+  /** Enters the view after a certified one, and counts one failed view less, which shortens the time-out. */
   onCertificate(view: View): void {
     if (this.#enter(view + 1)) this.#failures = Math.max(0, this.#failures - 1);
   }

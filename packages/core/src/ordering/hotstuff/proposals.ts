@@ -33,8 +33,8 @@ export class Proposals {
     if (view === last && this.#chain.get(digest) === undefined && other !== digest) {
       return this.#port.report(from, Misbehaviour.Equivocation);
     }
-    // Ignore a block that does not prove that its view has begun, or whose view is already taken or
-    // certified.
+    // Ignore a block that does not prove that its view has begun, whose leader has already proposed in this
+    // or a later view, or whose view is not above the highest certified one.
     const isEntered = (justify?.view ?? 0) === view - 1 || viewEnd !== null;
     if (!isEntered || view <= last || view <= this.#chain.highView) return;
     this.#last.set(from, view);

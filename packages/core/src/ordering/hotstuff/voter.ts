@@ -16,15 +16,16 @@ export interface VoterOptions {
   /** Replicas presumed down. A vote whose collector is one of them is broadcast instead (hotstuff.md 7). */
   readonly unheard: ReadonlySet<ReplicaId>;
   /**
-   * Passes this replica's vote to its own vote collection. If the collector fails, every replica forms the
-   * certificate from the votes that time-out messages carry (hotstuff.md 11.1).
+   * Passes this replica's vote to its own vote collection. If the next leader, which collects the votes,
+   * fails, every replica forms the certificate from the votes that time-out messages carry (hotstuff.md
+   * 11.1).
    */
   readonly own: (vote: Vote) => void;
 }
 
 /**
- * Casts at most one vote per view, and logs its state to keep that rule after a restart (hotstuff.md 4 and
- * 5).
+ * Casts at most one vote per view, and logs the voting state so that the rule also holds after a restart
+ * (hotstuff.md 4 and 5).
  */
 export class Voter {
   readonly #options: VoterOptions;
@@ -46,7 +47,10 @@ export class Voter {
     return this.#vote;
   }
 
-  /** The paper's `safeNode` rule. `justify` always certifies the parent, so comparing views is sufficient. */
+  /**
+   * Whether this replica may vote for a block: the `safeNode` rule of the HotStuff paper. A block's `justify`
+   * always certifies its parent, so comparing that certificate's view with the lock is sufficient.
+   */
   allows({ view, block }: ChainedBlock): boolean {
     return view > this.#votedView && (block?.justify?.view ?? 0) >= this.#options.chain.lockedView;
   }

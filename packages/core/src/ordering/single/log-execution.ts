@@ -40,13 +40,16 @@ export class LogExecution {
     return this.#submitted.size === 0;
   }
 
-  /** Goes on after this slot, from a saved state. */
+  /** Resumes execution after slot `seq`, from a state that was saved on this replica's disk. */
   restart(seq: SequenceNumber): void {
     this.#executed = seq;
     this.#checkpoint = seq;
   }
 
-  /** Goes on after this slot, from a transferred state. */
+  /**
+   * Resumes execution after slot `seq`, from a state fetched from peers. This replica's proposals up to that
+   * slot are reported as dropped, because it is unknown whether they executed.
+   */
   jump(seq: SequenceNumber): void {
     invariant(seq > this.#executed, "a state is transferred forwards");
     this.restart(seq);

@@ -4,12 +4,12 @@ import { Reader } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** A single orderer's part of the replicated state: the last slot executed. */
+/** Encodes the replicated state of an orderer with one log: the last executed slot. */
 export function encodePart(executed: SequenceNumber): Uint8Array {
   return new Writer(6).u48(executed).finish();
 }
 
-/** Throws {@link DecodeError}. */
+/** Decodes the result of {@link encodePart}. Throws {@link DecodeError}. */
 export function decodePart(part: Uint8Array): SequenceNumber {
   const input = new Reader(part);
   const executed = input.u48();
@@ -17,7 +17,7 @@ export function decodePart(part: Uint8Array): SequenceNumber {
   return executed;
 }
 
-/** The instance's low watermark according to an anchor; null if the anchor is invalid. */
+/** The last slot that a stable checkpoint (the anchor) covers; null if the anchor is invalid. */
 export function lowIn(anchor: Anchor, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, decodePart);
 }

@@ -48,7 +48,10 @@ import { decodePart, lowIn } from "./single-part.ts";
 
 const INSTANCE: InstanceId = 0;
 const BLAME_TIMER: TimerId = 1;
-/** `F_D` of dqbft.md 11, in windows. */
+/**
+ * A primary may fill this many windows of slots without proposing an awaited client request. After that the
+ * request is overdue (`F_D` in dqbft.md 11).
+ */
 const TWIN_WINDOWS = 4;
 
 /** A callback of the instance, queued until the call into the instance has returned. */
@@ -57,7 +60,10 @@ type Notice =
   | { readonly type: "contradicted"; readonly proof: Contradiction }
   | { readonly type: "entered"; readonly standing: Standing };
 
-/** One instance orders all batches, as in the agreement protocol's own paper. Only its primary proposes. */
+/**
+ * An orderer with one agreement instance, as in the agreement protocol's own paper. The primary proposes all
+ * batches, `LogExecution` executes the decided slots in order, and `Blame` replaces a primary that stalls.
+ */
 class Single implements Orderer {
   readonly routing: Routing;
   readonly #context: OrdererContext;
@@ -69,7 +75,7 @@ class Single implements Orderer {
   readonly #awaited: AwaitedRequests;
   readonly #notices: Notice[] = [];
   readonly #execution: LogExecution;
-  /** The configuration that the instance was told of. */
+  /** The newest configuration of trusted identities for which `reconfigure` was called on the instance. */
   #configuration: Configuration = 0;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext) {
@@ -101,7 +107,8 @@ class Single implements Orderer {
       ...context,
       instance: INSTANCE,
       checkpointPeriod: parameters.checkpointPeriod,
-      // Replicas may execute a slot in different views. Their shares then meet at a fallback collector.
+      // The coordinator collects the signature shares of the results. Replicas that execute a slot in
+      // different views name different primaries, and their shares then meet at a fallback collector.
       coordinatorOf: () => this.#agreement.primary,
       onExecuted: (_seq, value) => this.#awaited.onExecuted(requestsOf(value, context.hash)),
     });
@@ -268,7 +275,7 @@ class Single implements Orderer {
   }
 }
 
-/** An agreement as its own orderer: `single(linearHybster)`. */
+/** The ordering protocol that runs one instance of an agreement protocol: `single(linearHybster)`. */
 export function single(protocol: AgreementProtocol): OrderingProtocol {
   const { name, messages } = protocol;
   return {

@@ -4,8 +4,8 @@ import { ITEMS_MAX, Row } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 
 /**
- * Times the requests that a coordinator must propose, with one stopwatch per client: the first row of the
- * blame table (dqbft.md 8). A later request of the same client also ends the wait, because the earlier one
+ * Times the client requests that a coordinator must propose, with one stopwatch per client (the first row of
+ * the table in dqbft.md 8). A later request of the same client also ends the wait, because the earlier one
  * can then no longer execute.
  */
 export class AwaitedRequests {
@@ -20,7 +20,8 @@ export class AwaitedRequests {
   readonly #proposed = new Map<Digest, number>();
 
   /**
-   * `twin` is the count twin: the number of proposals without the request after which the wait expires (H23).
+   * A wait expires by time, or when the coordinator has made `twin` proposals without the request. The second
+   * limit catches a coordinator that censors a client while it keeps the timer paused (dqbft.md H23).
    */
   constructor(watch: Watch, twin: number) {
     this.#watch = watch;
@@ -28,8 +29,8 @@ export class AwaitedRequests {
   }
 
   /**
-   * Starts waiting for a request. At the limit of clients, the request is ignored until its client resends
-   * it.
+   * Starts waiting for a request. If `ITEMS_MAX` clients are already awaited, the request of a further client
+   * is ignored until that client resends it.
    */
   expect(client: Digest, timestamp: number): void {
     const before = this.#expected.get(client);
@@ -64,7 +65,10 @@ export class AwaitedRequests {
     }
   }
 
-  /** Records the requests of a delivered batch. Any that are still expected must be proposed again. */
+  /**
+   * Records the requests of an executed batch. A request that is still expected afterwards did not take
+   * effect, and is timed until it is proposed again.
+   */
   onExecuted(requests: readonly Request[]): void {
     for (const { client, timestamp } of requests) {
       if ((this.#proposed.get(client) ?? 0) > timestamp) continue;

@@ -22,7 +22,10 @@ export interface BlameOptions {
   /** The timer on `port` that all watches share. */
   readonly timer: TimerId;
   readonly parameters: Pick<Parameters, "suspicionDelay" | "graceDelay">;
-  /** Whether this replica is behind, in which case it accuses nobody (dqbft.md 8, who may complain). */
+  /**
+   * Whether this replica lags behind a stable checkpoint. It then complains about no primary, because the
+   * delays may be its own (dqbft.md 8).
+   */
   readonly behind: () => boolean;
   /** Replicas presumed down. A view change skips the views in which they are the primary. */
   readonly unheard: ReadonlySet<ReplicaId>;
@@ -31,6 +34,14 @@ export interface BlameOptions {
 /**
  * Detects faulty primaries (dqbft.md 8). Holds one `Watch` per instance and drives all of them with one
  * coarse timer, which stops while no watch is busy.
+ *
+ * The way from a delay to a view change:
+ * 1. The orderer starts a stopwatch in the instance's `Watch` when the primary has something to do.
+ * 2. {@link expire} ticks every watch. At half of a timeout the watch calls the orderer's `help`, which sends
+ *    or fetches messages that may have been lost.
+ * 3. At the timeout the watch signs a complaint and broadcasts it. This replica continues to vote.
+ * 4. Peers' complaints arrive at {@link receive}. With complaints of f + 1 replicas, the watch relays them
+ *    and calls `Agreement.suspect`, which starts the view change.
  */
 export class Blame {
   readonly #options: BlameOptions;
@@ -76,7 +87,7 @@ export class Blame {
     this.#watches.get(proof.instance)?.convict(proof);
   }
 
-  /** An authentic complaint. It may make the instance change its view. */
+  /** Handles an authenticated complaint, which may make its instance change the view. */
   receive(complaint: Complaint): void {
     this.#watches.get(complaint.instance)?.receive(complaint);
   }

@@ -7,9 +7,12 @@ interface Held {
   left: number;
 }
 
-/** Live complaints about one instance, the latest of each replica: soft state that fades unless it is repeated (H24). */
+/**
+ * The latest complaint of each replica about one instance. A complaint expires unless its signer repeats it,
+ * so that complaints about unrelated delays do not add up to a view change (dqbft.md H24).
+ */
 export class Complaints {
-  /** Allocated on the first complaint. */
+  /** The complaints by signer. Allocated when the first complaint arrives. */
   #held: Map<ReplicaId, Held> | null = null;
 
   get any(): boolean {

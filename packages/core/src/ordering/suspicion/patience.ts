@@ -9,7 +9,10 @@ export class Patience {
   /** The decided slot at the last complaint, or at the last reduction of the multiplier. */
   #mark: SequenceNumber = 0;
 
-  /** After `period` decided slots without complaint one view change is forgiven. */
+  /**
+   * The multiplier grows with the instance's view changes. One view change stops counting after every
+   * `period` slots that are decided without a complaint.
+   */
   constructor(n: number, period: number) {
     this.#n = n;
     this.#period = period;
@@ -19,17 +22,19 @@ export class Patience {
     return multiplierAfter(this.#changes, this.#n);
   }
 
-  /** The instance has changed its view. */
+  /** Counts one more view change of the instance, which may raise the multiplier. */
   grow(): void {
     this.#changes += 1;
   }
 
-  /** Resets the multiplier when the instance returns to its home. */
+  /** Resets the multiplier. Called when the instance returns to its original primary. */
   reset(): void {
     this.#changes = 0;
   }
 
-  /** Records that slots up to `decided` are decided. `complaint` says whether any complaint is live. */
+  /**
+   * Records that the slots up to `decided` are decided. `complaint` is true while any complaint is unexpired.
+   */
   progress(decided: SequenceNumber, complaint: boolean): void {
     if (complaint || this.#changes === 0) {
       this.#mark = decided;

@@ -1,4 +1,7 @@
-/** Stages of a primary's work, one row of the blame table each (dqbft.md 8). */
+/**
+ * The duties of a primary that are timed. Each is one row of the table in dqbft.md 8, which also defines the
+ * timeouts named below. The O-primary is the primary of DQBFT's ordering instance.
+ */
 export const Row = {
   /** From holding a client's command until its coordinator proposes it: `T_D`. */
   Proposal: 0,
@@ -8,7 +11,7 @@ export const Row = {
   Order: 2,
   /** From the ordering of a slot until it is disseminated: `T_fill`. */
   Fill: 3,
-  /** The time for which references may still use headers of a view that has ended: `grace`. */
+  /** The time for which the O-primary may still refer to proposals of a view that has ended: `grace`. */
   Stale: 4,
   /** From holding a client's reassignment request until the O-primary proposes it. */
   Assign: 5,
@@ -22,14 +25,14 @@ export type Key = number | string;
 export const ITEMS_MAX = 4096;
 
 interface Item {
-  /** Null once the wait is over. */
+  /** The key of the wait; null once the wait has ended and the item can be reused. */
   key: Key | null;
   /** The row's clock when the wait began. */
   startedAt: number;
-  /** The row's count when the wait began. */
+  /** The row's count of slots when the wait began. */
   countedAt: number;
   /**
-   * The count twin: the number of counted slots after which the wait expires, before the multiplier is
+   * The number of counted slots after which the wait expires even if time is left, before the multiplier is
    * applied.
    */
   twin: number;
@@ -45,7 +48,8 @@ export interface Overdue {
 }
 
 /**
- * The stopwatches of one row: a single clock that can pause, and the clock's value at the start of each wait.
+ * Times all waits for one duty of a primary (one `Row`). The waits share one clock, which can pause, and each
+ * wait records the clock's value at its start.
  */
 export class Stopwatches {
   /**
@@ -98,7 +102,7 @@ export class Stopwatches {
     return single === null ? NONE : [single];
   }
 
-  /** The wait is over. */
+  /** Ends the wait with this key, if there is one. */
   stop(key: Key): void {
     if (this.#items !== null) this.#items.delete(key);
     else if (this.#only?.key === key) this.#only.key = null;
@@ -109,7 +113,7 @@ export class Stopwatches {
     if (this.#only !== null) this.#only.key = null;
   }
 
-  /** All waits begin anew. */
+  /** Resets the elapsed time and the counted slots of all waits to zero. */
   restart(): void {
     for (const item of this.#all()) {
       item.startedAt = this.#clock;
@@ -123,8 +127,8 @@ export class Stopwatches {
   }
 
   /**
-   * Counts slots that could have contained an awaited item. Slots also count during a pause, because a faulty
-   * primary can provoke pauses (H23).
+   * Counts slots in which the primary could have proposed an awaited item. Slots also count while the clock
+   * is paused, because a faulty primary can provoke pauses (dqbft.md H23).
    */
   count(slots: number): void {
     this.#count += slots;

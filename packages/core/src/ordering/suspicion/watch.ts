@@ -16,7 +16,10 @@ export type Watched = Pick<Agreement, "view" | "primary" | "active" | "decided" 
 export interface WatchOptions {
   readonly instance: InstanceId;
   readonly agreement: Watched;
-  /** Decided slots without complaint after which doubled timers are halved: `W_D`, `K` for the O-instance. */
+  /**
+   * The number of slots that must be decided without a complaint before timeouts shrink again (`W_D` in
+   * dqbft.md 11, or `K` for the ordering instance).
+   */
   readonly period: number;
   /**
    * Called at half of the timeout, to send the primary data that it may lack. Must not call back into the
@@ -33,7 +36,7 @@ export interface WatchContext {
   readonly jobs: Jobs;
   /** Replicas presumed down. */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** Length of each row's wait, in ticks. */
+  /** The timeout of each row, in ticks, before the multiplier is applied. */
   readonly ticks: (row: Row) => number;
   /** Arms the tick timer if any watch is busy. */
   readonly arm: () => void;
@@ -43,11 +46,11 @@ export interface WatchContext {
 export interface WatchAccount {
   /** Number of views entered, excluding view 0. */
   readonly viewChanges: number;
-  /** Number of view changes that made the instance's home the primary. */
+  /** Number of view changes that made the instance's original primary (that of view 0) the primary again. */
   readonly reinstatements: number;
-  /** Views that this replica has complained about. */
+  /** Number of views about which this replica has complained. */
   readonly complaints: number;
-  /** The replicas with a live complaint about the current view or a later one. */
+  /** The replicas with an unexpired complaint about the current view or a later one. */
   readonly complainers: readonly ReplicaId[];
 }
 
@@ -56,10 +59,10 @@ const ROWS: readonly Row[] = Object.values(Row);
 /**
  * The failure detector for one instance (dqbft.md 8). Stopwatches time the duties of the primary. When one
  * expires, this replica signs and broadcasts a complaint about the view. With complaints of f + 1 replicas,
- * it relays them and leaves the view (H24).
+ * it relays them and leaves the view (dqbft.md H24).
  *
  * {@link follow}, {@link receive}, {@link convict} and {@link tick} use the instance, so they must not be
- * called from the instance's own callbacks. The other methods may be.
+ * called from the instance's own callbacks. The other methods may be called from there.
  */
 export class Watch {
   readonly #options: WatchOptions;
@@ -73,18 +76,20 @@ export class Watch {
   /** The instance's view and `active` flag at the last {@link follow}. */
   #view: View = 0;
   #active = true;
-  /** The undecided slot that the decision row waits for; 0 if none. */
+  /** The undecided slot that the stopwatch of `Row.Decision` times; 0 if there is none. */
   #awaited = 0;
   /** The latest view whose primary was seen to violate the protocol; -1 if none. */
   #accused: View = -1;
-  /** A view about which the next tick complains; -1 if none. */
+  /** The view that {@link complainOnce} reported as slow, for the next tick; -1 if there is none. */
   #slow: View = -1;
   /**
    * The proof of equivocation that made this replica leave a view, resent for replicas that are still in that
    * view.
    */
   #proof: Contradiction | null = null;
-  /** Our own complaint, or the view for which it is being signed. */
+  /**
+   * This replica's latest complaint, and (`#signing`) the view of a complaint that is being signed, or -1.
+   */
   #own: Complaint | null = null;
   #signing: View = -1;
   /** Ticks until the complaint is broadcast again. */
@@ -99,7 +104,7 @@ export class Watch {
     this.#patience = new Patience(context.faults.n, options.period);
   }
 
-  /** By how much the timers and count twins of this instance are multiplied now. */
+  /** The back-off factor by which this instance's timeouts and slot limits are currently multiplied. */
   get multiplier(): number {
     return this.#patience.multiplier;
   }
@@ -110,8 +115,8 @@ export class Watch {
   }
 
   /**
-   * Whether the watch needs ticks: a wait is running, a complaint is live or due, or a view change is under
-   * way.
+   * Whether the watch needs ticks: a wait is running, a complaint is unexpired or about to be made, or a view
+   * change is under way.
    */
   get busy(): boolean {
     if (this.#complaints.any || !this.#active) return true;
@@ -120,8 +125,8 @@ export class Watch {
   }
 
   /**
-   * Starts a wait, unless it is running already. `twin` is its count twin: the wait also expires once {@link
-   * count} has counted that many slots, times the multiplier (H23).
+   * Starts a wait, unless it is running already. The wait expires at the row's timeout, or once {@link count}
+   * has counted `twin` slots, times the multiplier (dqbft.md H23).
    */
   start(row: Row, key: Key = 0, twin: number = Number.POSITIVE_INFINITY): void {
     this.#row(row).start(key, twin);
@@ -138,12 +143,15 @@ export class Watch {
     this.#rows[row]?.stopAll();
   }
 
-  /** All waits of the row begin anew, in full. */
+  /** Gives all waits of the row their full timeout again. */
   restart(row: Row): void {
     this.#rows[row]?.restart();
   }
 
-  /** Stops the row's clock and keeps its elapsed time. Used while the window is full (H23). */
+  /**
+   * Stops the row's clock and keeps its elapsed time. Used while the window is full, when even a correct
+   * primary cannot propose (dqbft.md H23).
+   */
   pause(row: Row): void {
     this.#row(row).paused = true;
   }
@@ -154,8 +162,8 @@ export class Watch {
   }
 
   /**
-   * Counts slots that could have contained an awaited item towards the count twins, even while the row is
-   * paused.
+   * Counts slots in which the primary could have proposed an awaited item. They count towards the slot limit
+   * of each wait, even while the row is paused.
    */
   count(row: Row, slots = 1): void {
     this.#rows[row]?.count(slots);
@@ -170,7 +178,10 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** The primary of the present view is too slow. The next tick complains, and the complaint lapses unless this is called again. */
+  /**
+   * Makes the next tick complain that the current primary is too slow. The complaint expires unless this
+   * method is called again.
+   */
   complainOnce(): void {
     if (!this.#active) return;
     this.#slow = this.#view;
@@ -179,8 +190,8 @@ export class Watch {
 
   /**
    * Handles proof that the current primary signed two proposals for one slot. This replica relays the proof
-   * and leaves the view at once, as does every receiver (paper 4.2). Proofs for other views are ignored,
-   * because a primary could otherwise end views that no replica has entered.
+   * and leaves the view at once, as does every receiver (DQBFT paper, 4.2). Proofs for other views are
+   * ignored, because a primary could otherwise end views that no replica has entered.
    */
   convict(proof: Contradiction): void {
     const { agreement } = this.#options;
@@ -192,7 +203,7 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** Resets the timeouts when the instance returns to a view of its home. */
+  /** Resets the timeouts. Called when the instance returns to its original primary. */
   reinstated(): void {
     this.#patience.reset();
   }
@@ -305,7 +316,8 @@ export class Watch {
 
   /**
    * Leaves the view once f + 1 replicas complain, and first relays their complaints so that the peers follow
-   * (H24). Complaints about later views also count, but the replica moves only past the lowest view named.
+   * (dqbft.md H24). Complaints about later views also count, but the replica moves only past the lowest view
+   * named.
    */
   #act(): void {
     const { agreement } = this.#options;

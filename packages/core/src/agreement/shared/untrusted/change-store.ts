@@ -14,9 +14,12 @@ interface Acknowledged {
 }
 
 /**
- * Stores other replicas' view changes, with their acknowledgements and vouchers. Per sender it keeps the view
- * change for this replica's target view and the newest one above it (dqbft.md 5), and the newest
- * acknowledgement from each replica. Vouchers are kept only for view changes that a NewView names.
+ * Stores other replicas' view changes. For each sender it keeps the view change for this replica's target
+ * view and the newest one for a higher view (dqbft.md 5).
+ *
+ * Unsigned view changes are authenticated in two ways. The new primary counts other replicas'
+ * acknowledgements of them, of which the newest per replica is kept. A backup that lacks a view change named
+ * in a NewView counts the replicas that forward it, its vouchers.
  */
 export class ChangeStore<C extends Change> {
   readonly #vouchersNeeded: number;
@@ -29,7 +32,10 @@ export class ChangeStore<C extends Change> {
   readonly #counted = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
   readonly #vouched = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
 
-  /** `vouchersNeeded`: how many replicas must have found a view change authentic for us to believe it (pbft.md 7). */
+  /**
+   * `vouchersNeeded` is the number of replicas that must forward a view change before this replica accepts it
+   * as authentic (pbft.md 7).
+   */
   constructor(vouchersNeeded: number) {
     this.#vouchersNeeded = vouchersNeeded;
   }
@@ -69,8 +75,8 @@ export class ChangeStore<C extends Change> {
   }
 
   /**
-   * The lowest requested view above this replica's, if `threshold` senders ask for such views (pbft.md 7,
-   * join rule).
+   * The view to join: the lowest view above this replica's that a sender asks for, provided that `threshold`
+   * senders ask for higher views. Otherwise null (the join rule of pbft.md 7).
    */
   joinable(threshold: number): View | null {
     if (this.#newer.size < threshold) return null;
@@ -105,7 +111,7 @@ export class ChangeStore<C extends Change> {
     return count;
   }
 
-  /** A replica vouches for a view change that a NewView names. */
+  /** Records that `from` has forwarded a view change that a NewView names, and so vouches for it. */
   vouch(from: ReplicaId, held: Held<C>): void {
     const known = this.#vouched.get(held.digest) ?? { held, by: new Set<ReplicaId>() };
     this.#vouched.set(held.digest, known);

@@ -14,16 +14,19 @@ export interface Change extends Message {
   readonly anchor: Anchor | null;
   /** `c` of dqbft.md 4.2: the number of established view changes, reduced as slots are decided. */
   readonly count: number;
-  /** Empty where view changes are not signed, and in drafts. */
+  /**
+   * The sender's signature. Empty until the message is signed, and in protocols that do not sign view
+   * changes.
+   */
   readonly signature: Uint8Array;
 }
 
-/** A view change of a replica, passed on by another. */
+/** One replica's view change, forwarded by another replica. */
 export interface Forward<C extends Change> extends Message {
   readonly viewChange: C;
 }
 
-/** A log record of a replica's position in its views. Never sent to peers. */
+/** The log record from which a replica restores its view after a restart. Never sent to peers. */
 export interface ViewState<C extends Change> extends Message {
   /** The replica's own view change for its current or target view. */
   readonly viewChange: C;
@@ -40,7 +43,10 @@ export interface ChangeRules<C extends Change> {
     readonly forward: MessageKind;
     readonly state: MessageKind;
   };
-  /** Whether view changes are signed and so transferable. If not, a relayed one needs f + 1 vouchers. */
+  /**
+   * Whether view changes are signed, so that any replica can verify a forwarded one. An unsigned view change
+   * is believed only if f + 1 replicas forward it.
+   */
   readonly signed: boolean;
   /**
    * Whether to ask all peers for the NewView when one peer is seen in a higher view. Needed in protocols in

@@ -16,13 +16,17 @@ export function proposalChecks(address: InstanceAddress, message: Proposal): rea
   if (address.leadership === undefined || message.certificate.length === 0) {
     return [identity(primaryOf(address, message.view), claim, message.certificate)];
   }
-  // The instance checks whether the signer leads this slot, because only it knows the view's leaders.
+  // With several leaders, only the signature is checked here. The instance checks that the signer leads the
+  // slot, because only the instance knows the view's leaders.
   const opened = openShare(message.certificate);
   if (opened === null || opened.signer >= address.faults.n) return null;
   return [identity(opened.signer, claim, opened.signature)];
 }
 
-/** A NewView is signed by its primary, and so is each header that it proposes again. */
+/**
+ * The checks of a NewView: the new primary must have signed the message and each header that it proposes
+ * again, and the checkpoint in it must have a valid certificate.
+ */
 export function newViewChecks(address: InstanceAddress, message: PbftNewView): readonly Check[] {
   const { view, extension, anchor, selections } = message;
   const primary = primaryOf(address, view);

@@ -28,7 +28,7 @@ import {
 
 const NAMES = list(record<ViewChangeName>({ sender: u16, digest }), REPLICAS_MAX, 34);
 
-/** What a NewView's signature covers. */
+/** The fields of a NewView that its signature covers. */
 const NEW_VIEW_CONTENT = {
   view: u48,
   count: u48,
@@ -38,7 +38,7 @@ const NEW_VIEW_CONTENT = {
   selections: list(record<Selection>({ seq: u48, digest, certificate: share }), VIEW_CHANGE_SLOTS_MAX, 42),
 };
 
-/** A NewView, in a message of its own or in the log. */
+/** The encoding of a NewView, used both for the message and inside log records. */
 export const NEW_VIEW: Field<PbftNewView> = made(
   { ...NEW_VIEW_CONTENT, signature: share },
   (fields) => new PbftNewView(fields),

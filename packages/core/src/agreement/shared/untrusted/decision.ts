@@ -7,10 +7,10 @@ import type { PbftNewView } from "./messages.ts";
 /** The inputs of the new-view decision procedure other than the view changes. */
 export interface Ground {
   readonly faults: FaultModel;
-  /** The last slot that an anchor covers. The anchor was verified when its view change arrived. */
+  /** The last slot that a stable checkpoint (an anchor) covers. Anchors are verified when they arrive. */
   readonly lowOf: (anchor: Anchor) => SequenceNumber | null;
   readonly probation: (count: number) => number;
-  /** Slots above a checkpoint that may be in use. */
+  /** The number of slots above a checkpoint that may be in use. */
   readonly window: number;
   /** Digest of the value for slots at which nothing can have been decided. */
   readonly noop: Digest;
@@ -24,12 +24,17 @@ interface Departure {
 
 /** The content of a new view, computed from a set of view changes. */
 export interface Decision {
-  /** The newest anchor among the view changes; null before the first checkpoint. */
+  /**
+   * The newest stable checkpoint among the view changes, or null. `covered` is the last slot that it covers.
+   */
   readonly anchor: Anchor | null;
   readonly covered: SequenceNumber;
-  /** For each slot from `covered + 1` on, the digests that it may get: any of them is safe. Best first. */
+  /** For each slot from `covered + 1` on, the digests that the new primary may safely propose, best first. */
   readonly candidates: readonly (readonly Digest[])[];
-  /** `nvCount` (dqbft.md 4.2, BFT family). */
+  /**
+   * The number of view changes that determines the length of the probation (`nvCount` in dqbft.md 4.2).
+   * `extension` is the probation's last slot.
+   */
   readonly count: number;
   readonly extension: number;
 }

@@ -30,7 +30,10 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
   readonly proposals: Proposals<Slot>;
   readonly phase: Phase<Slot, C>;
   readonly catchUp: CatchUp<Slot>;
-  /** Made when first needed: one process may hold tens of thousands of instances that never leave their first view. */
+  /**
+   * The view changer, created on first use: one process may hold tens of thousands of instances that never
+   * leave their first view.
+   */
   changer: ViewChanger<C> | null = null;
 
   constructor({ context, makeSlot, witnesses, phaseOf }: UntrustedOptions<Slot, C>) {
@@ -93,8 +96,8 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
   }
 
   /**
-   * Installs the re-proposals of the view just entered. Undecided slots beyond them no longer count as known
-   * (C4).
+   * Installs the proposals that the NewView of the view just entered makes again. Undecided slots above them
+   * cannot have been decided in an earlier view (dqbft.md C4), so they no longer count as known.
    */
   install(newView: PbftNewView, opening: Opening<C>): void {
     const { slots, standing, decided, low } = this.instance;

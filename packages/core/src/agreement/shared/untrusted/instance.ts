@@ -29,7 +29,8 @@ export class Instance<Slot extends UntrustedSlot> {
   anchor: Anchor | null = null;
   covered: SequenceNumber = 0;
   /**
-   * After a loss of data, this replica does not vote in views up to this one (pbft.md 12.10); otherwise -1.
+   * After a loss of data, this replica does not vote in views up to this one (pbft.md 12.10). -1 if no data
+   * was lost.
    */
   #suspendedView: View = -1;
   /**
@@ -73,7 +74,8 @@ export class Instance<Slot extends UntrustedSlot> {
   }
 
   /**
-   * The replica that proposes this slot in the current view. Slots that the NewView covers are the primary's.
+   * The replica that proposes in this slot in the current view. With several leaders, the primary still
+   * proposes the slots that the NewView covers.
    */
   leaderOf(seq: SequenceNumber): ReplicaId {
     const { leaders, maximum } = this.standing;
@@ -101,7 +103,9 @@ export class Instance<Slot extends UntrustedSlot> {
     return this.slots.low;
   }
 
-  /** Whether this replica may vote: it is in its view, and remembers what it voted. */
+  /**
+   * Whether this replica may vote: no view change is under way, and it has not lost the record of its votes.
+   */
   get votes(): boolean {
     return this.active && !this.signingSuspended;
   }
@@ -121,7 +125,9 @@ export class Instance<Slot extends UntrustedSlot> {
     }
   }
 
-  /** Whether this replica has entered `view` or moved past it. */
+  /**
+   * Whether a message about changing to `view` comes too late: this replica has entered or passed that view.
+   */
   isLate(view: View): boolean {
     return view < this.view || (view === this.view && this.active);
   }

@@ -3,8 +3,8 @@ import type { Anchor } from "../../../wire/anchor.ts";
 import { type Message, MessageKind } from "../../../wire/messages.ts";
 
 /**
- * Maximum number of slots in one view change: a window, plus the distance by which the sender's watermark may
- * lag behind its anchor.
+ * Maximum number of slots that one view change reports: a window, plus the distance by which the sender's low
+ * watermark may lag behind its newest stable checkpoint.
  */
 export const VIEW_CHANGE_SLOTS_MAX = 1024;
 
@@ -43,13 +43,13 @@ export interface Selection {
 export class PbftNewView implements Message {
   readonly kind: MessageKind = MessageKind.PbftNewView;
   readonly view: View;
-  /** `V`, in ascending order of senders. */
+  /** The view changes on which the view is based, in ascending order of senders (`V` in PBFT). */
   readonly changes: readonly ViewChangeName[];
-  /** The newest anchor among the view changes in `V`. */
+  /** The newest stable checkpoint among those view changes; null if they have none. */
   readonly anchor: Anchor | null;
-  /** `X`: one selection for each slot above the anchor's low watermark, up to the highest prepared slot. */
+  /** One proposal for each slot above the checkpoint, up to the highest prepared slot (`X` in PBFT). */
   readonly selections: readonly Selection[];
-  /** `nvCount` of dqbft.md 4.2. */
+  /** The number of view changes that determines the length of the probation (`nvCount` in dqbft.md 4.2). */
   readonly count: number;
   /** The extension that every header of this view carries: the last slot of the view's probation. */
   readonly extension: number;
@@ -67,8 +67,8 @@ export class PbftNewView implements Message {
 }
 
 /**
- * Asks for view changes that a NewView names and that the sender lacks: the complement of `vcHave` of pbft.md
- * 2.
+ * Asks peers for the view changes that a NewView names and that the sender lacks. PBFT's status message lists
+ * the view changes that are present instead (`vcHave` in pbft.md 2).
  */
 export class PbftStatus implements Message {
   readonly kind: MessageKind = MessageKind.PbftStatus;

@@ -16,8 +16,8 @@ interface Draft<C extends Change> {
 }
 
 /**
- * Builds the new primary's NewView: runs the decision procedure, fetches missing values (A3), and signs each
- * header and then the NewView (pbft.md 7).
+ * Builds the new primary's NewView: runs the decision procedure, fetches missing values (PBFT's condition
+ * A3), and signs each header and then the NewView (pbft.md 7).
  */
 export class Opening<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
@@ -25,7 +25,7 @@ export class Opening<C extends Change> {
   readonly #done: (newView: PbftNewView, changes: readonly Held<C>[]) => void;
   /** The NewView that is being signed. */
   #draft: Draft<C> | null = null;
-  /** Digests of values that the decision may need and that are not here. */
+  /** Digests of values that the NewView may need and that this replica lacks. */
   #wanted: ReadonlySet<Digest> = new Set();
   readonly #fetched = new Map<Digest, Value>();
 
@@ -60,7 +60,7 @@ export class Opening<C extends Change> {
     if (this.#wanted.has(value.digest)) this.#fetched.set(value.digest, value);
   }
 
-  /** A value for a slot of the new view, if it is here. */
+  /** The value with this digest for a slot of the new view; null if this replica lacks the value. */
   value(seq: SequenceNumber, digest: Digest): Value | null {
     const { noop, slots } = this.#instance;
     if (digest === noop.digest) return noop;

@@ -12,23 +12,26 @@ import type { Decided, UntrustedSlot } from "./slot.ts";
 export interface Phase<Slot extends UntrustedSlot, C extends Change> extends CatchUpRules<Slot> {
   readonly changes: ChangeRules<C>;
   /**
-   * Whether the protocol persists its votes. A backup then logs a proposal without waiting, because the
-   * durable vote follows it in the log.
+   * Whether the protocol makes its votes durable. A backup then does not wait for a proposal's record to be
+   * synced, because syncing the vote that follows in the log makes both durable.
    */
   readonly votesAreLogged?: boolean;
   /** Whether the protocol allows this replica to accept the proposal. */
   mayAccept(slot: Slot, proposal: Proposal): boolean;
-  /** Votes for the slot's proposal, which was accepted and logged. An own proposal is still unsigned here. */
+  /**
+   * Votes for the slot's proposal, which this replica has accepted and logged. If this replica made the
+   * proposal, the proposal is not signed yet.
+   */
   onAccepted(slot: Slot, proposal: Proposal): void;
   /** Called when this replica's own proposal has been signed and broadcast. */
   onCertified(slot: Slot): void;
   /** Called for a slot after a view is entered: votes that arrived early may count now. */
   onEntered(slot: Slot): void;
-  /** We have left our view. */
+  /** Called when this replica leaves its view and begins a view change. */
   onLeft?(): void;
   /** Handles a protocol-specific message. Returns false if the message is not of this protocol. */
   receive(from: ReplicaId, message: Message): boolean;
-  /** Proof that a slot is decided. */
+  /** A proof that a slot is decided, verifiable by any replica; null if this replica has no such proof. */
   certificate(seq: SequenceNumber): Evidence | null;
   /** Restores the state reported in this replica's last view change. Called before {@link restore}. */
   restoreViews(change: C): void;
@@ -45,7 +48,9 @@ export interface Phase<Slot extends UntrustedSlot, C extends Change> extends Cat
 /** The parts of the enclosing instance that a phase may use. */
 export interface Around<Slot extends UntrustedSlot> {
   readonly instance: Instance<Slot>;
-  /** Records that a slot exists, because it has a proposal or enough votes. */
+  /**
+   * Records that a slot is in use, as a proposal or enough votes show. The primary must then get it decided.
+   */
   see(seq: SequenceNumber): void;
   /** Starts catching up to `seq`, which a peer's message has mentioned. */
   pursue(seq: SequenceNumber): void;

@@ -26,11 +26,16 @@ type ProposalRules<Slot extends UntrustedSlot> = Pick<
 >;
 
 /**
- * Makes and accepts proposals, and delivers decided values (pbft.md 4). A proposal arrives at `onProposal`,
- * `#take` stores it, and `#consider` has the superior (the layer above) judge it. `#support` logs it and
- * calls `Phase.onAccepted`, which votes. When the phase has enough votes it calls `decide`, and `deliver`
- * reports the value to the superior. On the primary, `propose` starts at `#support` and then signs and
- * broadcasts.
+ * Makes and accepts proposals, and delivers decided values (pbft.md 4). The way from a proposal to a
+ * decision:
+ *
+ * 1. A proposal arrives at `onProposal`, and `#take` stores it in its slot.
+ * 2. `#consider` has the superior (the layer above) judge the value.
+ * 3. `#support` logs the proposal and calls `Phase.onAccepted`, which sends the protocol's vote.
+ * 4. When the phase has counted enough votes it calls `decide`, and `deliver` reports the value to the
+ *    superior.
+ *
+ * On the primary, `propose` starts at step 3, and `certifyDraft` then signs and broadcasts the proposal.
  */
 export class Proposals<Slot extends UntrustedSlot> {
   readonly #instance: Instance<Slot>;
@@ -57,7 +62,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     return seq;
   }
 
-  /** Signs our own proposal, which is durable, and sends it. */
+  /** Signs and broadcasts this replica's own proposal, which must already be in the log. */
   certifyDraft(slot: Slot): void {
     const draft = slot.proposal;
     invariant(draft !== null && draft.value !== null, "a draft with its value");
@@ -93,7 +98,8 @@ export class Proposals<Slot extends UntrustedSlot> {
     }
     if (proposal.view > view) this.#listener.ahead(from, proposal.view);
     if (proposal.view === view && active) return this.#onCurrent(from, slot, proposal);
-    // After its view is entered, a kept proposal is treated as if its signer had sent it.
+    // The proposal is kept for later. When its view is entered, it is treated as if its signer had sent it,
+    // so a copy that a relay has corrupted must be dropped now.
     if (proposal.view >= view && this.#isSpoilt(from, slot, proposal)) return;
     if (slot.spare === null || slot.spare.view <= proposal.view) slot.spare = proposal;
     this.deliver(slot);
@@ -159,7 +165,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (!this.#isSpoilt(from, slot, proposal)) this.#take(slot, proposal);
   }
 
-  /** Whether the signer is not the slot's leader. If so, reports the sender. */
+  /** Whether a proposal is signed by a replica other than the slot's leader. If so, reports the sender. */
   #isStolen(from: ReplicaId, proposal: Proposal): boolean {
     if (this.#instance.signerOf(proposal) === this.#instance.leaderOf(proposal.seq)) return false;
     this.#instance.context.port.report(from, Misbehaviour.NotForUs);
@@ -179,8 +185,8 @@ export class Proposals<Slot extends UntrustedSlot> {
   }
 
   /**
-   * Whether a relayed proposal is judged faulty and must be dropped. No signature covers the evidence, so the
-   * relay may have corrupted it and the primary is not blamed (dqbft.md H29).
+   * Whether a relayed proposal is judged faulty and must be dropped. The primary is not blamed, because no
+   * signature covers the proposal's evidence and the relay may have corrupted it (dqbft.md H29).
    */
   #isSpoilt(from: ReplicaId, slot: Slot, proposal: Proposal): boolean {
     const { context } = this.#instance;
@@ -231,8 +237,8 @@ export class Proposals<Slot extends UntrustedSlot> {
   }
 
   /**
-   * Logs a proposal. A re-proposal needs no record if the log holds its value, because the NewView is
-   * durable.
+   * Logs a proposal. A proposal that a NewView makes again needs no record if the log holds its value,
+   * because the NewView is in the log too.
    */
   #record(slot: Slot, proposal: Proposal): void {
     const fresh = slot.seq > this.#instance.standing.maximum;

@@ -20,47 +20,56 @@ import { PbftNewView, PbftStatus, VIEW_CHANGE_SLOTS_MAX } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 const VIEW_CHANGE_TAG = 0x5256; // "RV"
-/** A report has at least its slot's number. */
+/** The minimum size of an encoded report: the six bytes of its slot's number. */
 const REPORT_BYTES_MIN = 6;
 /** Shared messages that their channel alone authenticates. */
 const PLAIN = [Pull, PbftStatus, FetchBodies, Body, FetchNewView];
 
-/** What a protocol says about its view change: what a replica reports of a slot, and what a new view keeps. */
+/**
+ * The protocol-specific rules of a view change: what a replica reports about a slot when it leaves a view,
+ * and which digest the new view must propose in that slot.
+ */
 export interface ReportRules<Slot extends UntrustedSlot, Report> {
-  /** The beginning of the three messages' names. */
+  /**
+   * The prefix of the names of the three messages in {@link kinds}, for example "Pbft" in "PbftViewChange".
+   */
   readonly name: string;
-  /** The numbers of the view change, of a forwarded view change, and of the log record of a replica's view. */
+  /**
+   * The message kinds of a view change, of a forwarded view change, and of the log record of a replica's
+   * view.
+   */
   readonly kinds: ChangeRules<Change>["kinds"];
   /** The encoding of one report. */
   readonly report: field.Field<Report>;
-  /** What this replica reports of a slot when it leaves a view; null for nothing. */
+  /** This replica's report about a slot when it leaves a view; null if there is nothing to report. */
   reportOf(slot: Slot): Report | null;
   /** The checks of the certificates in a report. Without them, a faulty replica may report anything. */
   checks?(address: InstanceAddress, seq: SequenceNumber, report: Report): readonly Check[];
   /**
    * The safety rule: the digest that the new view must propose in a slot, or null if nothing can have been
-   * decided there. Exactly `faults.available` replicas were heard, of which some may have reported nothing.
-   * Every replica repeats the call with the same reports, and must get the same result.
+   * decided there. The reports come from exactly `faults.available` view changes, some of which may have no
+   * report for the slot. Every replica repeats the call with the same reports, and must get the same result.
    */
   choose(reports: readonly Report[], faults: FaultModel): Digest | null;
 }
 
 /** A signed view change with at most one report for each slot. */
 export interface ReportingChange<Report> extends Change {
-  /** In ascending order of slots. */
+  /** The reports, in ascending order of slots. */
   readonly slots: readonly { readonly seq: SequenceNumber; readonly report: Report }[];
-  /** Of the message without its signature. */
+  /** The digest of the message without its signature. */
   readonly digest: Digest;
 }
 
 type Content<Report> = Omit<ReportingChange<Report>, "kind" | "digest" | "signature">;
 
 /**
- * Makes a whole view change of a protocol's {@link ReportRules}, for an `UntrustedInstance`: the messages, their
- * signatures and limits, and the rules for each instance. The built-in protocols write these parts out.
+ * Builds a complete view change for an `UntrustedInstance` from a protocol's {@link ReportRules}: the
+ * messages, their signatures and limits, and the `ChangeRules` of each instance. It is meant for users'
+ * protocols; the built-in protocols define these parts themselves.
  */
 export class ReportingChanges<Slot extends UntrustedSlot, Report> {
-  /** The view change's messages, and the proposals and NewViews that all such protocols share. */
+  /** The view change's messages, plus the proposal and NewView messages of every `UntrustedInstance`. */
   readonly messages: MessageTable;
   readonly #rules: ReportRules<Slot, Report>;
   readonly #content: field.Fields<Content<Report>>;
@@ -73,7 +82,10 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
     this.messages = mergeTables(UNTRUSTED_MESSAGES, this.#table());
   }
 
-  /** The checks of all messages but the protocol's own votes and certificates; null for any other message. */
+  /**
+   * The checks that authenticate proposals, view changes, NewViews and catch-up messages. Returns null for
+   * any other message, including the protocol's own votes and certificates.
+   */
   checks(address: InstanceAddress, message: Message): readonly Check[] | null {
     const { kinds } = this.#rules;
     if (message instanceof Proposal) return proposalChecks(address, message);

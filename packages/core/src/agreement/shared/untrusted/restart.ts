@@ -59,7 +59,10 @@ export class Restart<Slot extends UntrustedSlot, C extends Change> {
   }
 }
 
-/** Restores a bare value under a placeholder header. A primary that re-proposes it signs a new header. */
+/**
+ * Restores a value that was logged without its proposal, under a placeholder header. A primary that proposes
+ * the value again signs a new header.
+ */
 function restoreBody(slot: UntrustedSlot, { value }: Body): void {
   if (slot.bodies.has(value.digest)) return;
   const header = { kind: MessageKind.PrePrepare, view: 0, seq: slot.seq, digest: value.digest, extension: 0 };

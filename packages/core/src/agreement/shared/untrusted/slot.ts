@@ -12,12 +12,15 @@ export interface Decided {
 export abstract class UntrustedSlot {
   readonly seq: SequenceNumber;
   /**
-   * The proposal of the newest view. Its value may be missing, and an own proposal is a draft until signed.
+   * The proposal of the newest view. Its value may be missing. This replica's own proposal has an empty
+   * certificate until it is signed.
    */
   proposal: Proposal | null = null;
   /** Whether this replica has logged the proposal and votes for it. */
   accepted = false;
-  /** The layer above judged the value faulty. That verdict depends only on the bytes, so it is final. */
+  /**
+   * Whether the layer above judged the value invalid. The verdict depends only on the bytes, so it is final.
+   */
   refused = false;
   /**
    * The newest proposal from a view that was not active when it arrived. Its view may be entered later, or
@@ -32,7 +35,7 @@ export abstract class UntrustedSlot {
   decision: Digest | null = null;
   /** The view that decided the slot; null if unknown. */
   decidedIn: View | null = null;
-  /** The value was handed to the layer above. */
+  /** Whether the decided value has been reported to the layer above. */
   delivered = false;
   /** Number of pull timer ticks for which this slot has been stalled. */
   age = 0;
@@ -51,7 +54,7 @@ export abstract class UntrustedSlot {
     return digest === this.decision || digest === this.prepared?.digest;
   }
 
-  /** A body for this digest, if one is here. */
+  /** A stored proposal whose value has this digest; null if there is none. */
   body(digest: Digest): Proposal | null {
     const kept = this.bodies.get(digest);
     if (kept !== undefined) return kept;

@@ -6,7 +6,8 @@ import type { PbftNewView } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 /**
- * Synchronizes views: sends the NewView to peers that are behind, and requests it from peers that are ahead.
+ * Keeps replicas in the same view: sends the NewView to peers in earlier views, and requests it from peers in
+ * later views.
  */
 export class ViewHelp<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
@@ -45,7 +46,10 @@ export class ViewHelp<C extends Change> {
     if (this.#newView !== null) this.#instance.context.port.send(to, this.#newView);
   }
 
-  /** Answers a peer that asks for the NewView of a view that we have entered or passed. */
+  /**
+   * Sends the latest NewView to a peer that asks for `view`, if this replica has entered that view or a later
+   * one.
+   */
   answer(to: ReplicaId, view: View): void {
     if (this.#newView !== null && this.#newView.view >= view) this.show(to);
   }
