@@ -11,7 +11,9 @@ const FIELDS = ["name", "summary", "faults", "replies", "fastPath", "macs", "agr
 /** Names that the experiments give to variants of built-in protocols. */
 const RESERVED = ["mirbft-static", "dqpbft-signed"];
 const ROLES = ["proposal", "vote", "proof", "view-change", "new-view", "answer"];
-/** A size at which every fault model must bear one fault. */
+/**
+ * The cluster size with which a definition is tested. Every fault model must tolerate a fault at this size.
+ */
 export const SAMPLE_REPLICAS = 16;
 
 const AGREEMENT_METHODS: readonly (keyof Agreement)[] = [

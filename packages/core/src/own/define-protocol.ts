@@ -17,7 +17,7 @@ const COMPOSE: Readonly<Record<Composition, (agreement: AgreementProtocol) => Or
   rcc,
 };
 
-/** Describes a protocol of one's own. Throws `ConfigurationError` for a mistake in its name, members or messages. */
+/** Defines a user's protocol. Throws `ConfigurationError` for a mistake in its name, members or messages. */
 export function defineProtocol<Definition extends ProtocolDefinition>(definition: Definition): Definition {
   checkDefinition(definition);
   defined.add(definition);
@@ -29,7 +29,10 @@ export function isProtocolDefinition(value: unknown): value is ProtocolDefinitio
   return typeof value === "object" && value !== null && defined.has(value);
 }
 
-/** The protocol that a cluster runs. With one primary it has the definition's name, otherwise a name such as `dqbft-NAME`. */
+/**
+ * Builds the protocol that a cluster runs from a definition. With one primary the protocol has the
+ * definition's name, and otherwise a name such as `dqbft-NAME`.
+ */
 export function composeProtocol(definition: ProtocolDefinition, compose?: Composition): Protocol {
   const { name, summary = name, replies = "plain", fastPath, macs } = definition;
   const common = {

@@ -18,7 +18,10 @@ interface Common {
   readonly faults?: FaultModel["kind"] | ((n: number, slow?: number) => FaultModel);
   /** How clients are answered in the simulator and the checker; `plain` if absent. */
   readonly replies?: ReplyStyle;
-  /** Whether the protocol signs `fast` claims, which need all but `slow` replicas. */
+  /**
+   * Whether the protocol has a fast path, whose certificates (`fast` claims) need the shares of all but
+   * `slow` replicas.
+   */
   readonly fastPath?: true;
   /** Whether the simulator charges a MAC for signed messages too, as it does for PBFT. Unsigned messages always pay for one. */
   readonly macs?: true;
@@ -36,14 +39,14 @@ export interface OrderingDefinition extends Common {
   readonly agreement?: undefined;
 }
 
-/** What a file exports for `--protocol`. */
+/** The definition that a user's file exports for the option `--protocol`. */
 export type ProtocolDefinition = AgreementDefinition | OrderingDefinition;
 
 /** The file from which a protocol was loaded. */
 export interface ProtocolSource {
-  /** An absolute path. */
+  /** The absolute path of the file. */
   readonly file: string;
-  /** Absent for a whole protocol. */
+  /** The composition in which the file's agreement protocol runs; absent if the file defines an ordering. */
   readonly compose?: Composition | undefined;
   /** SHA-256, in hexadecimal, over the file and the files that it imports by relative paths. */
   readonly digest: string;

@@ -10,7 +10,8 @@ import type { MessageTable } from "../wire/message-table.ts";
 export function registerProtocol(protocol: Protocol): void {
   const other = findProtocol(protocol.name);
   if (other === protocol) return;
-  // A program may define a protocol again, as a test does that tries several variants. Two files must differ in name.
+  // A protocol that a program has defined may be replaced, as tests do to try variants. One from a file may
+  // not.
   const isReplaceable = OWN_PROTOCOLS.has(protocol.name) && other?.source === undefined;
   if (other !== undefined && !isReplaceable) {
     const owner = other.source?.file ?? "a built-in protocol";

@@ -4,7 +4,10 @@ import { DIGEST_BYTES } from "../kernel/ids.ts";
 import { defaultParameters } from "../parameters.ts";
 import { SAMPLE_REPLICAS } from "./check-definition.ts";
 
-/** Creates one orderer and drops it, so that a missing method or a constructor that throws shows before any cluster starts. */
+/**
+ * Creates one orderer and discards it, so that a missing method or a throwing constructor is found before a
+ * cluster starts.
+ */
 export function tryProtocol({ ordering, faults }: Protocol): void {
   const ignore = (): void => undefined;
   ordering.create({

@@ -20,7 +20,10 @@ export interface Coverage {
   readonly anchor: Anchor;
 }
 
-/** The newest stable checkpoint known, as an anchor, and the checkpoints taken here that wait to be covered (dqbft.md 5). */
+/**
+ * Holds the newest known anchor (a stable checkpoint with its proof and the orderer's part of the state), and
+ * the local checkpoints that no anchor covers yet (dqbft.md 5).
+ */
 export class Anchors {
   readonly #port: Port;
   readonly #hash: Hash;

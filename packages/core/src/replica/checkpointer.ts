@@ -45,7 +45,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
-  /** Where the nodes of the state's tree are. */
+  /** The store that holds the nodes of the state tree. */
   readonly nodes: NodeStore;
   readonly port: Port;
   readonly jobs: Jobs;
@@ -57,7 +57,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   readonly history?: HistoryObserver | undefined;
   readonly orderer: () => Orderer;
   readonly push: (effect: Effect) => void;
-  /** Slots up to this one are covered by a stable checkpoint, and executed here. */
+  /** Called when the slots up to `seq` are executed here and covered by a stable checkpoint. */
   readonly covered: (seq: SequenceNumber) => void;
   /**
    * Called after a state transfer has set the client table and the service to their state after this slot.
@@ -65,7 +65,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   readonly installed: (seq: SequenceNumber) => void;
 }
 
-/** A state to restart from: what an {@link Effect} of type `save-checkpoint` once saved. */
+/** A state to restart from, as an {@link Effect} of type `save-checkpoint` has saved it. */
 export interface RestoredCheckpoint {
   readonly seq: SequenceNumber;
   readonly pages: readonly Uint8Array[];
@@ -90,8 +90,9 @@ interface Base {
 
 /**
  * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
- * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of it, and `settle` truncates the
- * log. `Snapshots` serves saved states to peers. When `TransferTrigger` says so, `StateTransfer` fetches a state.
+ * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of the proof, and `settle` truncates
+ * the log. `Snapshots` serves saved states. When `TransferTrigger` finds this replica too far behind,
+ * `StateTransfer` fetches a state.
  */
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
@@ -105,7 +106,7 @@ export class Checkpointer {
   readonly #transfer: StateTransfer;
   readonly #trigger: TransferTrigger;
   #checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null } = { seq: 0, root: null };
-  /** The orderer's part of a restored state, until it starts from there. */
+  /** The orderer's part of a restored state. `start` hands it to the orderer. */
   #restored: Uint8Array | null = null;
   #base: Base | null = null;
   /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
@@ -142,7 +143,7 @@ export class Checkpointer {
     return this.#checkpoint;
   }
 
-  /** The newest checkpoint of ours that is stable or covered. */
+  /** The slot of the newest local checkpoint at or below a stable checkpoint. */
   get settled(): SequenceNumber {
     return this.#checkpoints.settled;
   }
@@ -159,7 +160,7 @@ export class Checkpointer {
     return this.#anchors;
   }
 
-  /** The state that is being fetched, if any. */
+  /** The progress of the running state transfer; null if none runs. */
   get transfer(): TransferProgress | null {
     return this.#transfer.progress;
   }
@@ -169,7 +170,7 @@ export class Checkpointer {
     return this.#transfer.isMoving;
   }
 
-  /** Null if no checkpoint is stable yet that was taken here, or if the service's state is no map in a tree. */
+  /** Proves a key's value at the newest stable checkpoint; null if that state is no map in a local tree. */
   prove(key: Uint8Array): ProvenEntry | null {
     const { service, hash } = this.#options;
     const anchor = this.#anchors.newest;
@@ -182,17 +183,17 @@ export class Checkpointer {
     return bytes > FEW_BYTES && this.#options.nodes.isBehind;
   }
 
-  /** Whether others prove that they have executed more than we. */
+  /** Whether a stable checkpoint proves that peers have executed more slots than this replica. */
   get behind(): boolean {
     return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
   }
 
-  /** Whether a checkpoint of ours is not stable yet. */
+  /** Whether a local checkpoint is not stable yet. */
   get waiting(): boolean {
     return this.#checkpoints.waiting;
   }
 
-  /** A slot is executed to its end, and a checkpoint is due after it. */
+  /** Begins the checkpoint after the executed slot `seq`. `part` is the orderer's part of the state. */
   take(seq: SequenceNumber, part: Uint8Array): void {
     this.#proceed(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     this.#options.history?.onCheckpoint(seq, part);
@@ -202,7 +203,7 @@ export class Checkpointer {
     this.#proceed(SLICE_BYTES);
   }
 
-  /** Goes on with a checkpoint that is not hashed to its end. */
+  /** Hashes the next slice of the pending checkpoint. Called when `takingTimer` expires. */
   proceed(): void {
     this.#armed = false;
     this.#proceed(SLICE_BYTES);
@@ -217,7 +218,7 @@ export class Checkpointer {
       this.#snapshots.onSaved(each.seq, form.recall(each, pages));
     }
     this.#snapshots.onSaved(seq, taken.snapshot);
-    // Slot 0 has the final state of the previous epoch, whose orderer's part means nothing in this epoch.
+    // The checkpoint at slot 0 is the previous epoch's final state. Its orderer's part is void in this epoch.
     if (seq === 0) return;
     this.#restored = part;
     this.#checkpoint = { seq, root: taken.root };
@@ -252,12 +253,12 @@ export class Checkpointer {
     return true;
   }
 
-  /** An instance has moved to a stable checkpoint above what is executed. */
+  /** Called when an instance skips to a stable checkpoint above the executed slots. */
   onOutrun(anchor: Anchor): void {
     if (this.#anchors.onAnchor(anchor)) this.#trigger.onOutrun(anchor);
   }
 
-  /** The transfer's timer has fired. */
+  /** Called when the timer of the state transfer expires. */
   tick(): void {
     this.#transfer.tick();
   }
@@ -267,7 +268,7 @@ export class Checkpointer {
     this.#checkpoints.tick();
   }
 
-  /** A status period has passed. */
+  /** Called once per status period, to do the periodic work of serving and fetching states. */
   renew(): void {
     this.#trigger.tick(this.#options.orderer().executed, this.#anchors.newest);
     this.#snapshots.tick();
@@ -360,8 +361,9 @@ export class Checkpointer {
   }
 
   /**
-   * Every page was verified against the certified root, so nothing in here can fail but for a fault of our own. The state is
-   * saved as one, before anything that follows from it: a crash leaves the old one or the new one.
+   * Installs a fetched state. Every page was verified against the certified root, so a failure here is a bug.
+   * The state is saved atomically before any record that depends on it: a crash leaves the old state or the
+   * new one.
    */
   #install(anchor: Anchor, collected: Collecting): void {
     const { seq, proof, part } = anchor;

@@ -17,19 +17,21 @@ export interface CheckpointsOptions {
   readonly faults: FaultModel;
   readonly port: Port;
   readonly jobs: Jobs;
-  /** Furthest ahead of our execution that a share of a peer is kept, in slots. */
+  /**
+   * Shares of peers are kept only for checkpoints at most this many slots above the newest local checkpoint.
+   */
   readonly window: number;
-  /** Slots from one checkpoint to the next: `K`. */
+  /** Slots from one checkpoint to the next. */
   readonly period: number;
   /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** A newer checkpoint is proven, perhaps one that we have not taken. */
+  /** Called with each newer proof of a checkpoint, even if this replica has not taken that checkpoint. */
   readonly proven: (proof: CheckpointProof) => void;
 }
 
 class Checkpoint {
   readonly shares: ShareCollection = new ShareCollection();
-  /** Null until we took it. */
+  /** The digest of the local state at this checkpoint; null until this replica has taken the checkpoint. */
   root: Digest | null = null;
   share: Uint8Array | null = null;
   age = 0;
@@ -48,7 +50,7 @@ export class Checkpoints {
    * collector also goes to the next collector.
    */
   readonly #silent = new Set<ReplicaId>();
-  /** The newest proof known, perhaps of a slot that we have not executed. */
+  /** The newest known proof. This replica may not have executed the proof's slot yet. */
   #proof: CheckpointProof | null = null;
 
   /**
@@ -66,12 +68,12 @@ export class Checkpoints {
     return this.#proof;
   }
 
-  /** The newest checkpoint that we took and that is stable or covered. */
+  /** The slot of the newest local checkpoint at or below a stable checkpoint. */
   get settled(): SequenceNumber {
     return this.#settled;
   }
 
-  /** Whether a checkpoint of ours is not stable yet. */
+  /** Whether a local checkpoint is not stable yet. */
   get waiting(): boolean {
     return this.#settled < this.#taken;
   }
@@ -146,7 +148,7 @@ export class Checkpoints {
     });
   }
 
-  /** After a restart from the checkpoint at `seq`. */
+  /** Called after a restart from the checkpoint at `seq`. Signs a share for that checkpoint again. */
   startFrom(seq: SequenceNumber, root: Digest): void {
     this.#taken = seq;
     if (seq > 0) this.onTaken(seq, root);

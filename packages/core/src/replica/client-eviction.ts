@@ -2,12 +2,15 @@ import { CLOCK_TIMESTAMP_MAX, type Digest } from "../kernel/ids.ts";
 
 /** A full table evicts this fraction of its clients at once, so that the table is rarely sorted. */
 const EVICTED_DIVISOR = 64;
-/** Clients are advised to sign above this fraction of the table's timestamps. */
+/** Clients are advised to use timestamps above the lowest 1 / `ADVISED_DIVISOR` of the table's timestamps. */
 const ADVISED_DIVISOR = 4;
-/** Above the range of clocks, a timestamp may exceed the client's latest timestamp by this much. */
+/**
+ * A timestamp may exceed `CLOCK_TIMESTAMP_MAX` or the client's latest timestamp, whichever is higher, by this
+ * much.
+ */
 const STEP_MAX = 2 ** 20;
 
-/** Which clients leave a full table, and the timestamps that follow from that. */
+/** The clients that are evicted from a full client table, and the resulting bounds for new timestamps. */
 export interface Eviction {
   readonly evicted: readonly Digest[];
   /** The highest timestamp of any evicted client. */

@@ -16,7 +16,7 @@ interface ClientRecord {
   coordinator: ReplicaId | null;
   /** Nonce of the last executed assignment. Never decreases. */
   nonce: number;
-  /** Oldest first. */
+  /** The kept replies to the client's latest requests, oldest first. */
   replies: KeptReply[];
   /** Total size of the results in `replies`. */
   bytes: number;
@@ -27,15 +27,16 @@ const PAGES = 64;
 const FLOOR_BYTES = 12;
 
 /**
- * What every replica remembers of each client (DQBFT 3.2.6): part of the replicated state.
+ * The part of the replicated state that holds each client's latest timestamp, coordinator and replies (DQBFT
+ * 3.2.6).
  *
- * Clocks have no part in it. A timestamp is compared with those of the same client alone: a request executes if its own is
- * above all that executed before, whatever date it stands for. So nothing executes twice, nobody can replay an old request,
- * and a client whose clock was wrong, in either direction, goes on after the latest one, which replicas tell it
+ * A request executes only if its timestamp is above the timestamps of all executed requests of the same
+ * client. Timestamps are never compared with a clock. So no request executes twice or can be replayed, and a
+ * client whose clock is wrong continues above its latest timestamp, which replicas send to the client
  * (`wire/client-link`).
  *
- * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or below the floor executes,
- * so an evicted client's requests cannot be replayed (docs/adr/client-eviction.md).
+ * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or
+ * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-eviction.md).
  */
 export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
@@ -67,7 +68,7 @@ export class ClientTable implements PagedState {
     return this.#find(client) !== undefined;
   }
 
-  /** No request of the client up to this timestamp executes any more. */
+  /** The highest timestamp that is used up for this client: only requests with a higher timestamp execute. */
   last(client: Digest): number {
     return Math.max(this.#find(client)?.last ?? 0, this.#floor);
   }
@@ -80,7 +81,8 @@ export class ClientTable implements PagedState {
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
   coordinator(client: Digest): ReplicaId {
     const assigned = this.#find(client)?.coordinator ?? null;
-    // An earlier epoch may have had more members.
+    // A coordinator that was assigned in an earlier, larger epoch may no longer exist. The default applies
+    // then.
     return assigned !== null && assigned < this.#n ? assigned : defaultCoordinatorOf(client, this.#n);
   }
 
@@ -92,7 +94,10 @@ export class ClientTable implements PagedState {
     return this.#find(client)?.replies.find((reply) => reply.timestamp === timestamp);
   }
 
-  /** Whether a request of this timestamp may have executed though no reply is kept: the older ones are forgotten. */
+  /**
+   * Whether the timestamp is older than all kept replies of the client, so that its request may have
+   * executed.
+   */
   hasForgotten(client: Digest, timestamp: number): boolean {
     const record = this.#find(client);
     if (record === undefined || timestamp > record.last) return false;
@@ -136,7 +141,7 @@ export class ClientTable implements PagedState {
     this.#size -= 1;
   }
 
-  /** A request has executed. */
+  /** Records an executed request and keeps its reply. Drops the oldest replies if a limit is exceeded. */
   record(client: Digest, reply: KeptReply): void {
     const record = this.#recordFor(client);
     invariant(reply.timestamp > record.last, "a client's requests execute in the order of their timestamps");

@@ -17,17 +17,17 @@ export interface ExecutionProofsOptions {
   readonly faults: FaultModel;
   readonly port: Port;
   readonly jobs: Jobs;
-  /** Furthest ahead of our execution that a share of a peer is kept, in slots. */
+  /** Shares of peers are kept only for slots at most this far above the last executed slot. */
   readonly window: number;
   /** The last slot that the orderer has executed. Slots without commands are not reported by `onExecuted`. */
   readonly executed: () => SequenceNumber;
-  /** Entries in one slot at most. */
+  /** The maximum number of entries in one slot. */
   readonly entriesMax: number;
   /** Called when this replica has combined a proof, so that the replies to the clients can be sent. */
   readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
   /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
   readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
-  /** Gets the shares of peers too. */
+  /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
   readonly late?: LateProofs | undefined;
 }
 
@@ -39,23 +39,23 @@ export function entriesMaxOf(ordering: OrderingProtocol, n: number, parameters: 
 
 const NOBODY: readonly Answered[] = [];
 
-/** What is known of one executed entry. */
+/** The shares and the proof for one entry (one batch of a slot). */
 class Entry {
   readonly shares: ShareCollection = new ShareCollection();
-  /** Null until we have executed it ourselves. */
+  /** The local results of the entry; null until this replica has executed the entry. */
   execution: Execution | null = null;
   coordinator: ReplicaId = 0;
   share: Uint8Array | null = null;
   /** A proof combined locally is verified; a proof received from a peer is not. */
   proof: ExecProof | null = null;
   isCombinedHere = false;
-  /** Proofs that came before we executed, by sender. */
+  /** Proofs that arrived before this replica executed the entry, by sender. */
   early: Map<ReplicaId, ExecProof> | null = null;
   /** The answered requests whose clients get a peer's proof from this replica. */
   waiting: readonly Answered[] = NOBODY;
-  /** The peer whose message created this entry; null once we have executed it. */
+  /** The peer whose message created this record; null once this replica has executed the entry. */
   opener: ReplicaId | null = null;
-  /** Ticks since we executed it without seeing a proof. */
+  /** The number of ticks without a proof since this replica executed the entry. */
   age = 0;
 }
 
@@ -75,7 +75,7 @@ const HELPED_PER_TICK = 64;
 export class ExecutionProofs {
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();
-  /** By peer: the number of entries whose `opener` it is. */
+  /** For each peer, the number of entries that have this peer as their `opener`. */
   readonly #opened = new Map<ReplicaId, number>();
   /** Last slot that is known to be completely executed. */
   #executed: SequenceNumber = 0;
@@ -94,7 +94,7 @@ export class ExecutionProofs {
     return this.#entries.get(seq * ENTRIES + entry)?.proof ?? null;
   }
 
-  /** Makes proofs again for receipts. */
+  /** The object that makes a proof again when a client repeats a request for a receipt. */
   get late(): LateProofs | undefined {
     return this.#options.late;
   }
@@ -105,7 +105,11 @@ export class ExecutionProofs {
     return entry?.isCombinedHere === true ? entry.proof : null;
   }
 
-  /** `waiting` are the answered requests whose clients may be connected to this replica and not to the collector. */
+  /**
+   * Called after an entry has executed. Signs the root of the results and sends the share to the collector.
+   * `waiting` are the answered requests whose clients may be connected to this replica and not to the
+   * collector.
+   */
   onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NOBODY): void {
     const entry = this.#claim(delivery.seq, delivery.entry);
     this.#release(entry);
@@ -165,7 +169,7 @@ export class ExecutionProofs {
     }
   }
 
-  /** Forgets entries up to this slot: stable checkpoints cover them. */
+  /** Forgets the entries up to slot `seq`, which a stable checkpoint covers. */
   retire(seq: SequenceNumber): void {
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;

@@ -21,7 +21,10 @@ export interface ExecutionStateOptions
     Pick<EpochStateOptions, "epoch" | "convert"> {
   readonly faults: FaultModel;
   readonly parameters: Parameters;
-  /** Gives `Routing.partitioned`. It is first called during execution, because a replica makes its orderer after this state. */
+  /**
+   * Whether each client has its own coordinator (`Routing.partitioned`). This is a function, first called
+   * during execution, because a replica makes its orderer after this state.
+   */
   readonly isPartitioned: () => boolean;
   /** The identities of the replicas; absent if the cluster does not support readmission. */
   readonly identities?: Identities | undefined;
@@ -29,14 +32,14 @@ export interface ExecutionStateOptions
   readonly hostKeys?: readonly Digest[] | undefined;
   /** Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at every replica. */
   readonly keptBytesMax?: number | undefined;
-  /** Takes the effects of an executed admission. */
+  /** Emits the effects that follow when a replica's new trusted subsystem is admitted. */
   readonly push: (effect: Effect) => void;
 }
 
-/** The options by which the state calls the replica around it. */
+/** The callbacks by which the execution state reaches the replica that owns it. */
 export type StateHooks = Pick<ExecutionStateOptions, "isPartitioned" | "push" | "evicted" | "taken">;
 
-/** The replicated state beside the orderer's part, and the executor that changes it. A `TreeForm` of these parts computes its digest. */
+/** All parts of the replicated state except the orderer's part, and the executor that changes them. */
 export interface ExecutionState extends StateParts {
   /** The page with the roster and the pending change. */
   readonly members: EpochState;
@@ -58,9 +61,10 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const epoch = new EpochState({ ...options, members });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
   const time = new AgreedTime({ faults, parameters, hash, hostKeys });
-  // A part that lives in the tree is made here and listed in `direct`.
+  // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
+  // below.
   const events = new EventLog(parameters);
-  // A log that begins later than the cluster would have a gap.
+  // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
   const executor = new Executor({
     ...options,

@@ -41,11 +41,14 @@ export type ReplyStyle = "proven" | "plain";
 export interface ExecutorOptions extends RequestRunnerOptions {
   readonly self: ReplicaId;
   readonly n: number;
-  /** Commands count only when their client's coordinator proposed them. */
+  /** If true, a request executes only if its client's coordinator has proposed it. */
   readonly partitioned: boolean;
   readonly clientPolicy: ClientPolicy;
   readonly replies: ReplyStyle;
-  /** Called for each entry before anything follows from its results. If it throws, the replica must stop. */
+  /**
+   * Called with the results of each entry before they are recorded or sent. If it throws, the replica must
+   * stop.
+   */
   readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
   readonly clients: ClientTable;
   readonly members: Membership;
@@ -57,7 +60,7 @@ export interface ExecutorOptions extends RequestRunnerOptions {
 
 const SHORT_BYTES = 64;
 
-/** An executed request, for the reply. */
+/** An executed request whose client must be answered. */
 export interface Answered {
   readonly client: Digest;
   readonly timestamp: number;
@@ -75,13 +78,16 @@ export interface Execution {
   readonly answered: readonly Answered[];
 }
 
-/** Applies ordered entries to the service. Every skip is a function of decided bytes and of the state (dqbft.md 4.4). */
+/**
+ * Applies ordered entries to the service. Whether a request is skipped depends only on the decided bytes and
+ * the replicated state, so all replicas skip the same requests (dqbft.md 4.4).
+ */
 export class Executor {
   readonly #options: ExecutorOptions;
   readonly #runner: RequestRunner;
   /** Commands executed since the start, for status reports. */
   #commands = 0;
-  /** The size above which the client table evicts; null if it never does. */
+  /** The number of clients above which the client table evicts clients; null if eviction is off. */
   readonly #evictsAbove: number | null;
 
   constructor(options: ExecutorOptions) {
@@ -101,7 +107,10 @@ export class Executor {
     return this.#options.clientPolicy.type === "anyone";
   }
 
-  /** Null if nothing in the entry had an effect: then there is nothing to prove. Must not be called after the epoch has ended. */
+  /**
+   * Executes an entry. Returns null if no request got a result, so that there is nothing to prove. Must not
+   * be called after the epoch has ended.
+   */
   execute(delivery: Delivery): Execution | null {
     const { self, hash, clients, replies } = this.#options;
     this.#options.observer?.onExecuting?.(delivery);
@@ -151,7 +160,7 @@ export class Executor {
     return admission !== null && this.#options.members.admits(admission, request.client, seq);
   }
 
-  /** Returns whether the client moved. */
+  /** Executes a client's reassignment request. Returns whether the request took effect. */
   assign(request: AssignRequest): boolean {
     const { n, clients } = this.#options;
     invariant(
@@ -165,28 +174,34 @@ export class Executor {
   }
 
   /**
-   * Whether the assignment is worth ordering. One that the floor has passed still is: it changes nothing, but replicas that took it
-   * earlier wait for the primary to order it.
+   * Whether a reassignment request should be ordered. This includes a request whose nonce is at or below the
+   * client table's floor: it changes nothing, but replicas that accepted it earlier wait for the primary to
+   * order it.
    */
   wants({ client, nonce }: AssignRequest): boolean {
     const isNew = nonce > this.#options.clients.nonce(client);
     return isNew && this.admits(client) && !this.isTooFarAhead(client, nonce);
   }
 
-  /** Whether a timestamp or nonce is above the limit that clusters with eviction have. */
+  /**
+   * Whether a timestamp or nonce is too far above the client's latest one. Always false if eviction is off.
+   */
   isTooFarAhead(client: Digest, timestamp: number): boolean {
     if (this.#evictsAbove === null || timestamp <= CLOCK_TIMESTAMP_MAX) return false;
     return isTooFarAhead(timestamp, this.#options.clients.latest(client));
   }
 
-  /** Whether the client may submit, as the state stands. */
+  /** Whether the client policy lets this client submit requests in the current state. */
   admits(client: Digest): boolean {
     const { clientPolicy, clients } = this.#options;
     if (clientPolicy.type === "list") return clientPolicy.clients.has(client);
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
   }
 
-  /** Runs the requests of an entry, and what has waited for the time that the entry brings. Returns the requests that have ended. */
+  /**
+   * Runs the requests of an entry, and the deferred work that becomes due when the entry advances the agreed
+   * time. Returns the requests that have finished.
+   */
   #runAll(delivery: Delivery): readonly ExecutedRequest[] {
     const { hash, clients, time } = this.#options;
     const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
@@ -194,7 +209,8 @@ export class Executor {
     // Latest timestamp of each client within this batch. A batch of one request needs no such map.
     const within = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
-      // Small requests can have large results. The skipped requests can be ordered again.
+      // The results of one entry are limited, as small requests can have large results. The rest can be
+      // ordered again.
       if (entry.bytes >= LIMITS.entryResultsBytesMax || this.#hasEnded) break;
       if (this.#takeOfHost(request, delivery.seq)) continue;
       const last = within?.get(request.client) ?? lastOrdered(request.client, clients, time);

@@ -6,8 +6,9 @@ const TEXT_MAX = 1_000;
 const OF_RUNTIME = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
 
 /**
- * What the client of a failed command is told: the text that the service threw. It becomes part of the replicated state, so it must
- * be the same at every replica. The runtime's own texts differ between its versions: of those, only the class is told.
+ * The text that the client of a failed command gets: the message that the service threw. The text becomes
+ * part of the replicated state, so it must be equal at every replica. Messages of the JavaScript runtime
+ * differ between its versions, so only the class of a runtime error is reported.
  */
 export function failureText(error: unknown): string {
   try {
@@ -23,7 +24,7 @@ function textOf(error: unknown): string {
   if (!(error instanceof Error)) return "";
   const type = OF_RUNTIME.find((each) => error instanceof each);
   if (type !== undefined && !(error instanceof PlainDataError)) return `the service threw a ${type.name}`;
-  // Errors of the runtime's libraries have such a code.
+  // Node's own errors have a code that starts with `ERR_`, and their messages may differ between versions.
   if ("code" in error && String(error.code).startsWith("ERR_")) return "";
   return String(error.message);
 }

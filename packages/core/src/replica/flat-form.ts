@@ -11,7 +11,11 @@ import { FlatSnapshot } from "./state-transfer/flat-snapshot.ts";
 import { SHAPE_PAGE } from "./state-transfer/shape.ts";
 import type { Snapshot } from "./state-transfer/snapshots.ts";
 
-/** The state as one run of numbered pages: the form of clusters whose genesis does not name `treeFrom`, and of others before that. */
+/**
+ * The replicated state as a flat list of numbered pages. A cluster uses this form until the slot `treeFrom`
+ * of its genesis, or throughout its first epoch if the genesis has no `treeFrom`. `TreeForm` is the newer
+ * form.
+ */
 export class FlatForm implements StateForm {
   readonly #hash: Hash;
   readonly #state: ReplicatedState;

@@ -1,6 +1,9 @@
 import type { PagedState } from "../service/service.ts";
 
-/** Two states as one run of pages; the first has a fixed number of them. */
+/**
+ * Presents two paged states as one: the pages of `first`, whose count must be fixed, then the pages of
+ * `second`.
+ */
 export class JoinedPages implements PagedState {
   readonly #first: PagedState;
   readonly #second: PagedState;

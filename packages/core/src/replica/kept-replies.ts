@@ -1,6 +1,6 @@
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 
-/** Results kept for one client, in bytes: older answers are forgotten first. 1 MiB. */
+/** Maximum size of the results kept for one client: 1 MiB. The oldest replies are dropped first. */
 export const CLIENT_BYTES_MAX = 1_048_576;
 /** Maximum size of the kept replies of all clients together, including overhead: 256 MiB. */
 export const KEPT_BYTES_MAX = 268_435_456;
@@ -14,7 +14,7 @@ const FORGOTTEN_TURNS = 64;
 /** An executed request's answer, kept for a client that did not get it. */
 export interface KeptReply {
   readonly timestamp: number;
-  /** Digest of the request that executed: another one with its timestamp is refused. */
+  /** The digest of the executed request. A different request with the same timestamp is refused. */
   readonly request: Digest;
   readonly seq: SequenceNumber;
   readonly entry: number;
@@ -55,7 +55,7 @@ function bytesOf(reply: KeptReply): number {
  */
 export class KeptReplies {
   readonly #bytesMax: number;
-  /** In the order of execution. */
+  /** The kept replies in the order of execution. */
   #queue: Turn[] = [];
   #head = 0;
   readonly #turns = new Map<KeptReply, Turn>();

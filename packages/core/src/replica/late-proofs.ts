@@ -14,7 +14,10 @@ import type { Hash } from "../wire/value.ts";
 import type { Answered } from "./executor.ts";
 import type { KeptReply } from "./kept-replies.ts";
 
-/** Repeated requests for a receipt that one replica serves in a status period, and entries that it remembers for them. */
+/**
+ * Limits both the repeated requests that a replica serves per status period and the entries that it
+ * remembers.
+ */
 export const LATE_PROOFS_MAX = 256;
 
 export interface LateProofsOptions {
@@ -23,7 +26,7 @@ export interface LateProofsOptions {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly hash: Hash;
-  /** Has these requests answered with the proof. */
+  /** Called to send the proof, with their replies, to the clients of the waiting requests. */
   readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
 }
 
@@ -31,16 +34,17 @@ export interface LateProofsOptions {
 interface Asked {
   readonly claim: ExecutionClaim;
   readonly shares: ShareCollection;
-  /** By client and timestamp. */
+  /** The requests that wait for the proof, by client and timestamp. */
   readonly waiting: Map<string, Answered>;
   own: ExecSig | null;
   proof: ExecProof | null;
 }
 
 /**
- * Makes the proof of an entry again for a client that repeats its request for a receipt. Equal plain replies give that client no receipt,
- * and the first proof may be forgotten, or forged by its collector. The client asks all replicas. Each one computes the root from the
- * reply that it keeps, and sends its share to all, so the correct replica that was asked first gets enough shares.
+ * Makes the proof of an entry again for a client that repeats its request for a receipt. A receipt needs a
+ * proof, and the first proof may have been discarded, or forged by its collector. The client asks all
+ * replicas. Each replica computes the root from its kept reply and broadcasts its share, so the correct
+ * replica that was asked first gets enough shares.
  */
 export class LateProofs {
   readonly #options: LateProofsOptions;
@@ -64,7 +68,8 @@ export class LateProofs {
     const { timestamp } = kept;
     const asked = this.#asked.get(nameOf(kept)) ?? this.#begin(client, kept);
     const request = { client, timestamp, reply: null };
-    // A peer that is asked later than this replica has dropped the earlier share.
+    // The share is sent again, because a peer drops shares for an entry until the client has asked that peer
+    // too.
     if (asked.own !== null) this.#options.port.broadcast(asked.own);
     if (asked.proof === null) asked.waiting.set(`${client}${timestamp}`, request);
     else this.#options.answer(asked.proof, [request]);

@@ -17,13 +17,16 @@ import { decodeRoster, encodeRoster, GENESIS_ROSTER, type Roster } from "../wire
 import type { SubsystemIdentity } from "../wire/subsystem-identity.ts";
 import type { Hash } from "../wire/value.ts";
 
-/** Slots of the global order between two admissions of one replica, the first time; doubles with each (hybster.md 10.1). */
+/**
+ * Minimum number of slots between the first two admissions of one replica. The distance doubles with each
+ * further admission (hybster.md 10.1).
+ */
 const BACK_OFF_SLOTS = 8;
 const BACK_OFF_DOUBLINGS_MAX = 10;
 
 /** The identities of the replicas, in a cluster that supports readmission of trusted subsystems. */
 export interface Identities {
-  /** By replica. */
+  /** The keys that the genesis lists for each replica, indexed by replica id. */
   readonly genesis: readonly GenesisMember[];
   /** The identity of this replica's trusted subsystem in the current run. */
   readonly own: SubsystemIdentity;
@@ -76,7 +79,7 @@ export class Membership implements Members, PagedState {
     return current?.configuration ?? 0;
   }
 
-  /** Boot epoch of a replica's present identity, as far as is executed here. */
+  /** The boot epoch of a replica's identity after the last executed slot. */
   epochOf(replica: ReplicaId): number {
     const genesis = this.#options.identities?.genesis[replica]?.bootEpoch ?? 0;
     return this.#state.identity(replica, this.executed)?.bootEpoch ?? genesis;
@@ -103,8 +106,9 @@ export class Membership implements Members, PagedState {
   }
 
   /**
-   * Whether a request of `key` with this admission counts as an admission, and not as a client's command. Released versions take an
-   * admission with approvals for a command. They can be members of a cluster without external subsystems, so such a cluster does the same.
+   * Whether a request signed by `key` counts as an admission, and not as a client's command. Released
+   * versions treat an admission that carries approvals as a command. Those versions can be members of a
+   * cluster without external subsystems, so in such a cluster this version treats it as a command too.
    */
   recognizes({ approved }: Admission, key: Digest): boolean {
     if (this.hostOf(key) === null) return false;

@@ -9,7 +9,7 @@ import { Milestones } from "../wire/milestones.ts";
 
 /** What the driver knows about the stored data that a replica starts from. */
 export interface MemoryOrigin {
-  /** Whether data of earlier runs is known to be lost, entirely or at the end. Such a replica joins anew. */
+  /** Whether the data of earlier runs is known to be lost, entirely or in its newest part. */
   readonly lost: boolean;
 }
 
@@ -25,13 +25,19 @@ export interface MemoryCheckOptions {
 const STATUSES_WITHOUT_MILESTONES = 2;
 
 /**
- * Keeps a replica that was started on an older copy of its memory from contradicting what it has signed since. After a start
- * nothing is signed until f + 1 peers remember no more of this replica than it does itself; if f + 1 remember more, nothing is signed
- * at all. Where fewer than f + 1 run, those that make a quorum with it are enough after a status period: a cluster of which f
- * are down can be started. A replica that has lost its data, and knows it, believes what f + 1 peers remember of it.
+ * Keeps a replica that was started on an old copy of its data from contradicting messages that it signed
+ * after the copy was made. A replica that signs raises its *milestone*, a counter that it persists and sends
+ * to its peers.
  *
- * Version 0.1.0 keeps no milestones. In a cluster that this version can join, such a peer counts as a peer that remembers nothing.
- * A faulty peer gains nothing by posing as that version, because it can also claim to remember nothing.
+ * After a start, this outbox holds back all signatures until f + 1 peers report no later milestone of this
+ * replica than the replica knows. If f + 1 peers report a later one, the replica never signs. If fewer than f
+ * + 1 peers run, peers that form a quorum with this replica suffice after one status period, so a cluster can
+ * start with f replicas down. A replica that knows that its data is lost adopts the milestone that f + 1
+ * peers confirm.
+ *
+ * Version 0.1.0 keeps no milestones. In a cluster that this version can join, such a peer counts as a peer
+ * that remembers nothing. A faulty peer gains nothing by posing as that version, because it can also claim to
+ * remember nothing.
  */
 export class MemoryCheck implements Outbox {
   readonly #self: ReplicaId;
@@ -46,14 +52,17 @@ export class MemoryCheck implements Outbox {
   readonly #newest: number[];
   /** For each peer, the newest milestone of this replica that the peer has reported. */
   readonly #heard = new Map<ReplicaId, number>();
-  /** By peer that has sent no milestones: the number of its statuses. Null if every peer must send milestones. */
+  /**
+   * The number of statuses from each peer that has sent no milestones. Null if every peer must send
+   * milestones.
+   */
   readonly #statuses: Map<ReplicaId, number> | null;
   /** The `certify` effects held back until signing is safe; null once they are released. */
   #withheld: Effect[] | null = [];
   #isOld = false;
-  /** Something was signed since the start. */
+  /** Whether this replica has signed anything since it started. */
   #hasSigned = false;
-  /** Something was signed since our newest milestone. */
+  /** Whether this replica has signed anything since it last raised its milestone. */
   #signed = false;
   /** Whether the milestones or the `#lost` flag have changes that are not persisted yet. */
   #changed = false;
@@ -70,7 +79,10 @@ export class MemoryCheck implements Outbox {
     this.#statuses = hasFeature(parameters, "milestones") ? null : new Map();
   }
 
-  /** Whether the replica signs nothing, because too few peers have confirmed that its memory is current. */
+  /**
+   * Whether signatures are held back, because too few peers have confirmed that this replica's data is
+   * current.
+   */
   get withholds(): boolean {
     return this.#withheld !== null;
   }
@@ -101,7 +113,10 @@ export class MemoryCheck implements Outbox {
     this.#port.broadcast(this.#message(this.#withheld !== null));
   }
 
-  /** A status period is over. */
+  /**
+   * Called once per status period. Raises the milestone if needed, and allows signing once a quorum has
+   * agreed for a whole period.
+   */
   renew(): void {
     if (this.#signed) this.#setMilestone();
     if (this.#changed) this.#save();

@@ -10,18 +10,22 @@ import type { ClockOptions } from "./time/clock-reader.ts";
 /** What a driver gives a replica. */
 export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateHooks>, ClockOptions {
   readonly ordering: OrderingProtocol;
-  /** The protocol's own style, which `parameters.replies` overrides. */
+  /** The protocol's default style of replies. `parameters.replies` overrides it. */
   readonly replies: ExecutionStateOptions["replies"];
   /**
-   * Whether a client may lack the keys of proofs, because an upgrade has turned the cluster's plain replies into proven ones. Such a client
-   * gets a plain reply from every replica, beside the proven one. The answer need not be equal at all replicas.
+   * Whether a client may lack the keys that verify proofs, because an upgrade has turned the cluster's plain
+   * replies into proven ones. Such a client also gets a plain reply from every replica. The function may
+   * return different values at different replicas.
    */
   readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
   readonly outbox: Outbox;
   readonly observer?: BatchObserver | undefined;
-  /** Enables the check for a start from an old copy of the data; absent if that cannot happen. */
+  /**
+   * Enables the check for a start from an old copy of the data. Absent if the driver cannot start from such a
+   * copy.
+   */
   readonly memory?: MemoryOrigin | undefined;
-  /** Sources of certified reads beside the event log. */
+  /** Sources of certified reads in addition to the event log. */
   readonly readSources?: readonly ReadSource[] | undefined;
   readonly history?: HistoryObserver | undefined;
 }

@@ -26,7 +26,10 @@ export interface ReplicaStatus {
   readonly transfers: number;
   /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
   readonly configuration: Configuration;
-  /** The configuration that first has our trusted subsystem; null while it waits to be admitted. */
+  /**
+   * The first configuration that contains this replica's trusted subsystem; null until the subsystem is
+   * admitted.
+   */
   readonly admittedWith: Configuration | null;
   readonly time: TimeStatus;
   readonly epoch: EpochStatus;

@@ -56,7 +56,7 @@ type Common = "self" | "faults" | "hash" | "port" | "jobs" | "unheard";
  * `ExecutionProofs` certifies the results, `RequestHandler` replies, and `Checkpointer` takes checkpoints.
  */
 export class Replica {
-  /** Takes the certified reads of clients. */
+  /** Serves the certified reads of clients. */
   readonly reads: CertifiedReads;
   readonly #options: ReplicaOptions;
   readonly #port: Port;
@@ -140,7 +140,10 @@ export class Replica {
     return from < this.#options.faults.n && this.#orderer.admits?.(from, instance, message) !== false;
   }
 
-  /** What must hold for a peer's message to be authentic; null if it is none that this replica takes. */
+  /**
+   * The checks that the driver must run to authenticate a peer's message; null if the message must be
+   * dropped.
+   */
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     return instance === ROOT
       ? rootChecks(this.#options.faults, message)
@@ -175,7 +178,7 @@ export class Replica {
     this.#pump();
   }
 
-  /** Has this machine's signed `Ready` for the pending change ordered. */
+  /** Submits this machine's signed `Ready` request for the pending change of epoch. */
   sayReady(request: Request): void {
     this.#epochs.sayReady(request);
     this.#pump();
@@ -233,7 +236,7 @@ export class Replica {
   /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
   readonly prove: Checkpointer["prove"] = (key) => this.#checkpointer.prove(key);
 
-  /** Who coordinates a client's commands now, as far as this replica has executed. */
+  /** The replica that proposes a client's commands, according to the executed state. */
   coordinatorOf(client: Digest): ReplicaId {
     return this.#handler.coordinatorOf(client);
   }
@@ -244,7 +247,7 @@ export class Replica {
     return Math.max(clients.latest(client), lastOrdered(client, clients, time));
   }
 
-  /** Whether an assignment gives a client another coordinator: not where one replica proposes everything. */
+  /** Whether clients can be reassigned to other coordinators. False if one replica proposes all commands. */
   get assigns(): boolean {
     return this.#orderer.routing.partitioned;
   }
@@ -334,7 +337,10 @@ export class Replica {
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 
-  /** Skips to a transferred state. Clients that retry are answered from its client table. */
+  /**
+   * Called after a state transfer up to slot `seq`. Clients that retry are answered from the new client
+   * table.
+   */
   #onInstalled(seq: SequenceNumber): void {
     this.#transfers += 1;
     this.#proofs.retire(seq);

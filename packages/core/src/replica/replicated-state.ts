@@ -8,7 +8,9 @@ import type { Hash } from "../wire/value.ts";
 import type { ChangedPage } from "./state-form.ts";
 import { decodeShape, encodeShape, SHAPE_PAGE, shapeBytes } from "./state-transfer/shape.ts";
 
-/** The replicated state at one point: its digest, and what changed since the last one. */
+/**
+ * The result of hashing the replicated state: its digest, and the pages that changed since the previous seal.
+ */
 export interface Seal {
   readonly root: Digest;
   readonly pages: readonly ChangedPage[];
@@ -17,7 +19,7 @@ export interface Seal {
   readonly path: readonly Digest[];
   /** The digests of all pages. */
   readonly leaves: readonly Digest[];
-  /** Page 1: how long the pages are. */
+  /** Page 1, the *shape*, which lists the length of every page. */
   readonly shape: Uint8Array;
 }
 
@@ -25,8 +27,9 @@ export interface Seal {
 const OWN_PAGES = 2;
 
 /**
- * The replicated state as one numbered run of pages: the orderer's cut, the shape, the client table, the service (dqbft.md 5).
- * Its digest is a Merkle root over page digests, and only changed pages are hashed and saved again.
+ * The replicated state as a list of numbered pages: the orderer's part, the shape (the lengths of all pages),
+ * the client table and the service (dqbft.md 5). The state's digest is a Merkle root over the digests of the
+ * pages. Only changed pages are hashed and saved again.
  */
 export class ReplicatedState {
   readonly #hash: Hash;
@@ -52,7 +55,7 @@ export class ReplicatedState {
     return index < first ? this.#clients.page(index - OWN_PAGES) : this.#service.page(index - first);
   }
 
-  /** Takes the state's digest together with the orderer's part, right after a slot's end. */
+  /** Computes the digest of the state, including the orderer's part. Must be called between two slots. */
   seal(ordererPart: Uint8Array): Seal {
     const pages: ChangedPage[] = [{ index: 0, bytes: ordererPart }, ...this.#dirtyPages()];
     const { pageCount } = this;

@@ -26,14 +26,16 @@ export function answerAgain(request: Request, parts: Answering): RefusalCode | n
   const deferred = time?.deferred
     .of(request.client)
     .find((each) => each.request.timestamp === request.timestamp);
-  // The reply to a deferred request follows when its round has ended.
+  // A repeated request that still waits for the agreed time gets no reply now. The reply follows when it
+  // executes.
   if (deferred !== undefined)
     return deferred.request.digest === request.digest ? null : RefusalCode.TimestampUsed;
   const kept = clients.reply(request.client, request.timestamp);
   if (kept === undefined) return fateOf(request, clients);
   if (kept.request !== request.digest) return RefusalCode.TimestampUsed;
 
-  // The proofs of earlier epochs are gone, and browsers accept no plain replies.
+  // Receipts need a verified proof. So do replies from earlier epochs, whose proofs are gone: browsers accept
+  // no plain replies.
   const needsProof = kept.results.some(isStamped) || kept.seq <= (epoch?.slotsBefore ?? 0);
   const proof = needsProof ? proofs.verifiedProof(kept.seq, kept.entry) : proofs.proof(kept.seq, kept.entry);
   if (proof !== null) reply(proven(request.client, kept, proof));

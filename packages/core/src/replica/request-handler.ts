@@ -47,7 +47,7 @@ export class RequestHandler {
   readonly #queue: RequestQueue;
   /** Bytes of requests that each peer has forwarded in this period. */
   readonly #forwardedBytes = new Map<ReplicaId, number>();
-  /** Readings of clocks that were queued since the last batch. */
+  /** The number of clock readings that were queued since the last batch. */
   #readings = 0;
 
   constructor(options: RequestHandlerOptions) {
@@ -56,7 +56,10 @@ export class RequestHandler {
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
   }
 
-  /** Whether waiting for more requests is useless: the batch is full, or has all readings that this replica adds to a round. */
+  /**
+   * Whether the batch should be proposed at once: it is full, or has all clock readings that this replica can
+   * add.
+   */
   get hasFullBatch(): boolean {
     if (this.#queue.full || this.#readings === 0) return this.#queue.full;
     const { orderer, time } = this.#options;
@@ -66,7 +69,7 @@ export class RequestHandler {
     );
   }
 
-  /** Requests that could be proposed now. */
+  /** The number of requests that could be proposed now. */
   get queuedRequests(): number {
     return this.#queue.queuedRequests;
   }
@@ -126,22 +129,30 @@ export class RequestHandler {
       this.#holdOfHost(request);
   }
 
-  /** Handles a reading of a replica's clock. A reading of any round is ordered, so that whoever waits for it suspects no correct primary. */
+  /**
+   * Queues a reading of a replica's clock. Even a reading for an old round of the agreed time is ordered,
+   * because replicas that wait for the reading would otherwise suspect a correct primary.
+   */
   onReading(request: Request): void {
     if (this.#isNew(request) && this.#holdOfHost(request)) this.#readings += 1;
   }
 
-  /** Handles an authentic request that may be the `Ready` of a next member. */
+  /** Queues an authentic request if it is the awaited `Ready` of a member of the next epoch. */
   onReady(request: Request): void {
     if (!this.#isReady(request) || !this.#isNew(request)) return;
     this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
     this.#holdOfHost(request);
   }
 
-  /** Queues a request under a host key, or waits for its coordinator. Returns whether the request was added to the queue. */
+  /**
+   * Queues a request that a replica has signed with its host key, or waits for the request's coordinator to
+   * propose it. Returns whether the request was added to the queue.
+   */
   #holdOfHost(request: Request): boolean {
     const { client, timestamp } = request;
-    // Readings, readmissions and `Ready` count their timestamps separately. A `Ready` that is no longer awaited is never executed.
+    // Readings, readmissions and `Ready` requests share the host key but number their timestamps separately.
+    // A `Ready` that is no longer awaited never executes, so it is dropped if it occupies this request's
+    // timestamp.
     const isInTheWay = (held: Request): boolean =>
       held.timestamp === timestamp && this.#isReady(held) && !this.#isNew(held);
     if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);
@@ -158,16 +169,17 @@ export class RequestHandler {
     this.#options.proofs.late?.renew();
   }
 
-  /** Requests for the next batch. */
+  /** Removes and returns the requests for the next batch. */
   takeBatch(): readonly Request[] {
     this.#readings = 0;
     return this.#queue.take((request) => this.#isNew(request) && this.#mayPropose(request));
   }
 
   /**
-   * Forgets the executed requests, and returns those whose clients get the proof from this replica whoever collects it. A client can be
-   * connected to this replica alone while another replica proposes its request, as after each turn of MirBFT. The papers' protocols
-   * leave that client to its retry.
+   * Forgets the executed requests. Returns the requests whose clients get the proof from this replica, even
+   * if another replica is the collector. A client can be connected to this replica alone while another
+   * replica proposes its request, as after each turn of MirBFT. In the papers' protocols, that client must
+   * retry.
    */
   onExecuted(answered: readonly Answered[]): readonly Answered[] {
     const relays = this.#options.parameters.replies === "proven";
@@ -178,7 +190,10 @@ export class RequestHandler {
     return held;
   }
 
-  /** Stops proposing and awaiting the requests of a client or host up to the timestamp, which have their place in the order. */
+  /**
+   * Stops proposing and awaiting the requests of a client or host up to `timestamp`, because they are
+   * ordered.
+   */
   onTaken(client: Digest, timestamp: number): void {
     this.#queue.settle(client, timestamp);
     this.#options.orderer.routing.served(client, timestamp);
@@ -251,7 +266,10 @@ export class RequestHandler {
     });
   }
 
-  /** Clients were evicted: waiting requests at or below the new floor never execute, and `moved` clients have their first coordinator again. */
+  /**
+   * Called after clients were evicted. Drops the waiting requests at or below the new floor, and routes the
+   * requests of the `moved` clients to their default coordinators.
+   */
   onEvicted(moved: readonly Digest[]): void {
     this.onInstalled();
     for (const client of moved) this.onAssigned(client);
@@ -268,7 +286,10 @@ export class RequestHandler {
     for (const { client, reply } of answered) if (reply !== null) this.#options.reply(plain(client, reply));
   }
 
-  /** Sends a reply without a proof to some clients of a cluster with proven replies, whichever replica their coordinator is. */
+  /**
+   * Sends a reply without a proof to each client that `needs` selects, even if this replica is not its
+   * coordinator.
+   */
   answerPlainly(answered: readonly Answered[], needs: (client: Digest) => boolean): void {
     for (const { client, timestamp, reply } of answered) {
       const kept = needs(client) ? (reply ?? this.#options.clients.reply(client, timestamp)) : undefined;
@@ -315,12 +336,17 @@ export class RequestHandler {
     return this.#options.epoch?.isReady(request) === true;
   }
 
-  /** Whether the request is one that replicas submit, and that gets no reply. */
+  /**
+   * Whether the request is a clock reading or a `Ready`. Replicas submit these requests, and get no reply.
+   */
   #isOfHost(request: Request): boolean {
     return this.#isReading(request) || this.#isReady(request);
   }
 
-  /** Whether the request can still get a place in the order. Readings have timestamps of their own. */
+  /**
+   * Whether the request is not ordered yet and still can be. Clock readings number their timestamps
+   * separately.
+   */
   #isNew(request: Request): boolean {
     const { clients, time, epoch } = this.#options;
     if (epoch?.isReady(request) === true) return epoch.awaits(request);

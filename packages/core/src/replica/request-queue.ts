@@ -2,15 +2,15 @@ import type { Digest } from "../kernel/ids.ts";
 import type { Request } from "../wire/request.ts";
 
 export interface IntakeLimits {
-  /** Requests of one client that may wait. */
+  /** The maximum number of waiting requests of one client. */
   readonly pipeline: number;
-  /** Bytes of all requests that may wait. */
+  /** The maximum total size of the waiting requests. */
   readonly bytesMax: number;
   /** Bytes at which a batch is full. */
   readonly batchBytes: number;
 }
 
-/** Requests that wait to be proposed, and those proposed that have not executed, in the order in which they came. */
+/** Holds client requests, in the order of arrival, from their acceptance until they have executed. */
 export class RequestQueue {
   readonly #limits: IntakeLimits;
   #queue: Request[] = [];
@@ -29,12 +29,12 @@ export class RequestQueue {
     this.#limits = limits;
   }
 
-  /** Bytes that could be proposed now. */
+  /** The total size of the requests that could be proposed now. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Requests that could be proposed now. */
+  /** The number of requests that could be proposed now. */
   get queuedRequests(): number {
     return this.#queue.length;
   }
@@ -43,7 +43,7 @@ export class RequestQueue {
     return this.#queue.length === 0;
   }
 
-  /** Whether there is enough for a full batch. */
+  /** Whether the queued requests fill a batch. */
   get full(): boolean {
     return this.#queuedBytes >= this.#limits.batchBytes;
   }

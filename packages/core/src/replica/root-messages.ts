@@ -35,14 +35,17 @@ const PLAIN: readonly (abstract new (...args: never[]) => Message)[] = [
   ...[HandoverShare, FetchAnchor],
 ];
 
-/** What must hold for a message of the replica layer to be authentic; null if it is none of its messages. */
+/**
+ * The checks that authenticate a message addressed to the replica itself; null for a message of any other
+ * kind.
+ */
 export function rootChecks(faults: FaultModel, message: Message): readonly Check[] | null {
   if (message instanceof CheckpointProof) return [checkpointCheck(faults, message)];
   if (message instanceof Anchor) return [anchorCheck(faults, message)];
   if (message instanceof Forward) return forwardChecks(message);
-  // Shares are authentic by their channel, and checked when they are combined; a status proves nothing; a proof of
-  // execution is for clients, who check it themselves.
-  // Pieces of a state are checked against the certified root.
+  // The messages in `PLAIN` need no check on arrival. A share is verified when it is combined, a proof of
+  // execution by the client, and a piece of a state against the certified root. For the rest, the
+  // authenticated link suffices.
   const plain = PLAIN.some((kind) => message instanceof kind);
   return plain ? [] : null;
 }

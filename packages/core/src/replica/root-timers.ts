@@ -9,7 +9,7 @@ export const BATCH_TIMER: TimerId = 3;
 export const TRANSFER_TIMER: TimerId = 4;
 export const TAKING_TIMER: TimerId = 5;
 
-/** By id: what recordings call these timers. */
+/** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [STATUS_TIMER]: "status",
   [HELP_TIMER]: "help",

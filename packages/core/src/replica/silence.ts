@@ -13,7 +13,8 @@ export class Silence {
   /** The entries of `silent` that this class added. A status removes only these entries. */
   readonly #ours = new Set<ReplicaId>();
   /**
-   * Peers heard in this period and in the previous one. At the start, all count as heard in the previous one.
+   * The peers that sent a status in this period and in the previous one. At the start, the previous one has
+   * all peers.
    */
   #heard = new Set<ReplicaId>();
   #heardBefore: Set<ReplicaId>;
@@ -29,7 +30,10 @@ export class Silence {
     if (this.#ours.delete(from)) this.silent.delete(from);
   }
 
-  /** A period is over. */
+  /**
+   * Called at the end of each status period. Marks the peers that sent no status in this period or the
+   * previous one.
+   */
   renew(): void {
     for (const peer of this.#peers) {
       if (this.#heard.has(peer) || this.#heardBefore.has(peer)) continue;

@@ -4,13 +4,13 @@ import type { Anchor } from "../wire/anchor.ts";
 import type { Collecting } from "./state-transfer/collecting.ts";
 import type { Snapshot } from "./state-transfer/snapshots.ts";
 
-/** A page that the disk does not have yet. */
+/** A page of the state that has changed since the last checkpoint and must be written to the disk. */
 export interface ChangedPage {
   readonly index: number;
   readonly bytes: Uint8Array;
 }
 
-/** The replicated state at one point, with its digest. */
+/** A completed checkpoint of the replicated state: its digest, and the data needed to save and serve it. */
 export interface TakenState {
   readonly root: Digest;
   /** The fields of an anchor other than the orderer's part and the proof. */
@@ -34,7 +34,7 @@ export interface RestoredState {
   readonly taken: TakenState;
 }
 
-/** An earlier checkpoint that the disk still holds: a peer may need just this one. */
+/** An earlier checkpoint that the disk still holds, because a peer may be fetching that checkpoint. */
 export interface OlderCheckpoint {
   readonly seq: SequenceNumber;
   /** The pages in order; null where a page is the same as in the newest checkpoint. */

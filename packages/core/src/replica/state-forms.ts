@@ -19,7 +19,10 @@ export interface StateFormsOptions extends StateParts {
   readonly finalSeq?: (() => SequenceNumber) | undefined;
 }
 
-/** Which form the replicated state has: a tree, or in older clusters numbered pages until their first epoch ends or `treeFrom` is reached. */
+/**
+ * Selects the form of the replicated state. New clusters use a tree. Older clusters use numbered pages until
+ * their first epoch ends or the slot `treeFrom` is reached.
+ */
 export class StateForms {
   readonly #options: StateFormsOptions;
   readonly #nodes: HotNodes;
@@ -37,19 +40,24 @@ export class StateForms {
     return this.#current;
   }
 
-  /** Whether the checkpoint after a slot is of the state as a tree. */
+  /** Whether the checkpoint after slot `seq` uses the tree form. */
   isTree(seq: SequenceNumber): boolean {
     const { parameters, finalSeq } = this.#options;
     const never = Number.POSITIVE_INFINITY;
     return seq >= Math.min(parameters.treeFrom ?? never, finalSeq?.() ?? never);
   }
 
-  /** The state in the form that it has at a slot. It only ever changes to the tree. */
+  /**
+   * The form for the checkpoint after slot `seq`. Switches to the tree if that is due; there is no way back.
+   */
   at(seq: SequenceNumber): StateForm {
     return this.isTree(seq) ? this.#tree() : this.#current;
   }
 
-  /** The form in which an anchor's state is installed. A replica learns only from that state whether the epoch has ended. */
+  /**
+   * The form in which an anchor's state is installed. The anchor's page count also decides, because a replica
+   * that is behind does not know yet that the epoch has ended.
+   */
   of(anchor: Anchor): StateForm {
     return this.isTreeAt(anchor) ? this.#tree() : this.#current;
   }

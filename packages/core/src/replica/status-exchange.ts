@@ -8,14 +8,18 @@ import { type Message, Status } from "../wire/messages.ts";
 import type { Anchors } from "./anchors.ts";
 import type { Silence } from "./silence.ts";
 
-/** Pulls that one peer may send in one status period, at least: each costs at most about a MiB of answers. */
+/**
+ * The lowest limit on the pulls (requests for missed data) of one peer in one status period. The answer to a
+ * pull has at most about 1 MiB.
+ */
 const PULLS_MIN = 256;
 /**
- * The limit per instance, used if the total is higher: a returning peer is behind in all instances at once.
+ * The limit on pulls is this number times the number of instances, if that exceeds `PULLS_MIN`: a returning
+ * peer is behind in all instances at once.
  */
 const PULLS_PER_INSTANCE = 32;
 
-/** How far a peer has said that it is. */
+/** The last executed slot and the last stable checkpoint that a peer has reported. */
 export interface PeerProgress {
   readonly peer: ReplicaId;
   readonly executed: SequenceNumber;
@@ -45,10 +49,13 @@ export class StatusExchange {
   readonly #pulls = new Map<ReplicaId, number>();
   readonly #progress = new Map<ReplicaId, PeerProgress>();
   readonly #faults: FaultModel;
-  /** How far each peer said it was, in this status period and in the one before. */
+  /** The last executed slot that each peer has reported, in this status period and in the previous one. */
   #said = new Map<ReplicaId, SequenceNumber>();
   #saidBefore: ReadonlyMap<ReplicaId, SequenceNumber> = new Map();
-  /** Computed on first use, because the orderer is not ready during construction. */
+  /**
+   * The limit on pulls per peer and period. Computed on first use, as the orderer is not ready during
+   * construction.
+   */
   #pullsMax: number | null = null;
 
   constructor({ faults, port, orderer, anchors, silence, messages }: StatusExchangeOptions) {

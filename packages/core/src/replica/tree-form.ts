@@ -26,19 +26,22 @@ import {
   type ToldPart,
 } from "./tree-parts.ts";
 
-/** Pages of a checkpoint on the disk: the orderer's part, and where the tree is. */
+/** A saved checkpoint has two pages: the orderer's part, and a record with the id of the tree's root. */
 const OWN_PAGES = 2;
 /** Leaves under a checkpoint's root: the orderer's part and the tree. The flat form has many more. */
 export const TREE_LEAVES = 2;
 /** The first four bytes of page 1. In the flat form they hold the page count, which is never 0. */
 const MARK = 0;
-/** Bytes of changes that memory holds between two checkpoints before they go to the disk: 64 MiB. With more, fewer branches are written twice. */
+/**
+ * Changed nodes are written to the disk ahead of the next checkpoint once they exceed this size: 64 MiB. A
+ * higher limit takes more memory, but fewer branches are written twice.
+ */
 const CHANGED_BYTES_MAX = 67_108_864;
 
 /** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
 const ENTRIES_PER_SLICE = 256;
 
-/** What the replicated state consists of, beside the orderer's part. */
+/** The parts of the replicated state other than the orderer's part. */
 export interface StateParts {
   readonly clients: ClientTable;
   readonly members: PagedState;
@@ -56,7 +59,7 @@ export class TreeForm implements StateForm {
   readonly #parts: readonly ToldPart[];
   readonly #direct: readonly DirectPart[];
   readonly #service: PagedState;
-  /** Where the service has its entries, if it is a map. */
+  /** The part of the tree that holds the service's entries, if the service's state is a map. */
   readonly #map: Entries;
   /** The root of the tree at the newest checkpoint. */
   #saved: Branch | null = null;
@@ -95,7 +98,7 @@ export class TreeForm implements StateForm {
     this.#openDirectParts();
   }
 
-  /** The tree as the newest checkpoint has it. */
+  /** The root of the tree at the newest checkpoint; null before the first. */
   get saved(): Branch | null {
     return this.#saved;
   }
@@ -184,15 +187,16 @@ export class TreeForm implements StateForm {
   }
 }
 
-/** What the disk must save of a checkpoint whose tree has this root. */
+/** Builds the data that the disk must save for a checkpoint whose tree has the root `rootId`. */
 export function savedTree(part: Uint8Array, rootId: number, nodes: SavedNodes): TakenState["saved"] {
   const pages = [part, new Writer(10).u32(MARK).u48(rootId).finish()];
   return { pages: pages.map((bytes, index) => ({ index, bytes })), pageCount: OWN_PAGES, nodes };
 }
 
 /**
- * What the disk must save of a fetched tree. `before` is the saved tree whose nodes the transfer has reused, if no other node was written
- * since. The cost is then proportional to the difference between the two trees.
+ * Builds the data that the disk must save for a fetched tree. `before` is the saved tree whose nodes the
+ * transfer has reused, if no other node was written since. The cost is then proportional to the difference
+ * between the two trees.
  */
 export function savedTransfer(
   part: Uint8Array,
@@ -220,12 +224,12 @@ function unusedBy({ root, written }: TreeCollecting, before: Branch, nodes: HotN
   return [...unused];
 }
 
-/** Drops all nodes but those of a fetched tree. */
+/** Tells the disk to keep only the nodes of the fetched tree. */
 function allBut({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<SavedNodes, "dropped" | "only"> {
   return { dropped: [], only: numbers ?? idsBelow(nodes, root) };
 }
 
-/** Whether these pages hold a state in this form. */
+/** Whether the pages of a saved checkpoint are in the tree form, and not in the flat form. */
 export function isTreeOnDisk([, record]: readonly Uint8Array[]): boolean {
   return record !== undefined && record.length >= 4 && new Reader(record).u32() === MARK;
 }
@@ -243,7 +247,7 @@ function idsOf(nodes: readonly Replaced[]): number[] {
   return nodes.map((node) => (typeof node === "number" ? node : node.id)).filter((id) => id > 0);
 }
 
-/** The numbers of all nodes of a tree, ascending. */
+/** The ids of all nodes of a tree, ascending. */
 function idsBelow(nodes: HotNodes, root: Branch): Float64Array {
   const ids: number[] = [];
   walk(nodes, root, ({ id }) => ids.push(id) > 0);
@@ -256,7 +260,9 @@ function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void
   for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) walk(nodes, child, visit);
 }
 
-/** The entries of one part of the state, without the byte that says which part. */
+/**
+ * A view of the tree's entries that belong to one part of the state. Its keys lack the part's prefix byte.
+ */
 export class PartEntries implements Entries {
   readonly tree: TreeView;
   readonly #tree: StateTree;

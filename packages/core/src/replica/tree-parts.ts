@@ -7,7 +7,7 @@ import type { ClientTable } from "./client-table.ts";
 export const Part = {
   /** The client table, with one record per client. */
   Clients: 1,
-  /** Which trusted subsystems speak for the replicas. */
+  /** The roster with the identities of the replicas' trusted subsystems, and the pending change of epoch. */
   Members: 2,
   /** Pages of a service whose state comes in pages. */
   Pages: 3,
@@ -92,7 +92,7 @@ export interface DirectPart {
   flush?(): void;
 }
 
-/** A state in pages. */
+/** Copies a state that consists of numbered pages into the tree, as one value for each page. */
 export class PagedPart implements ToldPart {
   readonly part: Part;
   readonly #state: PagedState;
@@ -127,7 +127,7 @@ export class PagedPart implements ToldPart {
 /** Name of the entry that holds the client table's floor. No client's key is empty. */
 const FLOOR_NAME = new Uint8Array(0);
 
-/** The client table: an entry for each client. */
+/** Copies the client table into the tree, as one value for each client. */
 export class ClientPart implements ToldPart {
   readonly part: Part = Part.Clients;
   readonly #clients: ClientTable;

@@ -8,7 +8,10 @@ import type { Invocation } from "./invocation.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 import { StateOutsideCommandError } from "./transaction.ts";
 
-/** What a service has declared, against which `emit` and `schedule` are checked. */
+/**
+ * The commands, queries and events that a service has declared. `emit` and `schedule` are checked against
+ * them.
+ */
 export interface Declarations {
   readonly commands: ReadonlyMap<string, FunctionParts>;
   readonly queries: ReadonlyMap<string, FunctionParts>;
@@ -21,19 +24,23 @@ const TIME_MAX = 8_640_000_000_000_000;
 const NO_KEY = new Uint8Array(0);
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
-/** A replica survives this error in a callback, as it survives a late use of the state. */
+/**
+ * Thrown when a context is used after its call has ended. It extends `StateOutsideCommandError`, because a
+ * replica survives errors of that class even if they are thrown in a callback.
+ */
 class ContextOutsideCommandError extends StateOutsideCommandError {
   override readonly message =
     "the context was used after its command or query had ended: do not keep it in outer variables, callbacks or promises";
 }
 
 /**
- * The {@link Context} of one command or query. Every member is a getter, so that a function pays only for what it reads, and can take
- * the context apart. The texts of errors become part of replies, so changing one needs a new feature level.
+ * The {@link Context} of one command or query. Every member is a getter, so that only the members that a
+ * function reads are computed, and so that the context can be destructured. The texts of errors become part
+ * of replies, so changing one needs a new feature level.
  */
 export class CallContext implements Context {
   readonly #invocation: Invocation | undefined;
-  /** Null in a query. */
+  /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
   #hasEnded = false;
   #caller: string | undefined;
@@ -44,7 +51,7 @@ export class CallContext implements Context {
     this.#declarations = declarations;
   }
 
-  /** Makes every later use throw. */
+  /** Ends the context: every later use of a member throws. */
   end(): void {
     this.#hasEnded = true;
   }
@@ -116,7 +123,8 @@ function encodeEvent(events: Declarations["events"], type: string, data: unknown
   const schema = events.get(type);
   return naming(subject, () => {
     if (schema === undefined) return encodeJson(data ?? null);
-    // The data may be a part of the state, which a schema must not change, and whose objects inherit nothing.
+    // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
+    // objects lack the inherited members that a schema may use.
     const copy = data === undefined ? data : ownedCopy(data, 0);
     return encodeJson(applySchema(schema, copy, subject) ?? null);
   });
@@ -130,7 +138,10 @@ function checkTime(at: unknown): number {
   );
 }
 
-/** The schema is applied here too, so that the mistake fails the command whose client is still there to learn of it. */
+/**
+ * Encodes a scheduled call. Its arguments are validated now, so that a mistake fails the scheduling command,
+ * whose client gets the error. Nobody would get the error when the scheduled command runs.
+ */
 function encodeScheduled(commands: Declarations["commands"], name: string, args: unknown): Uint8Array {
   if (typeof name !== "string")
     throw new Error("schedule: the second argument must be the name of a command");
@@ -142,7 +153,7 @@ function encodeScheduled(commands: Declarations["commands"], name: string, args:
   return call;
 }
 
-/** Adds the subject to the complaint about a value that is not plain data. */
+/** Runs `encode`. If it throws a `PlainDataError`, the error's message is prefixed with `subject`. */
 function naming(subject: string, encode: () => Uint8Array): Uint8Array {
   try {
     return encode();

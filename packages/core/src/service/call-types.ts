@@ -14,7 +14,7 @@ export type QueriesOver<State> = Readonly<
 /** The queries of a service that has none. */
 export type NoFunctions = Readonly<Record<never, never>>;
 
-/** The name of one of these functions. */
+/** The name of any function in `Functions`, which holds a service's commands or queries. */
 export type Name<Functions> = keyof Functions & string;
 
 /** What a client passes to a function: the function's parameters without the state and the context. */
@@ -23,7 +23,10 @@ export type Arguments<Function> = Function extends (state: never, ...args: infer
     ? Only<Args[0]>
     : Args
   : never;
-/** A parameter that only stands before the context has no annotation, and therefore the type `never`. */
+/**
+ * The client's argument list for a function with a context, whose second parameter has the type `Value`. The
+ * list is empty for `never`, which is the type of an unannotated placeholder, as in `(state, _, context)`.
+ */
 type Only<Value> = [Value] extends [never] ? [] : undefined extends Value ? [args?: Value] : [args: Value];
 
 /** The result type that a client sees: the function's return type, with null in place of undefined. */
@@ -36,7 +39,10 @@ export type Synchronous<Functions> = NoInfer<{
     ? NotPromise<Result>
     : unknown;
 }>;
-/** The first condition lets `any` pass. */
+/**
+ * `unknown` if `Result` cannot be a promise, and otherwise a text that causes a type error. `any` is
+ * accepted.
+ */
 type NotPromise<Result> = unknown extends Result
   ? unknown
   : [Extract<Result, PromiseLike<unknown>>] extends [never]

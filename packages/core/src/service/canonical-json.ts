@@ -4,12 +4,15 @@ import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 /** Plain data: the values that survive encoding as JSON and decoding unchanged. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** A value that no state, argument or result may hold, or a use of it that is not allowed. The text is the same at every replica. */
+/**
+ * Thrown for a value that is not plain data, and for a forbidden operation on the state. The message is equal
+ * at all replicas, so a reply may contain it.
+ */
 export class PlainDataError extends TypeError {
   override readonly name = "PlainDataError";
 }
 
-/** Deepest nesting of lists and objects. */
+/** The maximum depth to which lists and objects may be nested. */
 const DEPTH_MAX = 64;
 
 /**

@@ -5,14 +5,17 @@ import { applySchema, checkSchema, type StandardSchema } from "./standard-schema
 /** A command or query with the types erased. */
 export type AnyFunction = (state: never, args: never, context: never) => unknown;
 
-/** A command or query, taken apart. */
+/** The two parts of a command or query: the function to run, and the schema of its arguments. */
 export interface FunctionParts {
-  /** Gets the schema's output, or the client's arguments if there is no schema. */
+  /** The user's function. It gets the schema's output, or the client's arguments if there is no schema. */
   readonly run: (state: unknown, args: unknown, context?: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
 }
 
-/** A registered symbol, because a program may load two copies of this package. */
+/**
+ * The property under which `command` and `query` store a function's parts. The symbol is registered, because
+ * a program may load two copies of this package.
+ */
 const PARTS = Symbol.for("destiny.function-parts");
 
 /**
@@ -34,13 +37,19 @@ export function query<Input, Output, State, Result>(
   return checked("query", schema, run) as never;
 }
 
-/** The schema and the inner function of what {@link command} or {@link query} made. Any other function has no schema. */
+/**
+ * Takes apart a function that {@link command} or {@link query} made. Any other function is returned without a
+ * schema.
+ */
 export function partsOf(defined: AnyFunction): FunctionParts {
   const parts = (defined as { readonly [PARTS]?: FunctionParts } | undefined)?.[PARTS];
   return parts ?? { run: defined as FunctionParts["run"], schema: undefined };
 }
 
-/** The result also checks its arguments when another function of the service calls it. */
+/**
+ * Wraps a function so that it validates its arguments, even when another function of the service calls it
+ * directly.
+ */
 function checked(kind: string, schema: StandardSchema, inner: AnyFunction): AnyFunction {
   checkSchema(schema, `the first argument of ${kind}()`);
   if (typeof inner !== "function") throw new TypeError(`the second argument of ${kind}() must be a function`);

@@ -1,7 +1,7 @@
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { OpenValues } from "./open-values.ts";
 
-/** Where the entries of collections are kept. */
+/** The map that stores the encoded entries of all collections, by entry name. */
 export interface EntryMap {
   get(name: string): Uint8Array | undefined;
   put(name: string, value: Uint8Array): void;
@@ -16,7 +16,9 @@ export class CollectionChanges {
   readonly #saved: EntryMap;
   /** The buffered writes of the running command. Null marks a deletion. */
   readonly #changes = new Map<string, Uint8Array | null>();
-  /** Null unless a command is running that may change values in place. */
+  /**
+   * The values that the running command may change in place; null outside a command, or if values are frozen.
+   */
   open: OpenValues | null = null;
   #writable = false;
 

@@ -71,7 +71,10 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #collections: State;
   plainReferences: boolean;
 
-  /** A conversion gives `entries`, which then hold the collections in place of the pages. */
+  /**
+   * A conversion between versions passes `entries`, which then store the collections in place of this state's
+   * own map.
+   */
   constructor(
     names: readonly string[],
     plainReferences: boolean,

@@ -19,6 +19,9 @@ export interface Context<Events = AnyEvents> extends QueryContext {
   random(): number;
   /** Adds an event with plain data to the service's events. */
   emit<K extends keyof Events>(type: K, data: Events[K]): void;
-  /** Has a command of this service executed once, when the agreed time has reached `at`, in milliseconds since 1970. */
+  /**
+   * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
+   * 1970).
+   */
   schedule(at: number, command: string, args?: Json): void;
 }

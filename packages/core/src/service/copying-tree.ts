@@ -62,7 +62,7 @@ export class CopyingTree {
   }
 }
 
-/** A container's place in its tree. */
+/** The operations on the tree that the proxy of one container needs, bound to the container's depth. */
 class Node implements Place {
   readonly #tree: Tree;
   readonly #depth: number;

@@ -27,12 +27,13 @@ export interface Holding<State> extends ServiceVersion {
   readonly stateType?: State;
 }
 
-/** What both forms of a definition have. */
+/** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
 interface CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
   readonly name: string;
   /**
-   * Version of its rules, `1` if absent. Raise it when the same commands would lead to another state or other results: a
-   * cluster runs the version that it was made for, until `destiny upgrade` brings a later one into force.
+   * The version of the service's rules, `1` if absent. Raise the version when the same commands would lead to
+   * another state or to other results. A cluster runs the version that it was made for, until `destiny
+   * upgrade` activates a later one.
    */
   readonly version?: string | number;
   /** The version before this one, as `defineService` returned it. A replica runs that version until the cluster is upgraded. */
@@ -48,11 +49,14 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
 }
 
 /**
- * A service as its author writes it. State, arguments and results are plain data (see `canonical-json.ts`). Commands
- * change the state in place; one that throws changes nothing. Queries only read. All are synchronous and deterministic. The types say
- * what honest clients send: a command has a schema, or checks what it must rely on and throws. The client
- * gets the text of an `Error` or of a class of your own; of a `TypeError`, a `RangeError` and the like only the class, since the
- * runtime throws them too, in words that differ between its versions.
+ * A service as its author writes it. State, arguments and results are plain data (see `canonical-json.ts`).
+ * Commands change the state in place, and a command that throws changes nothing. Queries only read. All
+ * functions must be synchronous and deterministic.
+ *
+ * Types do not bind a dishonest client, so a command should have a schema, or check its arguments and throw.
+ * The client gets the message of an `Error` or of your own error class. For a `TypeError`, a `RangeError` and
+ * the like the client gets only the class, because the runtime throws these too, with messages that differ
+ * between its versions.
  */
 export interface ServiceDefinition<
   State extends object,
@@ -64,7 +68,10 @@ export interface ServiceDefinition<
 > extends CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
   /** The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside `command(…)` and `query(…)`. */
   readonly initial: (founding: Founding) => State;
-  /** Needed, with `restore`, for a state that is not plain data. A snapshot is taken after every command. */
+  /**
+   * Serializes the state. Needed, with `restore`, only if the state is not plain data. It runs after every
+   * command.
+   */
   readonly snapshot?: Snapshots<State>["snapshot"];
   readonly restore?: Snapshots<State>["restore"];
   /** Turns the state of `previous` into this version's, once, at the upgrade. Returns the new state, or changes the old one in place. */
@@ -105,10 +112,16 @@ export type AnyDefinition =
   | ServiceDefinition<object, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>
   | CollectionsDefinition<CollectionKinds, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>;
 
-/** A service for replicas to run, and the codec for clients to speak to it. `Events` has the data of events by their type. */
+/**
+ * The result of `defineService`: replicas create the service from it, and clients encode calls and decode
+ * results with it. `Events` maps each type of event to the type of its data.
+ */
 export interface DefinedService<Commands, Queries, Events = AnyEvents, State = unknown>
   extends Holding<State> {
-  /** A replica's own state machine, in the initial state. Commands run as at the newest feature level until a replica sets another. */
+  /**
+   * Creates the state machine for one replica, in the initial state. It behaves as at the newest feature
+   * level until the replica sets a level.
+   */
   create(): Service;
   /** The bytes of a command. Throws a TypeError if the arguments are not plain data. */
   command<N extends Name<Commands>>(name: N, ...args: Arguments<Commands[N]>): Uint8Array;
@@ -176,7 +189,9 @@ export function defineService(
   };
 }
 
-/** An optional argument that is undefined travels as no argument. */
+/**
+ * Encodes a call as `[name, args]`. An argument that is undefined is left out, because JSON cannot hold it.
+ */
 function encodeCall(name: string, args: readonly unknown[]): Uint8Array {
   return encodeJson(args.length === 1 && args[0] === undefined ? [name] : [name, ...args]);
 }

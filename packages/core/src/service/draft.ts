@@ -1,20 +1,23 @@
 import { PlainDataError } from "./canonical-json.ts";
 
-/** The transaction to which a draft belongs. */
+/** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
   /** Throws if the transaction has ended. */
   checkReadable(): void;
   /** Throws unless a command is running. */
   checkWritable(): void;
-  /** A value that was read from `parent` at `key`, as the service sees it: a proxy for a stored object, else the value itself. */
+  /**
+   * Returns a value of `parent` at `key` as the service must see it: a proxy for a stored object, else the
+   * value itself.
+   */
   expose(value: unknown, parent: Draft, key: string): unknown;
-  /** The stored object behind a proxy; any other value as it is. */
+  /** Returns the stored object behind a proxy. Any other value is returned unchanged. */
   unwrap(value: unknown): unknown;
   /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
   record(draft: Draft, values: readonly unknown[], undo: () => void): void;
 }
 
-/** Where the transaction first found a stored object. */
+/** The parent and the key through which the transaction first reached a stored object. */
 export interface Location {
   readonly parent: Draft;
   readonly key: string;
@@ -27,7 +30,7 @@ export abstract class Draft<Target extends object = object> {
   /** The number of levels below the root. */
   readonly depth: number;
   protected readonly owner: DraftOwner;
-  /** Null for the root. */
+  /** The position at which the object was first reached; null for the root. */
   readonly #location: Location | null;
 
   constructor(owner: DraftOwner, target: Target, location: Location | null) {

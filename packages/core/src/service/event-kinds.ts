@@ -17,7 +17,10 @@ export type EventKinds = Readonly<Record<string, EventKind<unknown> | StandardSc
 /** The data of events by their type, for a service that declares none: any type, and any plain data. */
 export type AnyEvents = Readonly<Record<string, unknown>>;
 
-/** The data of events by their type: what `emit` takes (`input`), or what a reader gets (`output`). */
+/**
+ * Maps each type of event to its data: the data that `emit` takes (`input`), or that a reader gets
+ * (`output`).
+ */
 export type EventsOf<Kinds, Side extends "input" | "output"> = string extends keyof Kinds
   ? AnyEvents
   : { readonly [Type in keyof Kinds]: DataOf<Kinds[Type]>[Side] };

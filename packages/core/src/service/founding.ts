@@ -14,16 +14,20 @@ export interface Beginning<State> {
   readonly schema: StandardSchema | undefined;
 }
 
-/** Which parameter `initial` has at this index. */
+/** Whether the function `initial` has a required parameter, an optional one or none at this index. */
 export function parameterAt(initial: unknown, index: number): Beginning<unknown>["parameter"] {
   if (typeof initial !== "function") return "none";
   if (initial.length > index) return "required";
-  // `length` counts neither default values nor a rest parameter. A doubtful case counts as a parameter.
+  // A function's `length` omits parameters with default values and rest parameters, so the source text is
+  // searched for them. If the text is ambiguous, the parameter counts as optional.
   const [head = ""] = String(initial).split(/\)\s*(?:=>|\{)/, 1);
   return /=(?!>)|\.\.\./.test(head) ? "optional" : "none";
 }
 
-/** The first state of a cluster with this founding data. Throws a {@link ConfigurationError} that says what to change. */
+/**
+ * Makes the first state of a cluster from its founding data. Throws a {@link ConfigurationError} that says
+ * what to change.
+ */
 export function foundState<State>(
   name: string,
   beginning: Beginning<State>,
@@ -39,7 +43,7 @@ export function foundState<State>(
     founding === undefined && (parameter === "required" || schema !== undefined)
       ? ". No founding data was given: pass it with --with FILE, or in a test with the option with"
       : "";
-  // Keys are sorted in the copy, so the layout of the file does not reach the state.
+  // The copy has sorted keys, so the order of keys in the user's file cannot affect the state.
   let data: unknown = founding === undefined ? founding : ownedCopy(founding, 0);
   try {
     if (schema !== undefined) data = applySchema(schema, data, `the founding data of the service "${name}"`);

@@ -9,7 +9,10 @@ import { Transaction } from "./transaction.ts";
 export interface HeldState<State> {
   /** The state as pages, for checkpoints. */
   readonly pages: PagedState;
-  /** Whether the cluster has the feature `plainReferences`. Set before the first command. */
+  /**
+   * Whether the cluster has the feature `plainReferences`, under which references into the state behave as on
+   * plain objects. Set before the first command.
+   */
   plainReferences: boolean;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result): Result;
@@ -21,7 +24,7 @@ export interface HeldState<State> {
 export interface Snapshots<State> {
   /** Returns newly allocated bytes. Equal states must give equal bytes, regardless of their history. */
   readonly snapshot: (state: State) => Uint8Array;
-  /** A new state that shares nothing with the bytes. */
+  /** Deserializes a state. The result must share no memory with `bytes`. */
   readonly restore: (bytes: Uint8Array) => State;
 }
 

@@ -16,37 +16,47 @@ export interface EventFilter {
 }
 
 /**
- * What a replica tells a service about one operation, and what the operation may ask of the replica. Every answer is equal at all
- * replicas. Events and scheduled commands take effect only if the operation returns. The object is valid only during the operation.
+ * The context that a replica gives a service with one operation. Every method returns the same at all
+ * replicas. Events and scheduled commands take effect only if the operation returns. The object is valid only
+ * during the operation.
  */
 export interface Invocation {
   /** The public key that signed the request. For a scheduled command, the caller of the command that scheduled it. */
   readonly caller: Digest;
-  /** What a defined service sees as its caller, in place of the key in hexadecimal. Only `destiny/testing` sets this name. */
+  /**
+   * A name that a service from `defineService` sees as its caller, in place of the key. Only
+   * `destiny/testing` sets it.
+   */
   readonly callerName?: string | undefined;
   /** Whether the replica runs the operation because an earlier command scheduled it. */
   readonly isScheduled: boolean;
-  /** 32 bytes that no other operation of this cluster has. */
+  /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
-  /** 32 bytes that depend on the id and on the operation's place in the order. */
+  /**
+   * A seed of 32 bytes for pseudo-random numbers, derived from the id and the operation's position in the
+   * order.
+   */
   seed(): Digest;
   /**
    * The agreed time, in milliseconds since 1970. Throws {@link TimeNeeded} if the replicas must first agree on a time. The service must
    * then leave its state unchanged and let the error pass, and the replica runs the operation again later.
    */
   now(): number;
-  /** Throws in a query, and beyond the limits on events. */
+  /** Emits an event. Throws in a query, and if a limit on events is exceeded. */
   emit(event: ServiceEvent): void;
   /**
-   * Has `command` passed to `Service.apply` once, when the agreed time has reached `at`. Throws in a query, and beyond the limits on
-   * scheduled commands.
+   * Schedules `command`: it is passed to `Service.apply` once, when the agreed time has reached `at`. Throws
+   * in a query, and if a limit on scheduled commands is exceeded.
    */
   schedule(at: number, command: Uint8Array): void;
   /** Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's code may have caught the error. */
   check(): void;
 }
 
-/** An operation has read the time, and must be run again once the replicas have agreed on one. */
+/**
+ * Thrown by `Invocation.now` while there is no agreed time for the operation. The replica runs the operation
+ * again later.
+ */
 export class TimeNeeded extends Error {
   override readonly name = "TimeNeeded";
 }

@@ -32,24 +32,31 @@ export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
 export class KeyValue implements Service {
   readonly id: ServiceId = KEY_VALUE;
   readonly state: PagedMap;
-  /** Present only under access rules: readers share the events of a store that all may read. */
+  /** Set only if the store has access rules. Without the method, every reader may read all events. */
   mayReadEvents?: (client: Digest, filter: EventFilter) => boolean;
   #access: AccessRules | null = null;
-  /** The generation of the tree in which the store is known to keep no revisions. This spares a plain write a second lookup. */
+  /**
+   * The generation of the tree in which the store was found to keep no revisions. It saves a plain write the
+   * lookup of `HEADER_KEY`.
+   */
   #plainGeneration = -1;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.state = new PagedMap(options);
   }
 
-  /** Closes the store to all but what the rules grant. Every replica must do so with the same rules before the first command. */
+  /**
+   * Sets the access rules: whatever they do not grant is denied. Every replica must call this with the same
+   * rules before the first command.
+   */
   restrict(rules: readonly AccessRule[]): void {
     this.#access = new AccessRules(rules);
-    // A granted prefix that covers a filter's prefix as a key covers all keys with that prefix.
+    // A filter by prefix is checked like a key: if a granted prefix covers that key, it covers all keys that
+    // begin with it.
     this.mayReadEvents = (client, { key }) => this.rightsOf(client).allows("read", key);
   }
 
-  /** What a client may read and write. */
+  /** The client's rights to read and write keys. */
   rightsOf(client: Digest): Rights {
     return this.#access === null ? ALL_RIGHTS : this.#access.of(client);
   }
@@ -80,7 +87,8 @@ export class KeyValue implements Service {
   }
 
   #request(operation: Uint8Array, invocation: Invocation | undefined, isQuery: boolean): Uint8Array {
-    // Replicas of earlier versions, which may run beside this one below level 3, give the same outcome.
+    // Below feature level 3 the request fails as malformed, as it does at replicas of earlier versions in the
+    // cluster.
     if (invocation === undefined) throw new MalformedOperation("an operation of feature level 3");
     const request = decoded(decodeRequest, operation);
     const { entries } = this.state;

@@ -1,12 +1,15 @@
 import { PlainDataError } from "./canonical-json.ts";
 import { Draft, isIndex } from "./draft.ts";
 
-/** The most items that are passed to one call as arguments. */
+/**
+ * The maximum number of items that are spread into one call of `splice`, to stay within the engine's stack.
+ */
 const ARGUMENTS_MAX = 4_096;
 
 /**
- * A stored list during one transaction. The built-in methods of arrays work through the proxy. Only `shift`, `unshift` and `splice`
- * are replaced, because they would otherwise assign every later item one by one.
+ * The proxy handler for a stored list during one transaction. The built-in methods of arrays work through the
+ * proxy. Only `shift`, `unshift` and `splice` are replaced, because they would otherwise assign every later
+ * item one by one.
  */
 export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[]> {
   /** All assigned values and holes are at indexes from `#from` to before `#to`. */
@@ -112,7 +115,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { owner, target } = this;
     owner.checkWritable();
     const inserted = items.map((item) => owner.unwrap(item));
-    // The engine can shift without moving the other items, which matters for long queues.
+    // `shift` is used where possible, because the JavaScript engine then need not move the other items of a
+    // long queue.
     const isShift = start === 0 && count === 1 && inserted.length === 0 && 0 in target;
     const removed = isShift ? [target.shift()] : target.splice(start, count, ...inserted);
     this.#hasMovedItems = true;

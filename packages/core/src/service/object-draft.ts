@@ -4,8 +4,8 @@ import { Draft, isIndex } from "./draft.ts";
 type Members = Record<string, unknown>;
 
 /**
- * A stored object during one transaction. The object has no inherited members, so a key that a client chooses, such as
- * `constructor`, is a key like any other.
+ * The proxy handler for a stored object during one transaction. The object has no inherited members, so a key
+ * that a client chooses, such as `constructor`, is a key like any other.
  */
 export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members> {
   /** The existing keys that the command assigned, and whether each is new. New keys are in the order of their creation. */
@@ -25,7 +25,11 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     return Object.hasOwn(target, key) ? this.owner.expose(target[key], this, key) : undefined;
   }
 
-  /** The order of a plain object that was parsed from the state's canonical JSON when the command began. */
+  /**
+   * Lists the keys in an order that is equal at all replicas: indexes first, then the older keys sorted, then
+   * the keys that this command has added. A plain object parsed from the state's canonical JSON would have
+   * the same order.
+   */
   ownKeys(target: Members): string[] {
     this.owner.checkReadable();
     const keys = Object.keys(target);

@@ -47,7 +47,10 @@ export class PagedMap implements PagedState {
     return this.#entries === null ? this.#size : [...this.#entries.entries()].filter(isOfUser).length;
   }
 
-  /** Where the entries are after `moveInto`; null before. Keys that are not UTF-8 may be kept there beside the map's own. */
+  /**
+   * The map that holds the entries after `moveInto`; null before. The owner may store its own records there
+   * under keys that are not valid UTF-8.
+   */
   get entries(): Entries | null {
     return this.#entries;
   }
@@ -66,7 +69,7 @@ export class PagedMap implements PagedState {
     return false;
   }
 
-  /** The value itself, not a copy: it must not be changed. */
+  /** Returns the stored value without copying it. The caller must not change the value. */
   get(key: Key): Uint8Array | undefined {
     if (this.#entries !== null) return isText(key) ? this.#entries.get(bytesOf(key)) : undefined;
     const text = textOf(key);

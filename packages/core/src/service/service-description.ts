@@ -5,18 +5,24 @@ export type JsonSchema = { readonly [keyword: string]: unknown };
 export interface FunctionDescription {
   readonly name: string;
   readonly kind: "command" | "query";
-  /** What a client may pass. Absent if the function has no schema, or if the schema's library gives no JSON Schema for the schema. */
+  /**
+   * The JSON Schema of the arguments. Absent if the function has no schema, or its library cannot give a JSON
+   * Schema.
+   */
   readonly arguments?: JsonSchema;
 }
 
 /** A type of event in a {@link ServiceDescription}. */
 export interface EventDescription {
   readonly type: string;
-  /** What a reader gets. Absent under the same conditions as {@link FunctionDescription.arguments}. */
+  /**
+   * The JSON Schema of the event's data. Absent if the event has no schema, or its library cannot give a JSON
+   * Schema.
+   */
   readonly data?: JsonSchema;
 }
 
-/** What a service offers, as plain data. */
+/** The commands, queries and events of a service, as plain data. */
 export interface ServiceDescription {
   readonly name: string;
   readonly version: string;

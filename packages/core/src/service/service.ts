@@ -18,16 +18,18 @@ export interface Service {
   /** Optional. A service without an id runs only in a cluster whose genesis names no service. */
   readonly id?: ServiceId;
   /**
-   * Executes one operation and returns its result. A throw becomes the same failed outcome at every replica, and must
-   * leave the state as it was; {@link MalformedOperation} says that the operation is not one of this service's.
-   * `invocation` is absent in clusters below feature level 3. A service that wraps another must pass it on.
+   * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
+   * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the
+   * service does not know the operation. `invocation` is absent in clusters below feature level 3. A service
+   * that wraps another must pass `invocation` on.
    */
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array;
   /** Answers a question without changing the state. A throw becomes a failed outcome. */
   query(question: Uint8Array, invocation?: Invocation): Uint8Array;
   /**
-   * Whether an admitted client may read the events that a filter selects; all may if the method is absent. A replica asks for every page,
-   * outside the order, so the method must not change the state. A throw counts as false. A service that wraps another must pass it on.
+   * Whether a client may read the events that a filter selects. Without this method, every client of the
+   * cluster may. A replica calls the method for every page of events, outside the order, so it must not
+   * change the state. A throw counts as false. A service that wraps another must forward this method.
    */
   mayReadEvents?(client: Digest, filter: EventFilter): boolean;
   readonly state: PagedState;

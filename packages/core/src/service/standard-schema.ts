@@ -19,7 +19,7 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** Standard JSON Schema, which a schema may implement too. */
+/** The interface Standard JSON Schema, by which a schema can also describe itself as a JSON Schema. */
 interface Convertible {
   readonly jsonSchema?: Readonly<Record<"input" | "output", (options: object) => JsonSchema>>;
 }
@@ -27,7 +27,10 @@ interface Convertible {
 /** A client chooses the keys in a path, so a message shows only the beginning of a long key. */
 const KEY_SHOWN_MAX = 60;
 
-/** Options with which a library describes what it can, instead of throwing for a part that JSON Schema cannot express. */
+/**
+ * Options for each schema library, so that it leaves out the parts that JSON Schema cannot express instead of
+ * throwing.
+ */
 const LENIENT: Readonly<Record<string, object>> = {
   zod: { unrepresentable: "any" },
   arktype: { fallback: ({ base }: { base: unknown }) => base },
@@ -39,7 +42,10 @@ export function isSchema(value: unknown): value is StandardSchema {
   return typeof (value as Partial<StandardSchema> | null | undefined)?.["~standard"]?.validate === "function";
 }
 
-/** Throws a TypeError unless the value is a Standard Schema that does not declare itself async, as those of Valibot do. */
+/**
+ * Throws a TypeError if the value is not a Standard Schema, or is marked as async, as Valibot marks its async
+ * schemas.
+ */
 export function checkSchema(value: unknown, what: string): void {
   if (!isSchema(value)) {
     throw new TypeError(`${what} must be a Standard Schema, such as z.object({ … }) of Zod 3.24 or newer`);

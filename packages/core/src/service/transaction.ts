@@ -22,7 +22,7 @@ export class StateOutsideCommandError extends Error {
  * A transaction is used once. The cost depends on what the function touches, not on the size of the state.
  */
 export class Transaction implements DraftOwner {
-  /** The draft of each stored object that was read, under the object and under its proxy. */
+  /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
   readonly #changed = new Set<Draft>();
   /** The objects that the command assigned: new objects, and stored objects that it moved or put in a second place. */
@@ -89,12 +89,16 @@ export class Transaction implements DraftOwner {
     return draft.proxy;
   }
 
-  /** Makes all copies before it stores the first, because the undo log does not cover these writes. */
+  /**
+   * Validates the values that the command assigned, and replaces assigned objects by copies. All copies are
+   * made before the first is stored, because the undo log does not cover these writes.
+   */
   #commit(): void {
     const copies: [target: Record<string, unknown>, key: string | number, copy: Json][] = [];
     const unwrap = (value: object): object => this.unwrap(value) as object;
     for (const draft of this.#changed) {
-      // A draft that has left its place is either no part of the state, or is copied at its new place.
+      // An object that was moved or removed is skipped. If it is still in the state, it is copied at its new
+      // position.
       if (!draft.isInPlace()) continue;
       const target = draft.target as Record<string, unknown>;
       for (const key of draft.changedKeys()) {

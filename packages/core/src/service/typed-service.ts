@@ -19,7 +19,7 @@ import {
 import type { ServiceDescription } from "./service-description.ts";
 import { applySchema } from "./standard-schema.ts";
 
-/** What `defineService` takes from a definition. */
+/** The parts of a service's definition that `defineService` passes to the state machine. */
 export interface ServiceParts<State> extends Declarations {
   readonly beginning: Beginning<State>;
   readonly initial: unknown;
@@ -79,18 +79,21 @@ export class TypedService<State> implements Service {
     declarations: Declarations | null,
   ): Uint8Array {
     const context = new CallContext(invocation, declarations);
-    // Clients of an older cluster may not know the outcome that InvalidArguments becomes.
+    // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
+    // `InvalidArguments`.
     const Failure = this.#hasApplications ? InvalidArguments : Error;
     try {
       const checked = schema === undefined ? args : applySchema(schema, args, name, Failure);
-      // A released function may have an optional third parameter, and an older cluster must replay its log without one.
+      // Below feature level 3, a function without a schema gets no context. It may have an optional third
+      // parameter of its own, and the cluster's log must replay with the same results as before.
       const takesContext = this.#hasApplications || schema !== undefined;
       return encodeResult(
         this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
       );
     } finally {
       context.end();
-      // The function may have caught TimeNeeded, and then have returned or thrown another error.
+      // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
+      // error.
       invocation?.check();
     }
   }
@@ -103,7 +106,10 @@ export class TypedService<State> implements Service {
     throw new PlainDataError("a command or query must not be async or return a promise");
   }
 
-  /** The feature level is not known yet, and an old cluster needs the initial state with which it began. */
+  /**
+   * Makes the state that holds until the feature level is known. It is made by the rules of the older levels,
+   * because an older cluster must start from the same initial state as before.
+   */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
     try {
@@ -139,7 +145,10 @@ export class TypedService<State> implements Service {
     );
   }
 
-  /** Runs `initial` under the same rules as a command, which include the caller's guard against the clock and randomness. */
+  /**
+   * Makes the first state from the founding data. `initial` runs with plain references, as a command does,
+   * and under any guard against clocks and randomness that the caller has set up.
+   */
   #found(founding: Json | undefined): void {
     const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
@@ -151,7 +160,9 @@ function tagOf(value: unknown): unknown {
   return (value as { readonly [Symbol.toStringTag]?: unknown } | null | undefined)?.[Symbol.toStringTag];
 }
 
-/** A call as clients send it: a list of the name and, if there are any, the arguments. */
+/**
+ * Parses a call, which is the JSON list `[name]` or `[name, args]`, and looks up the function that it names.
+ */
 function parseCall(bytes: Uint8Array, functions: ReadonlyMap<string, FunctionParts>): ParsedCall {
   const call = parse(bytes);
   if (!Array.isArray(call) || call.length > 2)

@@ -1,6 +1,6 @@
 import type { PagedState, Service } from "./service.ts";
 
-/** A service with the functions of another, and with a state that wraps the other's state. */
+/** Returns a service that forwards all calls to `service`, but has `state` as its state. */
 export function withState(service: Service, state: PagedState): Service {
   return {
     ...(service.id !== undefined && { id: service.id }),

@@ -81,8 +81,9 @@ export class NodeGarbage {
   }
 
   /**
-   * This checkpoint becomes the newest again. The nodes that later checkpoints dropped are in use again or have numbers from its `end`
-   * on, and those numbers may be given to new nodes.
+   * Makes an earlier checkpoint the newest again. Each node that a later checkpoint dropped is then either in
+   * use again, or has an id from `end` on, which may be given to a new node. Such nodes are removed from the
+   * lists.
    */
   rollBack({ seq, end }: NodeRange): void {
     const earlier = this.#dropped.filter((dropped) => dropped.seq <= seq);

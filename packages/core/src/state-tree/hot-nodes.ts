@@ -5,7 +5,10 @@ import type { NodeStore } from "./node-store.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;
-/** Estimated heap overhead of a page beyond its bytes, and below, of a branch with its children. */
+/**
+ * The estimated heap overhead of a page beyond its bytes. `BRANCH_OVERHEAD` is the size of a branch with its
+ * children.
+ */
 const PAGE_OVERHEAD = 300;
 const BRANCH_OVERHEAD = 3_000;
 

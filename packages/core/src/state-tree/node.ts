@@ -65,9 +65,9 @@ export class Branch {
   cells: Node[] | null;
   /** Null until the branch is sealed. `length` and `pages` are valid only when the digest is set. */
   digest: Digest | null = null;
-  /** Bytes of all pages below. */
+  /** The total size of all pages in the branch's subtree. */
   length = 0;
-  /** Pages below: at least two. */
+  /** The number of pages in the branch's subtree, which is at least two. */
   pages = 0;
   id = 0;
   isUsed = false;
@@ -152,7 +152,7 @@ export function encodeRecord(
   return { encoded: record.subarray(0, length), record };
 }
 
-/** The part of a branch's record that its digest is over. */
+/** The part of a branch's disk record that the branch's digest covers. */
 export function encodedIn(record: Uint8Array): Uint8Array {
   const children = Math.floor(record.length / (CHILD_BYTES + ID_BYTES));
   return record.subarray(0, record.length - children * ID_BYTES);

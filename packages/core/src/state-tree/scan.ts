@@ -11,8 +11,9 @@ export interface ScannedPage {
 }
 
 /**
- * Reads the page of a part of the state at a position, which is a path, or empty for the first page. The keys lack the byte of the part.
- * The result depends only on the part's entries: a page that is shared with other parts holds the whole part.
+ * Reads one page of the entries of a part of the state. `position` is a path in the tree, or empty for the
+ * first page. The returned keys lack the part's prefix byte. The result depends only on the part's entries,
+ * because a page that is shared with other parts holds the whole part.
  */
 export function scanPage(nodes: HotNodes, root: Branch, part: number, position: Uint8Array): ScannedPage {
   const bytes = new Uint8Array(DIGEST_BYTES);
@@ -26,7 +27,10 @@ export function scanPage(nodes: HotNodes, root: Branch, part: number, position: 
   return { entries, next: pathAfter(bytes, node.depth) };
 }
 
-/** The lowest path above all that share `depth` bits with `path`; null if that path is in another part. Changes `path`. */
+/**
+ * The lowest path above all paths that share their first `depth` bits with `path`; null if that path is in
+ * another part of the state. Overwrites `path`.
+ */
 function pathAfter(path: Uint8Array, depth: number): Uint8Array | null {
   for (let bit = depth - 1; bit >= BRANCH_BITS; bit -= 1) {
     const [at, mask] = [bit >> 3, 0x80 >> (bit & 7)];

@@ -40,14 +40,18 @@ export interface Entries {
   readonly tree?: TreeView | undefined;
 }
 
-/** What a part of a state tree offers beyond a map. */
+/** The operations on one part of a state tree in addition to those of a map. */
 export interface TreeView {
   readonly hash: Hash;
-  /** Changes when a restart or a state transfer replaces the entries. The number is not equal at all replicas. */
+  /**
+   * A number that changes when a restart or a state transfer replaces the entries. It may differ between
+   * replicas.
+   */
   generation(): number;
   /**
-   * Reads the entries page by page, from the empty position on, in an order that is equal at all replicas. A scan finds every key that exists
-   * all the while. If entries change between two pages, the scan may find a key twice.
+   * Reads one page of entries, in an order that is equal at all replicas. A scan starts at the empty
+   * position. It finds every key that exists during the whole scan, and may find a key twice if entries
+   * change between two pages.
    */
   scan(position: Uint8Array): ScannedPage;
 }
@@ -78,7 +82,8 @@ export interface Capture {
 export class StateTree implements Entries {
   readonly #nodes: HotNodes;
   /**
-   * Replaced at every capture. Nodes with an older token are shared with a capture and must not be changed.
+   * The token that marks the nodes created since the last capture. Nodes with an older token must not be
+   * changed.
    */
   #owner: Owner = {};
   #root: Branch;
@@ -177,7 +182,9 @@ export class StateTree implements Entries {
     return true;
   }
 
-  /** Below the root a key's path equals its digest, so a lookup need not build the path. */
+  /**
+   * Finds the page for a key. Below the root a key's path equals its digest, so the path need not be built.
+   */
   #pageOf(key: Uint8Array, digest: Digest): Page {
     let node = this.#nodes.cellsOf(this.#root)[partOf(key)] as Node;
     while (node instanceof Branch) node = this.#nodes.cellsOf(node)[cellOf(digest, node.depth)] as Node;

@@ -9,9 +9,14 @@ import { Writer } from "./writer.ts";
 /** First byte of an admission operation. It differs from the first bytes of the service's operations. */
 const ADMIT = 2;
 
-/** What administrators approve when a replica's external trusted subsystem is replaced (docs/adr/external-signer.md). */
+/**
+ * The replacement of a replica's external trusted subsystem, which administrators approve
+ * (docs/adr/external-signer.md).
+ */
 export interface Replacement {
-  /** The host key names the replica, because positions change from one epoch to the next. */
+  /**
+   * The replica's public host key. A replica id would not do, because ids change from one epoch to the next.
+   */
   readonly hostKey: Digest;
   /** Boot epoch of the identity to be replaced. */
   readonly predecessor: number;
@@ -22,7 +27,10 @@ export interface Replacement {
 
 /** The administrators' approvals of one {@link Replacement}. */
 export interface AdmissionApprovals extends Pick<Replacement, "evidence"> {
-  /** The digest that the approvals sign. Execution compares this digest with the admission. */
+  /**
+   * The digest of the {@link Replacement} that the approvals sign. Execution checks that it matches the
+   * admission.
+   */
   readonly digest: Digest;
   readonly approvals: readonly Approval[];
 }
@@ -46,7 +54,10 @@ export class Admission {
   /** Boot epoch of the identity to be replaced. It prevents the replay of an earlier admission. */
   readonly predecessor: number;
   readonly subsystem: SubsystemIdentity;
-  /** Null for a subsystem that its host starts. */
+  /**
+   * The administrators' approvals for an external subsystem; null for a subsystem that the replica's host
+   * starts.
+   */
   readonly approved: AdmissionApprovals | null;
   /** Whether the attestation and the proof of the share key are valid; null until they are verified. */
   valid: boolean | null = null;

@@ -37,7 +37,10 @@ export class Anchor implements Message {
     this.path = fields.path;
   }
 
-  /** The slot of the global order after which the checkpoint was taken. It orders anchors (dqbft.md 5). */
+  /**
+   * The slot of the global order after which the checkpoint was taken. Of two anchors, the higher slot is the
+   * newer.
+   */
   get seq(): SequenceNumber {
     return this.proof.seq;
   }

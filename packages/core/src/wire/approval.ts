@@ -6,7 +6,10 @@ const SIGNATURE_BYTES = 64;
 /** The most administrators that an epoch can have. */
 export const ADMINISTRATORS_MAX: number = REPLICAS_MAX;
 
-/** The keys that may approve a change or a new trusted subsystem, and how many of them must. */
+/**
+ * The administrators' keys, and the number of approvals that a change of epoch or a new trusted subsystem
+ * needs.
+ */
 export interface Administrators {
   /** Ed25519 public keys. */
   readonly keys: readonly Digest[];

@@ -4,7 +4,7 @@ import { Request } from "./request.ts";
 import { type Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** The requests in a value of a D-instance. A malformed value has no requests and is a no-op (dqbft.md 2). */
+/** The parsed requests of a proposed value. A malformed value has no requests and is a no-op (dqbft.md 2). */
 class Batch {
   readonly requests: readonly Request[];
   readonly wellFormed: boolean;

@@ -17,7 +17,10 @@ import { Writer } from "./writer.ts";
 /** First byte of a proposed change. It differs from the first bytes of all other operations. */
 const PROPOSE = 5;
 
-/** What administrators approve (docs/adr/epochs.md). */
+/**
+ * A change of members, keys or versions, which administrators approve and which begins an epoch
+ * (docs/adr/epochs.md).
+ */
 export interface Change {
   /** The epoch that the change begins. */
   readonly epoch: number;
@@ -67,7 +70,7 @@ export function readChange(input: Reader): ApprovedChange {
   return APPROVED_CHANGE.read(input, NO_HASH);
 }
 
-/** No field of a change computes a digest while it is read. */
+/** A stand-in for the hash function that `Field.read` takes. Reading a change computes no digest. */
 const NO_HASH: Hash = () => "";
 
 const found = new WeakMap<Request, ApprovedChange | null>();

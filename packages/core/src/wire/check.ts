@@ -8,7 +8,7 @@ import type { SubsystemIdentity } from "./subsystem-identity.ts";
  */
 export type Check = IdentityCheck | CertificateCheck | ShareCheck | ClientCheck | AdmissionCheck | LaterCheck;
 
-/** An individual certificate of one replica's trusted subsystem over a claim. */
+/** Verifies a certificate that one replica's trusted subsystem has made alone for a claim. */
 export interface IdentityCheck {
   readonly type: "identity";
   readonly signer: ReplicaId;
@@ -16,14 +16,17 @@ export interface IdentityCheck {
   readonly certificate: Uint8Array;
 }
 
-/** An aggregate over a claim. */
+/** Verifies a certificate for a claim that was combined from the shares of several replicas. */
 export interface CertificateCheck {
   readonly type: "certificate";
   readonly claim: Claim;
   readonly aggregate: Uint8Array;
 }
 
-/** One replica's share over a claim, where a message presents the share alone instead of in an aggregate. */
+/**
+ * Verifies one replica's share for a claim, for a message that presents the share outside a combined
+ * certificate.
+ */
 export interface ShareCheck {
   readonly type: "share";
   readonly signer: ReplicaId;
@@ -70,7 +73,10 @@ export function isLater(checks: readonly Check[]): boolean {
   return checks.some(({ type }) => type === "later");
 }
 
-/** The content that a client signed: the digest of a request, a request for another coordinator, or the digest of what an administrator approves. */
+/**
+ * The content that a client or administrator has signed: the digest of a request, a request for another
+ * coordinator, or the digest of an approved change or replacement of a signer.
+ */
 export type ClientStatement =
   | { readonly type: "approval"; readonly change: Digest }
   | { readonly type: "signerApproval"; readonly replacement: Digest }

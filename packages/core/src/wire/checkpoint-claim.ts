@@ -14,9 +14,9 @@ const TAG = 0x434b; // "CK": no vote of an agreement protocol starts with this t
 const BYTES = 40;
 
 /**
- * The claim that replicas sign for a checkpoint. A certificate takes {@link FaultModel.stability} shares. The
- * scheme is `pi` with trusted counters. Otherwise it is `tau`, which takes a quorum, so that enough correct
- * replicas hold the state before slots are discarded (sbft.md 6, pbft.md 6).
+ * The claim that replicas sign for a checkpoint. A certificate takes {@link FaultModel.stability} shares.
+ * With trusted counters that is f + 1 (the scheme `pi`). Otherwise it is a quorum (the scheme `tau`), so that
+ * enough correct replicas hold the state before slots are discarded (sbft.md 6, pbft.md 6).
  */
 export function checkpointClaim(
   { kind }: FaultModel,

@@ -47,19 +47,19 @@ export interface SlotClaim {
   readonly type: "slot";
   readonly instance: InstanceId;
   readonly value: CounterValue;
-  /** Hashed inside the trusted subsystem. */
+  /** The message to certify. The trusted subsystem computes its digest itself. */
   readonly message: Uint8Array;
 }
 
 /**
- * Like {@link SlotClaim}, but yields only the individual certificate, as in TrInX (hybster.md 1). This saves
- * the cost of a share.
+ * Like {@link SlotClaim}, but yields only the individual certificate, as Hybster's trusted subsystem TrInX
+ * does (hybster.md 1). This saves the cost of a share.
  */
 export interface UniqueClaim {
   readonly type: "unique";
   readonly instance: InstanceId;
   readonly value: CounterValue;
-  /** Hashed inside the trusted subsystem. */
+  /** The message to certify. The trusted subsystem computes its digest itself. */
   readonly message: Uint8Array;
 }
 
@@ -73,7 +73,10 @@ export interface SuccessionClaim {
   readonly message: Uint8Array;
 }
 
-/** An independent certificate on the counter of NewViews: one per view (hybster.md 6.4). */
+/**
+ * A NewView message, certified on a separate counter, so that a primary can certify only one per view
+ * (hybster.md 6.4).
+ */
 export interface OpeningClaim {
   readonly type: "opening";
   readonly instance: InstanceId;
@@ -81,28 +84,37 @@ export interface OpeningClaim {
   readonly message: Uint8Array;
 }
 
-/** A replica's signature, without a counter: authentic among replicas and transferable. */
+/**
+ * A message that the trusted subsystem signs without a counter. Any replica can verify the signature, even if
+ * relayed.
+ */
 export interface StatementClaim {
   readonly type: "statement";
   readonly instance: InstanceId;
   readonly message: Uint8Array;
 }
 
-/** A share of a quorum's certificate, without a counter: for protocols that rely on none (`tau` of sbft.md 1). */
+/**
+ * A vote that is signed without a counter, as a share of a quorum's certificate (the scheme `tau` of sbft.md
+ * 1).
+ */
 export interface VoteClaim {
   readonly type: "vote";
   readonly instance: InstanceId;
   readonly message: Uint8Array;
 }
 
-/** A share of a certificate of all but c replicas (`sigma` of sbft.md 1). */
+/**
+ * A vote on SBFT's fast path. Its certificate needs the shares of all but c replicas (the scheme `sigma` of
+ * sbft.md 1).
+ */
 export interface FastClaim {
   readonly type: "fast";
   readonly instance: InstanceId;
   readonly message: Uint8Array;
 }
 
-/** Results of one ordered entry. */
+/** States that the results of one ordered entry have the Merkle root `root`. */
 export interface ExecutionClaim {
   readonly type: "execution";
   readonly seq: SequenceNumber;
@@ -110,14 +122,14 @@ export interface ExecutionClaim {
   readonly root: Digest;
 }
 
-/** The replicated state after one slot of the global order. */
+/** States that the replicated state after slot `seq` of the global order has the digest `root`. */
 export interface CheckpointClaim {
   readonly type: "checkpoint";
   readonly seq: SequenceNumber;
   readonly root: Digest;
 }
 
-/** The answer to a question about the past. */
+/** States that the question of a certified read has the answer whose digest is `answer`. */
 export interface ReadClaim {
   readonly type: "read";
   /** The digest of the topic and the question. */
@@ -131,14 +143,17 @@ export interface RequestClaim {
   readonly digest: Digest;
 }
 
-/** The end of an epoch. */
+/** States that an epoch has ended. */
 export interface HandoverClaim {
   readonly type: "handover";
   /** The digest of the final slot, the final state and the change. */
   readonly subject: Digest;
 }
 
-/** Which keys make and check a claim's shares: `tau` lives in the trusted subsystem, `pi` and `sigma` with the host. */
+/**
+ * The set of keys that makes and verifies a claim's shares. The trusted subsystem holds the key of `tau`, and
+ * the host holds the keys of `pi` and `sigma`.
+ */
 export type Scheme = "tau" | "pi" | "sigma";
 
 /** The claims that consume a value of one of an instance's trusted counters. */

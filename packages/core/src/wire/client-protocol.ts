@@ -9,14 +9,17 @@ import { PROTOCOL_VERSION } from "./statement.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** Frames between a client and a replica: a byte for the version, one for the kind, and the body. */
+/**
+ * The kinds of frames between a client and a replica. A frame has a byte for the version, one for the kind,
+ * and a body.
+ */
 const Kind = { Hello: 1, Welcome: 2, Submit: 3, Assign: 4, Proven: 5, Plain: 6, Refusal: 7 } as const;
 
 const SIGNATURE_BYTES = 64;
 /** Maximum size of a frame between a client and a replica: 4 MiB. */
 export const REPLY_BYTES_MAX = 4_194_304;
 
-/** What a client sends. */
+/** A message from a client to a replica. */
 export type ClientMessage =
   /**
    * The first message of a connection. It names the cluster, and the client whose replies go to this
@@ -26,7 +29,7 @@ export type ClientMessage =
   | { readonly type: "submit"; readonly request: Request }
   | { readonly type: "assign"; readonly assign: AssignRequest };
 
-/** What a replica sends to a client. */
+/** A message from a replica to a client. */
 export type ReplicaMessage =
   /** The answer to a hello: the id of the answering replica, and the client's current coordinator. */
   { readonly type: "welcome"; readonly replica: ReplicaId; readonly coordinator: ReplicaId } | Reply;
@@ -47,7 +50,7 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
   }
 }
 
-/** Throws {@link DecodeError} on anything but one message of a client. */
+/** Decodes a client's frame. Throws {@link DecodeError} unless the bytes are exactly one valid message. */
 export function decodeClientMessage(bytes: Uint8Array, hash: Hash): ClientMessage {
   const input = open(bytes);
   const message = readClientMessage(input, hash);
@@ -88,7 +91,7 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
   }
 }
 
-/** Throws {@link DecodeError} on anything but one message of a replica. */
+/** Decodes a replica's frame. Throws {@link DecodeError} unless the bytes are exactly one valid message. */
 export function decodeReplicaMessage(bytes: Uint8Array): ReplicaMessage {
   const input = open(bytes);
   const message = readReplicaMessage(input);

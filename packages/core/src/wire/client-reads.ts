@@ -17,9 +17,12 @@ export interface CertifiedRead {
   readonly certificate: Uint8Array;
 }
 
-/** Why a replica ends a read without an answer. Nothing proves the reason. */
+/**
+ * The reasons why a replica ends a read without an answer. A refusal is not certified, so the replica may be
+ * lying.
+ */
 export const ReadRefusal = {
-  /** There was nothing to tell for as long as a replica lets a read wait. */
+  /** No new data arrived during the time for which a replica lets a read wait. */
   Nothing: 1,
   /** Too many reads are waiting, or the client has too many unread replies. */
   Busy: 2,
@@ -27,20 +30,20 @@ export const ReadRefusal = {
   Unavailable: 3,
   /** The cluster or the replica is too old for this topic. */
   Unsupported: 4,
-  /** This client may not read this. */
+  /** The client is not allowed to read the requested data. */
   Forbidden: 5,
   /** The request cannot be decoded, or its signature is bad. */
   Malformed: 6,
 } as const;
 export type ReadRefusal = (typeof ReadRefusal)[keyof typeof ReadRefusal];
 
-/** Names one read among those of a connection. The client chooses the number. */
+/** Identifies one read among the reads of a connection. The client chooses `id`. */
 export interface ReadId {
   readonly client: Digest;
   readonly id: number;
 }
 
-/** A client's request to one replica. The signature covers `readRequestStatement`. */
+/** A client's request to one replica for a certified read. The signature covers `readRequestStatement`. */
 export interface ReadRequest extends ReadId {
   readonly type: "read";
   readonly topic: number;
@@ -48,10 +51,13 @@ export interface ReadRequest extends ReadId {
   readonly signature: Uint8Array;
 }
 
-/** What a client sends about reads. A cancelled read gets no reply. */
+/** A client's message that starts or cancels a read. A cancelled read gets no reply. */
 export type ReadMessage = ReadRequest | (ReadId & { readonly type: "cancel" });
 
-/** The one reply to a read. A number is a {@link ReadRefusal}, or a reason that a later version has added. */
+/**
+ * The only reply to a read. A numeric outcome is a {@link ReadRefusal}, or a reason that a later version has
+ * added.
+ */
 export interface ReadReply extends ReadId {
   readonly outcome: CertifiedRead | number;
 }

@@ -6,7 +6,10 @@ import { Writer } from "./writer.ts";
 const READING = 3;
 const READING_BYTES = 13;
 
-/** What a replica's clock showed during a round. The replica sends the reading as a request under its host key. */
+/**
+ * The time on one replica's clock, for one round of the agreed time. The replica sends it as a request under
+ * its host key.
+ */
 export interface ClockReading {
   readonly round: number;
   /** Milliseconds since 1970. */

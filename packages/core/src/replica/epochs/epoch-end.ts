@@ -33,8 +33,9 @@ interface Draft {
 }
 
 /**
- * Certifies the end of an epoch. Each member that has saved the final state broadcasts a share, and each member combines f + 1 of
- * them. Every handover therefore has a correct signer that holds the state.
+ * Certifies the end of an epoch. Each member that has saved the final state broadcasts its share of the
+ * handover, and each member combines f + 1 shares. Every handover therefore has a correct signer that holds
+ * the state.
  */
 export class EpochEnd {
   readonly #options: EpochEndOptions;
@@ -47,7 +48,10 @@ export class EpochEnd {
     this.#options = options;
   }
 
-  /** To be called after events. Signs when the final state is saved, and the clients of the last slots have their proofs. */
+  /**
+   * Called after events. Signs the handover once the final state is saved and the last slots have their
+   * proofs.
+   */
   poll(): void {
     const { self, epoch, hash, port, jobs, finalState, awaitsProofs } = this.#options;
     if (epoch.finalSlot === null || this.#draft !== null) return;
@@ -67,7 +71,10 @@ export class EpochEnd {
     });
   }
 
-  /** The timer for missing proofs has expired. The next epoch makes those proofs again for clients that repeat their requests. */
+  /**
+   * Called when the timer for missing proofs expires: the handover no longer waits for them. The next epoch
+   * makes those proofs again for clients that repeat their requests.
+   */
   stopWaiting(): void {
     this.#hasWaited = this.#options.epoch.hasEnded;
   }

@@ -17,13 +17,16 @@ import { encodeRoster, GENESIS_ROSTER, readRoster } from "../../wire/roster.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** How far a required member is. A member whose signer was readmitted can no longer be ready, as the description names its former signer. */
+/**
+ * The status of a member whose `Ready` the pending change requires. A member whose signer was readmitted can
+ * no longer become ready, because the change's description names the member's former signer.
+ */
 export const Readiness = { Awaited: 0, Ready: 1, Readmitted: 2 } as const;
 export type Readiness = (typeof Readiness)[keyof typeof Readiness];
 
-/** A change that the order has accepted. */
+/** An approved change of epoch that has been ordered and accepted, and waits for the members to be ready. */
 export interface PendingChange extends ApprovedChange {
-  /** In the order of `change.required`. */
+  /** The readiness of each member in `change.required`, in the same order. */
   readonly readiness: readonly Readiness[];
 }
 
@@ -48,7 +51,7 @@ export interface EpochStateOptions {
  */
 export class EpochState implements PagedState {
   readonly pageCount = 1;
-  /** The slots of all earlier epochs. */
+  /** The number of slots in all earlier epochs. */
   readonly slotsBefore: SequenceNumber;
   readonly #options: EpochStateOptions;
   #serial = 0;
@@ -74,7 +77,7 @@ export class EpochState implements PagedState {
     return this.#serial;
   }
 
-  /** A new object after every change of the readiness. */
+  /** The pending change, if any. The object is replaced whenever a member's readiness changes. */
   get pending(): PendingChange | null {
     return this.#pending;
   }
@@ -84,7 +87,7 @@ export class EpochState implements PagedState {
     return this.#finalSlot;
   }
 
-  /** Whether the epoch has ended, so that nothing has an effect any more. */
+  /** Whether the epoch has ended. Requests that are ordered after the end do not execute. */
   get hasEnded(): boolean {
     return this.#finalSlot !== null;
   }
@@ -141,7 +144,10 @@ export class EpochState implements PagedState {
     return (this.#serial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;
   }
 
-  /** Whether a `Ready` is worth ordering. */
+  /**
+   * Whether a `Ready` should be ordered: the pending change waits for it, or (with serial 0) it fills the
+   * first slot of a new epoch.
+   */
   awaits(request: Request): boolean {
     const ready = readyOf(request);
     if (ready?.serial !== 0) return this.#placeOf(request) >= 0;
@@ -159,7 +165,10 @@ export class EpochState implements PagedState {
     else this.#finalSlot = slot;
   }
 
-  /** The replica with this host key has got a new signer. */
+  /**
+   * Called when the replica with this host key has a new signer. The replica can then not be ready for the
+   * pending change.
+   */
   onReadmitted(hostKey: Digest): void {
     this.#mark(this.#pending?.change.required.indexOf(hostKey) ?? -1, Readiness.Readmitted);
   }
@@ -203,7 +212,9 @@ export class EpochState implements PagedState {
     this.onCheckpoint();
   }
 
-  /** The place among the required members at which this `Ready` is awaited, or -1. */
+  /**
+   * The index in `change.required` of the member that sent this `Ready`; -1 if the `Ready` is not awaited.
+   */
   #placeOf(request: Request): number {
     const pending = this.#pending;
     if (pending === null || readyOf(request)?.change !== pending.digest) return -1;
@@ -211,7 +222,10 @@ export class EpochState implements PagedState {
     return pending.readiness[place] === Readiness.Awaited ? place : -1;
   }
 
-  /** Returns the changed pending change; null if the place is -1. */
+  /**
+   * Sets the readiness of the required member at index `place`. Returns the new pending change; null if
+   * `place` is -1.
+   */
   #mark(place: number, readiness: Readiness): PendingChange | null {
     if (this.#pending === null || place < 0) return null;
     this.#set({ ...this.#pending, readiness: this.#pending.readiness.with(place, readiness) });

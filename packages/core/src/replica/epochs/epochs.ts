@@ -23,7 +23,10 @@ export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
 /** The epoch of a replica, as far as the replica has executed. */
 export interface EpochStatus {
   readonly number: number;
-  /** The slots of all earlier epochs. The other slots in a replica's status count from the beginning of this epoch. */
+  /**
+   * The number of slots in all earlier epochs. The other slots in a replica's status count from this epoch's
+   * start.
+   */
   readonly slotsBefore: number;
   /** The number of changes that this epoch has accepted. */
   readonly serial: number;
@@ -40,7 +43,7 @@ export interface EpochStatus {
 export class Epochs {
   readonly #options: EpochsOptions;
   readonly #end: EpochEnd;
-  /** The pending change that the driver was last told of. */
+  /** The digest of the pending change that was last reported to the driver. */
   #told: Digest | null = null;
   #ready: Request | null = null;
 
@@ -54,7 +57,10 @@ export class Epochs {
     return { number, slotsBefore, serial, pending, finalSlot };
   }
 
-  /** Has a `Ready` ordered. The request is repeated in every status period until it has executed or the change is gone. */
+  /**
+   * Submits a `Ready` request, and repeats it in every status period until it has executed or the change is
+   * gone.
+   */
   sayReady(request: Request): void {
     request.valid = true;
     this.#ready = request;
@@ -73,7 +79,9 @@ export class Epochs {
     return true;
   }
 
-  /** To be called after events. */
+  /**
+   * Called after events. Reports a new pending change to the driver, and signs the handover when that is due.
+   */
   poll(): void {
     const { epoch, tell } = this.#options;
     const pending = epoch.pending?.digest ?? null;
@@ -84,7 +92,7 @@ export class Epochs {
     this.#end.poll();
   }
 
-  /** The timer for missing proofs has expired. */
+  /** Called when the timer for missing proofs expires. The handover then no longer waits for those proofs. */
   help(): void {
     this.#end.stopWaiting();
   }
@@ -93,7 +101,9 @@ export class Epochs {
     this.#end.announce();
   }
 
-  /** A status period has passed. */
+  /**
+   * Called once per status period. Repeats this member's `Ready`, and requests the first slot of a new epoch.
+   */
   renew(): void {
     if (this.#ready !== null) this.#send(this.#ready);
     if (this.#options.epoch.isOpening) this.#open();

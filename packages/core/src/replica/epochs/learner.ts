@@ -42,8 +42,10 @@ const IDLE_PERIODS_MAX = 5;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
- * Why a machine runs a learner. `joining`: the pending change names it. `member`: it belongs to this epoch and lacks the state with
- * which the epoch began. `leaving`: it belonged to the previous epoch, and serves that epoch's final state.
+ * The reason why a machine runs a learner.
+ * - `joining`: the pending change names the machine as a future member.
+ * - `member`: the machine belongs to this epoch, but lacks the state with which the epoch began.
+ * - `leaving`: the machine belonged to the previous epoch, and serves that epoch's final state.
  */
 export type LearnerRole = "joining" | "member" | "leaving";
 
@@ -62,7 +64,10 @@ export interface LearnerOptions {
   readonly memory?: MemoryOrigin | undefined;
 }
 
-/** Whether a member can run a `Replica` on this saved checkpoint. Otherwise it must run a `Learner` first. Throws `DecodeError`. */
+/**
+ * Whether a member can run a `Replica` on this saved checkpoint. If not, the member must first run a
+ * `Learner`. Throws `DecodeError`.
+ */
 export function holdsState(
   saved: RestoredCheckpoint | null,
   { firstState, hash }: Pick<LearnerOptions, "firstState" | "hash">,
@@ -73,8 +78,9 @@ export function holdsState(
 }
 
 /**
- * A machine that fetches and serves certified states, and neither votes nor executes (docs/adr/epochs.md). It asks the members for
- * their newest stable checkpoint in every status period. Before the first one, its target is the state with which the epoch began.
+ * Fetches and serves certified states, but neither votes nor executes (docs/adr/epochs.md). In every status
+ * period the learner asks the members for their newest stable checkpoint. Until the epoch has a stable
+ * checkpoint, the learner fetches the state with which the epoch began.
  */
 export class Learner implements Driven {
   readonly #options: LearnerOptions;
@@ -86,7 +92,9 @@ export class Learner implements Driven {
   #newest: Anchor | null;
   /** The saved tree, whose nodes the next transfer reuses. */
   #root: Branch | null = null;
-  /** The checkpoint of this epoch that the saved tree is; -1 if it is none. */
+  /**
+   * The slot of the checkpoint that the saved tree represents; -1 if the tree is no checkpoint of this epoch.
+   */
   #held: SequenceNumber = -1;
   #left: readonly number[];
   #rounds = 0;
@@ -110,7 +118,7 @@ export class Learner implements Driven {
     this.#snapshots = new Snapshots({ port, newest: () => null });
     this.#transfer = new StateTransfer({
       ...{ self, port, timer: TRANSFER_TIMER, delay: parameters.pullDelay },
-      // Guests have links to the members only.
+      // Only members can fetch from the machines that have left, because guests have links to members only.
       n: faults.n + (role === "member" ? leavers : 0),
       executed: () => this.#held,
       newest: () => this.#newest,
@@ -148,7 +156,7 @@ export class Learner implements Driven {
     else if (message instanceof FetchNodes) this.#snapshots.onFetch(from, message);
     else if (message instanceof StatePages || message instanceof StateDigests)
       this.#transfer.onAnswer(from, message);
-    // Members sign nothing until enough peers have answered this question.
+    // A member that has started signs nothing until enough peers have answered its request for milestones.
     else if (message instanceof Milestones && message.asks) this.#port.send(from, this.#noMilestones(false));
     this.#proceed();
   }
@@ -175,7 +183,8 @@ export class Learner implements Driven {
     this.#root = root;
     if (root === null || (saved.seq === 0 && root.digest !== this.#options.firstState)) return;
     this.#held = saved.seq;
-    // A joining machine deletes this tree when it has fetched the next one, and no member needs the tree from it.
+    // A joining machine does not serve the tree: it deletes the tree after the next transfer, and no member
+    // needs it.
     if (this.#options.role === "joining") return;
     this.#snapshots.onSaved(saved.seq, new TreeSnapshot(root, this.#nodes));
   }
@@ -213,7 +222,10 @@ export class Learner implements Driven {
     if (role === "joining" || this.#held < 0) this.#transfer.start();
   }
 
-  /** Clients wait while this machine fetches what was written after its checkpoint. A long transfer is therefore followed by another. */
+  /**
+   * Whether the fetched state is recent enough for this machine to join. After the change, clients wait while
+   * the machine fetches the writes since its checkpoint, so a long transfer is followed by another one first.
+   */
   #isRecent(newest: SequenceNumber): boolean {
     if (this.#rounds >= ROUNDS_MAX) return true;
     return newest <= this.#held && (this.#wasQuick || this.#periods >= IDLE_PERIODS_MAX);
@@ -235,14 +247,16 @@ export class Learner implements Driven {
 
   #install(anchor: Anchor, collected: TreeCollecting): void {
     const { role, memory, outbox } = this.#options;
-    // The replica that starts on this checkpoint could not tell that the data of earlier runs was lost.
+    // The loss of earlier data is logged, because the replica that starts on this checkpoint could not detect
+    // it.
     if (role === "member" && memory?.lost === true) this.#port.persist(0, this.#noMilestones(true));
     const saved = savedTransfer(anchor.part, collected, this.#root, this.#nodes);
     outbox.push({
       type: "save-checkpoint",
       checkpoint: { seq: anchor.seq, ...saved, kept: [], first: true },
     });
-    // Any logged record delays the news until the checkpoint is durable.
+    // Effects after a persisted record wait for the disk, so "caught-up" is reported only when the checkpoint
+    // is durable.
     this.#port.persist(0, anchor.seq > 0 ? anchor : this.#noMilestones(memory?.lost === true));
     this.#root = collected.root;
     this.#held = anchor.seq;
@@ -257,13 +271,16 @@ export class Learner implements Driven {
   }
 }
 
-/** The target for the state with which an epoch began. The handover has certified the digest, so the anchor needs no certificate. */
+/**
+ * An anchor by which the state at the start of an epoch is fetched. The handover has certified the state's
+ * digest, so the anchor needs no certificate.
+ */
 function firstAnchor(state: Digest): Anchor {
   const proof = new CheckpointProof({ seq: 0, root: state, aggregate: NOTHING });
   return new Anchor({ proof, part: NOTHING, pageCount: TREE_LEAVES, path: [state] });
 }
 
-/** Null if the saved state is no tree. */
+/** The root of a saved checkpoint's tree; null if the checkpoint is in the flat form. */
 function rootOf({ pages }: RestoredCheckpoint, nodes: HotNodes): Branch | null {
   const [, record] = pages;
   return record !== undefined && isTreeOnDisk(pages) ? nodes.rootAt(rootIn(record)) : null;

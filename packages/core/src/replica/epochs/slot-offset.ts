@@ -8,7 +8,10 @@ export function fromGenesis(delivery: Delivery, { slotsBefore }: EpochState): De
   return slotsBefore === 0 ? delivery : { ...delivery, seq: delivery.seq + slotsBefore };
 }
 
-/** The observer for an ordering. It passes deliveries on with their slots counted from the genesis. */
+/**
+ * Wraps an observer so that it gets slots counted from the genesis, although the ordering counts from the
+ * epoch's start.
+ */
 export function observerInEpoch(
   observer: BatchObserver | undefined,
   epoch: EpochState,

@@ -13,9 +13,15 @@ export const RECENT_KEYS = 1_024;
 const PIECE_BYTES = 65_536;
 /** An event's first entry begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
-/** The key of the entry with the three marks. The entry exists from the first event on. */
+/**
+ * The key of the entry that stores the marks `#end`, `#expired` and `#deleted`. The first event creates the
+ * entry.
+ */
 const MARKS_KEY = new Uint8Array(0);
-/** The log stores an eighth more than it keeps, so that a reader of the oldest kept event is not overtaken by new events at once. */
+/**
+ * The log stores an eighth more than its retention limits demand, so that new events do not at once delete
+ * the events that a slow reader is about to read.
+ */
 const STORED_PER_KEPT = 1.125;
 
 /** A place in the log: the number of events before it, and their size. */
@@ -31,14 +37,17 @@ export class EventLog implements DirectPart {
   readonly part: Part = Part.Events;
   readonly #kept: Mark;
   readonly #stored: Mark;
-  /** Null while the state is not a tree. */
+  /** The log's entries in the state tree; null while the state is not a tree. */
   #entries: Entries | null = null;
   #end = START;
   #expired = START;
   #deleted = START;
-  /** A ring by event number. Keys are cut to a length that no filter can tell from the whole key. */
+  /**
+   * The keys of the newest events, indexed by event number modulo `RECENT_KEYS`. A key is truncated to one
+   * byte more than the longest filter, so filters match as they would on the whole key.
+   */
   readonly #recentKeys: Uint8Array[] = [];
-  /** The count when the log was opened. The ring has no keys of earlier events. */
+  /** The number of events when the log was opened. `#recentKeys` has no keys of those events. */
   #openedAt = 0;
 
   constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept">) {
@@ -128,7 +137,9 @@ export class EventLog implements DirectPart {
     }
   }
 
-  /** Whether the events after a mark are more than a limit allows. The newest event is always allowed. */
+  /**
+   * Whether the events after the mark `from` exceed the limit in number or size. A single event never does.
+   */
   #exceeds(from: Mark, limit: Mark): boolean {
     const count = this.#end.count - from.count;
     return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);

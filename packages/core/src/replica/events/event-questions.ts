@@ -21,7 +21,7 @@ export interface EventRequest {
   readonly after: number | null;
 }
 
-/** A question about the log. Each of them stays answerable in the same way while the log grows. */
+/** A question about the event log. The answer to a question does not change as the log grows. */
 export type EventQuestion =
   /** Which of the events `after` + 1 to `last` pass the filter? */
   | { readonly type: "page"; readonly filter: EventFilter; readonly after: number; readonly last: number }
@@ -30,7 +30,7 @@ export type EventQuestion =
   /** What are the {@link LogFacts}? Answered only if the log has reached `last`. */
   | { readonly type: "facts"; readonly last: number };
 
-/** What a reader learns before its first page. */
+/** Facts about the event log that a reader asks for before its first page of events. */
 export interface LogFacts {
   /** The name of the cluster's service; empty if the service has none. */
   readonly service: string;
@@ -44,7 +44,7 @@ const EVENT_BYTES_MIN = 18;
 export function passes(filter: EventFilter, key: Uint8Array): boolean {
   const { length } = filter.key;
   if (filter.isPrefix ? key.length < length : key.length !== length) return false;
-  // Keys of one store tend to differ near their end.
+  // Compares from the end, because the keys of one store tend to share their beginning.
   for (let at = length - 1; at >= 0; at -= 1) if (key[at] !== filter.key[at]) return false;
   return true;
 }
@@ -54,7 +54,7 @@ export function encodeEventRequest({ filter, after }: EventRequest): Uint8Array 
   return (after === null ? out.u8(0) : out.u8(1).u48(after)).finish();
 }
 
-/** Throws `DecodeError`, as all functions here that decode. */
+/** Throws `DecodeError` for malformed bytes, as do all `decode` functions of this file. */
 export function decodeEventRequest(bytes: Uint8Array): EventRequest {
   return decodeAll(bytes, (input) => ({
     filter: readFilter(input),
@@ -109,7 +109,9 @@ export function encodeEventPage(events: ReadonlyMap<number, Uint8Array>): Uint8A
   return out.finish();
 }
 
-/** The keys and the data of the result are views of `bytes`. */
+/**
+ * Decodes the result of {@link encodeEventPage}. The keys and the data of the events are views of `bytes`.
+ */
 export function decodeEventPage(bytes: Uint8Array): NumberedEvent[] {
   return decodeAll(bytes, (input) =>
     Array.from({ length: input.count(ANSWER_BYTES_MAX, EVENT_BYTES_MIN) }, () => ({

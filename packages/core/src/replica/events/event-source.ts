@@ -16,11 +16,11 @@ import {
   passes,
 } from "./event-questions.ts";
 
-/** Events that one page covers, whether they pass its filter or not. */
+/** The maximum number of events that one page covers, whether they pass the page's filter or not. */
 const PAGE_EVENTS_MAX = 1_024;
-/** Size of the events that one page covers. A larger event has a page of its own. */
+/** The maximum total size of the events that one page covers. A larger event has a page of its own. */
 const PAGE_EVENT_BYTES_MAX = 524_288;
-/** Events that are read from the tree for one unit of work. */
+/** Reading this many events from the tree counts as one unit of work against the reader's budget. */
 const EVENTS_PER_UNIT = 64;
 
 /** Answers certified reads from the event log. */
@@ -28,7 +28,10 @@ export class EventSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Events;
   readonly #log: EventLog;
   readonly #service: Pick<Service, "id" | "mayReadEvents">;
-  /** Where the newest page ends. Readers behind it get pages that end there too, and then share their next page. */
+  /**
+   * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
+   * all readers then ask for the same next page, which is certified once.
+   */
   #cut = 0;
 
   constructor(log: EventLog, service: Pick<Service, "id" | "mayReadEvents">) {
@@ -88,7 +91,10 @@ export class EventSource implements ReadSource {
     return { type: "page", filter, after, last };
   }
 
-  /** The event up to which the next page should reach; above the count while a page would tell nothing. */
+  /**
+   * The number of the first event that the next page must include. Above the log's count if the reader should
+   * wait.
+   */
   #lastNeeded(filter: EventFilter, after: number): number {
     const { count, capacity } = this.#log;
     // A reader whose filter passes nothing gets an empty page now and then, so that its position does not expire.

@@ -1,13 +1,13 @@
 /** Limits on what one command may ask of the replica. Beyond a limit, `emit` or `schedule` throws. */
 export const INVOCATION_LIMITS = {
-  /** Events of one command. */
+  /** The maximum number of events that one command emits. */
   eventsMax: 4096,
-  /** Types, keys and data of one command's events together: 1 MiB. */
+  /** The maximum total size of the types, keys and data of one command's events: 1 MiB. */
   eventsBytesMax: 1_048_576,
-  /** UTF-16 code units in the type of an event. */
+  /** The maximum length of an event's type, in UTF-16 code units. */
   eventTypeLengthMax: 128,
-  /** Commands that one command schedules. */
+  /** The maximum number of commands that one command schedules. */
   schedulesMax: 256,
-  /** One scheduled command: 64 KiB. */
+  /** The maximum size of one scheduled command: 64 KiB. */
   scheduledBytesMax: 65_536,
 } as const;

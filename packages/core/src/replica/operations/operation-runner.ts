@@ -9,7 +9,10 @@ import { type InvocationOptions, type Occasion, RunningInvocation } from "./runn
 
 export interface OperationRunnerOptions extends InvocationOptions {
   readonly service: Service;
-  /** Whether clients are told what the service said when it threw. The same at every replica: their replies are in the state. */
+  /**
+   * Whether a failed command's reply includes the message that the service threw. Must be equal at all
+   * replicas, because replies are part of the replicated state.
+   */
   readonly explainsFailures?: boolean | undefined;
   /** The cluster's feature level; level 1 if absent. */
   readonly parameters?: { readonly featureLevel?: number | undefined };
@@ -22,7 +25,7 @@ const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
 /** Passes operations to the service, and turns what the service returns or throws into outcomes that are equal at all replicas. */
 export class OperationRunner {
   readonly #options: OperationRunnerOptions;
-  /** Undefined below feature level 3. */
+  /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
 
   constructor(options: OperationRunnerOptions) {
@@ -60,7 +63,11 @@ export class OperationRunner {
     return isForReceipt ? this.#callForReceipt(operation.subarray(1), occasion) : this.#call(operation);
   }
 
-  /** Runs a command or a query once there is a time, and stamps its outcome. An outcome without a stamp means that nothing has run. */
+  /**
+   * Runs a command or a query for a receipt, and stamps the outcome with the operation's digest and the
+   * agreed time. Returns null while the time is not agreed. An outcome without a stamp means that nothing has
+   * run.
+   */
   #callForReceipt(operation: Uint8Array, { time }: Occasion): Outcome | null {
     if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
     if (time === null) return null;
@@ -91,7 +98,8 @@ export class OperationRunner {
   }
 
   #failure(error: unknown): Outcome | null {
-    // A local fault must not become a replicated outcome.
+    // Damage to this replica's own disk stops the replica. It must not become an outcome, which other
+    // replicas lack.
     if (error instanceof DamagedStateError) throw error;
     if (this.#invocation?.needsTime === true) return null;
     if (error instanceof MalformedOperation) return MALFORMED;

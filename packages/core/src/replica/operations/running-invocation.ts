@@ -20,18 +20,21 @@ export interface ScheduledCommand {
 
 /** Takes the commands that a command has scheduled. */
 export interface ScheduleSink {
-  /** Why so many more commands of so many bytes cannot be scheduled; null if they can. */
+  /** The reason why `count` more commands of `bytes` bytes in total cannot be scheduled; null if they can. */
   refusal(count: number, bytes: number): string | null;
   add(scheduled: ScheduledCommand): void;
 }
 
-/** What `now()` does: returns this time, throws {@link TimeNeeded} for null, or fails with this text. */
+/**
+ * Determines the result of `now()`: a number is returned, null throws {@link TimeNeeded}, a text is thrown as
+ * an error.
+ */
 export type TimeAnswer = number | null | string;
 
-/** The time in a cluster whose replicas cannot agree on one. */
+/** The error message of `now()` and `schedule()` in a cluster without an agreed time. */
 export const NO_TIME = "this cluster has no agreed time";
 
-/** Who runs operations, where in the order, and at which time. */
+/** The circumstances of an operation: its caller, its position in the order, and the agreed time. */
 export interface Occasion {
   readonly caller: Digest;
   /** The digest of the request, or a digest that only this scheduled command has. */
@@ -44,7 +47,7 @@ export interface Occasion {
 
 export interface InvocationOptions {
   readonly hash: Hash;
-  /** Events are checked and dropped if absent. */
+  /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
 }
@@ -52,10 +55,13 @@ export interface InvocationOptions {
 const ID_PREFIX = encodeUtf8("destiny operation id");
 const SEED_PREFIX = encodeUtf8("destiny operation seed");
 const NOBODY: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
-/** One object serves all operations, because a stack trace costs more than most commands. */
+/** The error is created once and reused, because capturing a stack trace costs more than most commands. */
 const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
 
-/** The invocation of the operation that is running. One object serves all operations, and computes only what an operation asks for. */
+/**
+ * The `Invocation` that the service gets with the running operation. One object is reused for all operations,
+ * and computes ids and seeds only on demand.
+ */
 export class RunningInvocation implements Invocation {
   readonly #options: InvocationOptions;
   #occasion: Occasion = NOBODY;

@@ -16,7 +16,7 @@ export const READ_TIMER: TimerId = 7;
 export interface CertifiedReadsOptions extends ReadCollectorOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
-  /** Sources beside those that the constructor gets. */
+  /** Sources of the driver, in addition to the `sources` that the constructor gets. */
   readonly readSources?: readonly ReadSource[] | undefined;
 }
 

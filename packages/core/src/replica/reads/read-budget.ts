@@ -8,12 +8,15 @@ export const TICK_MICROS: Micros = 50_000;
 const SIGNATURE_UNITS = 4;
 const BYTES_PER_UNIT = 16_384;
 
-/** The units that answering and signing a question has cost. */
+/** The cost of answering a question and signing the answer, in units of work. */
 export function costOf(source: ReadSource, question: Uint8Array, answer: Uint8Array): number {
   return SIGNATURE_UNITS + Math.floor(answer.length / BYTES_PER_UNIT) + (source.effort?.(question) ?? 0);
 }
 
-/** The work that each party has caused. A party that exceeds its allowance waits until later ticks have paid for the excess. */
+/**
+ * Counts the units of work that each party (a client or a peer) has caused. Each tick subtracts
+ * `unitsPerTick`. A party whose count is at or above `unitsPerTick` must wait.
+ */
 export class ReadBudget<Party> {
   readonly #unitsPerTick: number;
   readonly #spent = new Map<Party, number>();

@@ -9,9 +9,9 @@ import { costOf } from "./read-budget.ts";
 import type { ReadSignerOptions } from "./read-signer.ts";
 import type { ReadSource } from "./read-source.ts";
 
-/** Memory for certified answers that other readers may ask for. */
+/** The maximum size of the cache of certified answers, which other readers may ask for too: 16 MiB. */
 const CACHE_BYTES_MAX = 16_777_216;
-/** Estimated memory of a cached answer beside its bytes. */
+/** The estimated overhead of one cached answer, in addition to its bytes. */
 const ENTRY_BYTES = 2_048;
 const ASK_AGAIN_TICKS = 4;
 const GIVE_UP_TICKS = 40;
@@ -34,11 +34,14 @@ interface Collection {
   age: number;
 }
 
-/** Has this replica's answers certified: asks the peers for shares, combines f + 1 of them, and caches the result. */
+/**
+ * Gets certificates for this replica's answers: asks the peers for shares, combines f + 1, and caches the
+ * result.
+ */
 export class ReadCollector {
   readonly #options: ReadCollectorOptions;
   readonly #collections = new Map<Digest, Collection>();
-  /** Oldest first. */
+  /** The certified answers by the digest of topic and question, oldest first. */
   readonly #cache = new Map<Digest, CertifiedRead>();
   #cacheBytes = 0;
 
@@ -50,7 +53,10 @@ export class ReadCollector {
     return this.#collections.size === 0;
   }
 
-  /** Calls `done` once, now or later. Returns the units of work that the call has cost. */
+  /**
+   * Answers a question and gets the answer certified. Calls `done` once, now or later. Returns the units of
+   * work spent.
+   */
   certify(source: ReadSource, question: Uint8Array, done: Done): number {
     const subject = subjectOf(source.topic, question, this.#options.hash);
     const running = this.#collections.get(subject);

@@ -9,9 +9,14 @@ import type { Hash } from "../../wire/value.ts";
 import { costOf, ReadBudget } from "./read-budget.ts";
 import type { ReadSource } from "./read-source.ts";
 
-/** Twice what a correct peer spends on its own readers. */
+/**
+ * The units of work that one peer may cause per tick: twice the budget of a correct peer for its own readers.
+ */
 const PEER_UNITS_PER_TICK = 192;
-/** Questions of one peer that wait for execution or for the peer's budget. The peer repeats the ones that are dropped. */
+/**
+ * The maximum number of one peer's questions that wait for execution or for the peer's budget. Further
+ * questions are dropped, and the peer repeats them.
+ */
 const HELD_PER_PEER_MAX = 128;
 const HELD_TICKS_MAX = 40;
 const SHARES_KEPT = 1_024;
@@ -72,7 +77,10 @@ export class ReadSigner {
     this.retry();
   }
 
-  /** Returns false if the question must wait. */
+  /**
+   * Sends the peer a share for the answer, or drops an unanswerable question. Returns false if the question
+   * must wait.
+   */
   #serve(peer: ReplicaId, subject: Digest, { source, question }: Held): boolean {
     const { port, jobs, hash } = this.#options;
     if (!this.#budget.allows(peer)) return false;

@@ -13,10 +13,19 @@ export interface ReadSource {
   readonly topic: ReadTopic;
   /** Whether the client, who has proved its key, may get answers to this request. */
   allows(client: Digest, request: Uint8Array): boolean;
-  /** Turns a client's open request, such as "the events after 6", into a question that this replica can answer. Null while there is nothing to tell. */
+  /**
+   * Turns a client's open-ended request, such as "the events after 6", into a question that this replica can
+   * answer. Returns null while there is no new data for the client.
+   */
   resolve(request: Uint8Array): Uint8Array | null;
-  /** `later`: this replica has not executed so far. `unknown`: this replica no longer has the data, or the question exceeds the limits. */
+  /**
+   * The answer to a question. Returns "later" if this replica has not executed enough slots yet, and
+   * "unknown" if this replica no longer has the data or the question exceeds the limits.
+   */
   answer(question: Uint8Array): Uint8Array | "later" | "unknown";
-  /** The work of answering beside what the size of the answer shows, in quarters of a millisecond. Counts against the asker's budget. */
+  /**
+   * The work of answering that does not depend on the answer's size, in units of 0.25 ms. The asker's budget
+   * pays for it.
+   */
   effort?(question: Uint8Array): number;
 }

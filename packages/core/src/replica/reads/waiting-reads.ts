@@ -7,14 +7,17 @@ import { ReadBudget } from "./read-budget.ts";
 import type { ReadCollector } from "./read-collector.ts";
 import type { ReadSource } from "./read-source.ts";
 
-/** Reads that may wait at one replica. */
+/** The maximum number of reads that wait at one replica. */
 const WAITING_MAX = 16_384;
-/** Reads of one key that may wait at one replica. */
+/** The maximum number of one client's reads that wait at one replica. */
 const WAITING_PER_CLIENT_MAX = 1_024;
-/** A read waits for five seconds. The client then asks again. */
+/** A read without an answer ends after this many ticks (five seconds). The client then asks again. */
 const WAIT_TICKS = 100;
 const UNITS_PER_TICK = 96;
-/** Less than the whole budget, so that one client cannot starve the others. */
+/**
+ * The units of work per tick for one client: less than `UNITS_PER_TICK`, so that no client can starve the
+ * others.
+ */
 const CLIENT_UNITS_PER_TICK = 64;
 const RESOLVED_PER_TICK_MAX = 1_024;
 /** A source may get new data without an execution, so all requests are also resolved at this interval. */
@@ -25,7 +28,7 @@ export interface ClientRead {
   readonly client: Digest;
   readonly topic: number;
   readonly request: Uint8Array;
-  /** Called once, unless the read is cancelled. Must not call the replica. */
+  /** Called once with the answer or a refusal, unless the read is cancelled. Must not call the replica. */
   readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
 }
 
@@ -38,11 +41,11 @@ interface Group {
   isCertifying: boolean;
 }
 
-/** The reads that wait for something to tell, for their turn, or for a certificate. */
+/** Holds the reads of clients while they wait for new data, for a budget of work, or for a certificate. */
 export class WaitingReads {
   readonly #collector: ReadCollector;
   readonly #hash: Hash;
-  /** Oldest first. */
+  /** All waiting reads, oldest first, each with the tick at which it expires. */
   readonly #reads = new Map<ClientRead, { readonly group: Group; readonly endTick: number }>();
   readonly #counts = new Map<Digest, number>();
   readonly #groups = new Map<Digest, Group>();
@@ -95,7 +98,7 @@ export class WaitingReads {
     this.#deferred.delete(group);
   }
 
-  /** The sources may have something new to tell. */
+  /** Called after execution, when the sources may have new data for the waiting reads. */
   onNews(): void {
     this.#hasNews = true;
     this.#resolveDue();
@@ -116,7 +119,10 @@ export class WaitingReads {
     this.#resolveDue();
   }
 
-  /** A round over all groups begins only when the last one has ended, so that every group gets its turn. */
+  /**
+   * Resolves the due groups. After new data, all groups become due again, but only once the queue is empty,
+   * so that no group starves.
+   */
   #resolveDue(): void {
     if (!(this.#resolveWithinBudget() && this.#hasNews)) return;
     this.#hasNews = false;
@@ -126,7 +132,7 @@ export class WaitingReads {
     this.#resolveWithinBudget();
   }
 
-  /** Returns whether no group is due any more. */
+  /** Resolves due groups until this tick's budget is spent. Returns whether all due groups were resolved. */
   #resolveWithinBudget(): boolean {
     for (const group of this.#due) {
       if (this.#resolved >= RESOLVED_PER_TICK_MAX || !this.#total.allows(null)) return false;

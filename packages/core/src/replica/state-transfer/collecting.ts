@@ -31,7 +31,7 @@ export interface Collecting {
   request(task: Task, ticket: number): Message;
   /** Verifies and stores a source's answer. */
   take(task: Task, answer: Message, from: ReplicaId): Taken;
-  /** Whether all that a task asks for has come. */
+  /** Whether all data that the task asks for has been received. */
   has(task: Task): boolean;
   /** Whether the task may be requested from this source. */
   mayCome(task: Task, from: ReplicaId): boolean;

@@ -15,23 +15,26 @@ type FlatTask = { readonly first: number } | Chunk;
 export interface FlatCollectingOptions {
   readonly anchor: Anchor;
   readonly hash: Hash;
-  /** A page of our own state as it is now; null if there is none. */
+  /** Returns a page of the current local state, or null if there is no such page. */
   readonly own: (index: number) => Uint8Array | null;
   /** The superseded download of an older state, whose unchanged pages are reused. */
   readonly before: Collecting | null;
 }
 
-/** A state in numbered pages while it is fetched: first the digests of all pages, each subtree verified by itself, then the pages. */
+/**
+ * Downloads a state in numbered pages: first the digests of all pages, in subtrees that are verified one by
+ * one, then the pages.
+ */
 export class FlatCollecting implements Collecting {
   readonly opening: FlatTask = { first: 0 };
-  /** Pages stay in memory until all are here. */
+  /** Always empty: this download writes no nodes, and keeps the pages in memory until it is complete. */
   readonly written: readonly number[] = [];
   readonly #own: FlatCollectingOptions["own"];
   readonly #manifest: Manifest;
   readonly #gathering: Gathering;
-  /** All digests have been asked for. */
+  /** Whether the tasks for all digests have been created. */
   #surveyed = false;
-  /** All pages have been asked for. */
+  /** Whether the tasks for all pages have been created. */
   #planned = false;
 
   constructor({ anchor, hash, own, before }: FlatCollectingOptions) {

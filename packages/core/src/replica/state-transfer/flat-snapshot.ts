@@ -6,16 +6,18 @@ import type { Hash } from "../../wire/value.ts";
 import { decodeShape } from "./shape.ts";
 import type { Request, Snapshot } from "./snapshots.ts";
 
-/** Height of the subtrees that page digests are sent in. */
+/** Page digests are sent in Merkle subtrees of this height. */
 const SUBTREE_HEIGHT: number = Math.log2(DIGESTS_MAX);
 
-/** A state in numbered pages, which are on the disk. */
+/**
+ * Serves a saved state in numbered pages to peers. The digests are in memory, and the pages are on the disk.
+ */
 export class FlatSnapshot implements Snapshot {
   readonly #leaves: readonly Digest[];
   readonly #shape: Uint8Array;
   readonly #lengths: readonly number[];
   readonly #hash: Hash;
-  /** Made when first asked for. */
+  /** The Merkle tree over the page digests. It is built when a peer first asks for digests. */
   #tree: MerkleTree | null = null;
 
   constructor(

@@ -7,7 +7,7 @@ import type { Hash } from "../../wire/value.ts";
 import type { Manifest } from "./manifest.ts";
 import { encodeShape, SHAPE_PAGE } from "./shape.ts";
 
-/** What one request asks for: whole pages, or one piece of a page that is larger than a request. */
+/** The contents of one request: whole pages, or one piece of a page that is too large for one request. */
 export interface Chunk {
   readonly pieces: readonly Piece[];
 }
@@ -47,7 +47,7 @@ export class Gathering {
     this.#hash = hash;
   }
 
-  /** Pages that were, or are, to be fetched, and how many of them have come. */
+  /** The number of pages that have arrived (`done`), and the number that must be fetched in total (`of`). */
   get progress(): { readonly done: number; readonly of: number } {
     return { done: this.#wanted - this.#lacking, of: this.#wanted };
   }
@@ -85,7 +85,7 @@ export class Gathering {
     this.#wanted = 0;
   }
 
-  /** Whether all of a chunk has come. */
+  /** Whether all pieces of the chunk have been received. */
   has({ pieces }: Chunk): boolean {
     return pieces.every(({ index, offset }) => {
       const digest = this.#manifest?.leaves[index];
@@ -94,7 +94,10 @@ export class Gathering {
     });
   }
 
-  /** Whether this chunk may come from this source. */
+  /**
+   * Whether the chunk may be requested from this source. The first source to ask for an exclusive page
+   * becomes its owner.
+   */
   mayCome(chunk: Chunk, from: ReplicaId): boolean {
     const page = this.#largeOf(chunk);
     if (page === undefined || !page.exclusive) return true;

@@ -7,16 +7,16 @@ import type { Hash } from "../../wire/value.ts";
 import { decodeShape, SHAPE_PAGE } from "./shape.ts";
 
 /**
- * What a certified state consists of: the digest and the length of every page. It comes in subtrees, each of which is
- * verified against the anchor's root by itself, so that a false one is its sender's fault and nobody else's.
+ * The digest and the length of every page of a certified state. The digests arrive in Merkle subtrees. Each
+ * subtree is verified separately against the anchor's root, so the sender of a false subtree is identified.
  */
 export class Manifest {
   readonly anchor: Anchor;
   readonly #hash: Hash;
   readonly #leaves: Digest[] = [];
-  /** Subtrees that have come, by their first leaf. */
+  /** The index of the first leaf of each subtree that has been received. */
   readonly #known = new Set<number>();
-  /** Null until the first subtree has come. */
+  /** The length of every page; null until the first subtree has been received. */
   #lengths: readonly number[] | null = null;
 
   constructor(anchor: Anchor, hash: Hash) {

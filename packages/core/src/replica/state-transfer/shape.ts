@@ -2,10 +2,10 @@ import { DecodeError, Reader } from "../../wire/reader.ts";
 import { PAGES_MAX } from "../../wire/state-transfer.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** The page that holds the shape. */
+/** The index of the page that holds the *shape*: the list of the lengths of all pages. */
 export const SHAPE_PAGE = 1;
 
-/** Bytes of the shape of a state of so many pages. */
+/** The size of the encoded shape for a state of `pageCount` pages. */
 export function shapeBytes(pageCount: number): number {
   return 4 + 4 * pageCount;
 }

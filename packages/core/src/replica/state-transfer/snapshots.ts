@@ -4,22 +4,30 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { type FetchNodes, type FetchState, StateDigests } from "../../wire/state-transfer.ts";
 
-/** Requests of one peer that are answered in one status period: 64 MiB of pages at most. */
+/**
+ * The maximum number of one peer's requests that are answered in one status period. That is at most 64 MiB of
+ * pages.
+ */
 export const REQUESTS_MAX = 128;
-/** Status periods for which a pinned checkpoint waits for the next request. */
+/** A pin ends after this many status periods without a request for the pinned checkpoint. */
 const IDLE_PERIODS_MAX = 5;
-/** Status periods for which a checkpoint stays pinned at least while somebody fetches it. */
+/**
+ * The number of status periods for which a pin lasts while peers keep fetching, before the allowance for
+ * size.
+ */
 const PINNED_PERIODS = 60;
-/** A pin lasts one more period for each this many bytes of state. A slower peer has to start over. */
+/**
+ * A pin lasts one more status period for each MiB of state. A peer that fetches more slowly must start over.
+ */
 const BYTES_PER_PERIOD = 1_048_576;
 
 /** Maximum number of earlier checkpoints that are kept on the disk while they are not stable. */
 const UNSTABLE_MAX = 4;
 
-/** A part of a state that a peer asks for. */
+/** A peer's request for a part of a state. */
 export type Request = FetchState | FetchNodes;
 
-/** A checkpoint that was taken here, as peers fetch it. */
+/** A local checkpoint in the form in which it is served to peers. */
 export interface Snapshot {
   /** Approximate size of the whole state. */
   readonly bytes: number;
@@ -65,7 +73,10 @@ export class Snapshots {
     this.#options = options;
   }
 
-  /** A checkpoint is saved. Returns which earlier ones must stay on the disk beside it; `base`, if there is one, is among them. */
+  /**
+   * Registers a saved checkpoint. Returns the slots of the earlier checkpoints that must stay on the disk.
+   * `base` is the checkpoint whose nodes a running transfer reuses, which is always kept.
+   */
   onSaved(
     seq: SequenceNumber,
     snapshot: Snapshot,
@@ -78,7 +89,7 @@ export class Snapshots {
     return [...kept].sort((a, b) => a - b);
   }
 
-  /** The checkpoint after this slot, if it is here. */
+  /** The snapshot of the checkpoint after slot `seq`; null if this replica does not hold that checkpoint. */
   at(seq: SequenceNumber): Snapshot | null {
     return this.#held.get(seq)?.snapshot ?? null;
   }
@@ -94,7 +105,10 @@ export class Snapshots {
     this.#options.port.report(from, Misbehaviour.NotForUs);
   }
 
-  /** A status period has passed. */
+  /**
+   * Called once per status period. Resets the peers' quotas of requests, and ends the pin if it is idle or
+   * too old.
+   */
   tick(): void {
     this.#requests.clear();
     if (this.#pin === null) {

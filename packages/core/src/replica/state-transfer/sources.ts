@@ -1,8 +1,8 @@
 import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
 
-/** Peers that are asked at the same time. */
+/** The maximum number of peers that are asked at the same time. */
 const SOURCES_MAX = 4;
-/** Requests to one source that are under way. */
+/** The maximum number of unanswered requests to one source. */
 const OUTSTANDING_MAX = 2;
 /**
  * Maximum requests to one source per status period. This is half of the source's own limit, because the
@@ -69,12 +69,12 @@ export class Sources {
     );
   }
 
-  /** Whether anybody had the state when it last answered. */
+  /** Whether any peer had the target state when that peer last answered. */
   get haveIt(): boolean {
     return this.#sources.some(({ hasIt }) => hasIt);
   }
 
-  /** Whether nobody is asked. */
+  /** Whether no peer is being asked. */
   get idle(): boolean {
     return this.#sources.every(({ standing }) => standing === "idle");
   }
@@ -115,7 +115,10 @@ export class Sources {
     if (source.standing === "asked") source.standing = "serving";
   }
 
-  /** An answer did not come in time. */
+  /**
+   * Records a timeout: doubles the source's timeout, and pauses the source for longer with each consecutive
+   * failure.
+   */
   fail(source: Source, now: number): void {
     source.failures += 1;
     source.patience = Math.min(PATIENCE_MAX, source.patience * 2);
@@ -142,7 +145,7 @@ export class Sources {
     }
   }
 
-  /** A status period has passed. */
+  /** Resets the count of requests to each source. Called once per status period. */
   renew(): void {
     for (const source of this.#sources) source.asked = 0;
   }

@@ -6,7 +6,7 @@ import { StateDigests, type StatePages } from "../../wire/state-transfer.ts";
 import type { Collecting, Task } from "./collecting.ts";
 import { type Source, Sources } from "./sources.ts";
 
-/** Ticks after its deadline during which a late answer is still accepted. */
+/** A late answer is still accepted for this many ticks after its deadline. */
 const LATE_TICKS_MAX = 200;
 /** Ticks without progress after which the transfer counts as slow, and the peers' logs are pulled again. */
 const SLOW_TICKS = 15;
@@ -29,20 +29,23 @@ export interface StateTransferOptions {
   readonly isBehind?: () => boolean;
   /** Called when the downloaded data is no longer needed. */
   readonly abandon?: (collecting: Collecting) => void;
-  /** All of the state that the anchor certifies is here, and verified. */
+  /** Called to install the state once all of it has been received and verified against the anchor. */
   readonly install: (anchor: Anchor, collected: Collecting) => void;
 }
 
 /** The progress of a transfer, for status reports. */
 export interface TransferProgress {
-  /** The checkpoint that is fetched. */
+  /** The slot of the checkpoint that is being fetched. */
   readonly seq: SequenceNumber;
-  /** Pages that differ from ours: how many have come, and how many there are; 0 of 0 while that is not known. */
+  /**
+   * The number of pages received, and below, the number of pages that differ from the local state. Both are 0
+   * while the total is unknown.
+   */
   readonly pagesDone: number;
   readonly pages: number;
 }
 
-/** A request under way. */
+/** A request that was sent to a source and is not answered yet. */
 interface Errand {
   readonly source: Source;
   readonly task: Task;
@@ -84,17 +87,17 @@ export class StateTransfer {
     return this.#target !== null;
   }
 
-  /** Whether a state is being fetched, and something of it has come lately. */
+  /** Whether a transfer is running and has received data within the last `SLOW_TICKS` ticks. */
   get isMoving(): boolean {
     return this.active && this.#now - this.#progressAt < SLOW_TICKS;
   }
 
-  /** Numbers of the nodes on the disk that are of the state that is being fetched. */
+  /** The ids of the nodes that the running transfer has written to the disk. */
   get written(): readonly number[] {
     return this.#target?.collecting.written ?? [];
   }
 
-  /** Null if nothing is being fetched. */
+  /** The progress of the running transfer; null if none is running. */
   get progress(): TransferProgress | null {
     if (this.#target === null) return null;
     const { anchor, collecting } = this.#target;
@@ -142,7 +145,9 @@ export class StateTransfer {
     this.#go();
   }
 
-  /** A status period has passed. */
+  /**
+   * Called once per status period. Resets the quota of requests to each source, and continues the transfer.
+   */
   renew(): void {
     this.#sources.renew();
     this.#go();
@@ -186,7 +191,8 @@ export class StateTransfer {
   }
 
   #ask(collecting: Collecting): void {
-    // The first answer shows that a peer has the state at all, and the request makes it keep that while it is fetched.
+    // Each new source first gets the opening request. The answer shows whether the source has the state, and
+    // the request makes the source keep that state while it is fetched.
     for (const source of this.#sources.recruit(this.#now)) this.#send(source, collecting.opening);
     if (this.#options.isBehind?.() === true) return;
     for (let ready = this.#sources.ready; ready.length > 0; ready = this.#sources.ready) {

@@ -1,7 +1,7 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 
-/** Status periods without a slot executed, after which peers' logs are given up. */
+/** A replica that is behind and executes no slot for this many status periods starts a state transfer. */
 const STALLED_PERIODS = 3;
 /**
  * For this many status periods after a transfer, one stalled period triggers the next transfer: the slots
@@ -10,8 +10,8 @@ const STALLED_PERIODS = 3;
 const RECENT_PERIODS = 30;
 
 /**
- * Decides when to start a state transfer: when the peers' logs do not help or would take longer. A small lag
- * is repaired from the logs.
+ * Decides when to start a state transfer. A small lag is repaired by replaying the peers' logs. A transfer
+ * starts when those logs no longer have the missing slots, or when the replay would take longer.
  */
 export class TransferTrigger {
   readonly #window: number;
@@ -31,7 +31,10 @@ export class TransferTrigger {
     this.#window = window;
   }
 
-  /** An instance has moved to a stable checkpoint above what is executed. */
+  /**
+   * Called when an instance has skipped to a stable checkpoint above the executed slots. Only a transfer can
+   * close that gap.
+   */
   onOutrun(anchor: Anchor): void {
     this.#floor = Math.max(this.#floor, anchor.seq);
   }
@@ -41,7 +44,10 @@ export class TransferTrigger {
     this.#stalled = 0;
   }
 
-  /** A status period has passed. */
+  /**
+   * Called once per status period. Counts the consecutive periods in which the replica was behind and
+   * executed nothing.
+   */
   tick(executed: SequenceNumber, newest: Anchor | null): void {
     this.#sinceTransfer += 1;
     const isBehind = newest !== null && newest.seq > executed;
@@ -49,7 +55,7 @@ export class TransferTrigger {
     this.#executed = executed;
   }
 
-  /** Whether the state has to be fetched, as far as is known. */
+  /** Whether a state transfer should start now. */
   isUrgent(executed: SequenceNumber, newest: Anchor | null): boolean {
     if (newest === null || newest.seq <= executed) return false;
     const patience = this.#sinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;

@@ -59,9 +59,12 @@ interface NodeTask {
 export interface TreeCollectingOptions {
   readonly anchor: Anchor;
   readonly nodes: HotNodes;
-  /** Our own state as of some checkpoint, whose nodes stay on the disk until this one is here. */
+  /**
+   * The root of a local checkpoint whose nodes may be reused. They stay on the disk until the download is
+   * complete.
+   */
   readonly own: Branch | null;
-  /** An older state that was being fetched until now. */
+  /** The superseded download of an older state, whose nodes may be reused. */
   readonly before: Collecting | null;
   /** Ids of nodes that an interrupted transfer left on the disk, and the reusable ones by digest. */
   readonly left?: { readonly ids: readonly number[]; readonly found: Map<Digest, number> };
@@ -119,7 +122,7 @@ export class TreeCollecting implements Collecting {
     return this.#isNew ? Float64Array.from(this.written) : null;
   }
 
-  /** The tree, which is on the disk. Only when {@link complete}. */
+  /** The root of the fetched tree, whose nodes are all on the disk. Valid only when {@link complete}. */
   get root(): Branch {
     return this.#root;
   }
@@ -279,7 +282,7 @@ function summariesOf(cells: readonly Node[], depth: number): readonly ChildSumma
   }));
 }
 
-/** Where a child of a branch is. */
+/** The position in the tree of a child of the branch at `path` and `depth`. */
 function placeOf(path: string, depth: number, child: ChildSummary): NodePlace {
   return { depth: child.depth, path: extend(path, depth, child.cell).slice(0, Math.ceil(child.depth / 8)) };
 }

@@ -18,18 +18,26 @@ export interface AgreedTimeOptions {
   readonly faults: FaultModel;
   readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance">;
   readonly hash: Hash;
-  /** By replica. Empty in a cluster without agreed time. */
+  /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
 }
 
 /**
- * The replicated state of the agreed time (docs/adr/agreed-time.md): the present round with its readings, the deferred requests and the
- * scheduled commands. A round ends when `oneCorrect` of its readings lie within the tolerance.
+ * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
+ * deferred requests and the scheduled commands.
+ *
+ * A command that reads the time is deferred by `RequestRunner`, which begins a round. Each replica's
+ * `ClockReader` then submits a reading of its clock as an ordered request. The round ends when f + 1 readings
+ * lie within the tolerance. The lowest of these readings becomes the time, and `RequestRunner` runs the
+ * scheduled commands that are due and then the deferred requests.
  */
 export class AgreedTime implements DirectPart, ScheduleSink {
   readonly part: Part = Part.Time;
   readonly #options: AgreedTimeOptions;
-  /** Null until the state is a tree. */
+  /**
+   * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
+   * keys.
+   */
   #entries: Entries | null = null;
   #schedule: Schedule | null = null;
   #deferred: DeferredRequests;
@@ -37,7 +45,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   #round = 1;
   /** The round whose readings gave `#now`. */
   #agreedRound = 0;
-  /** How many commands were ever scheduled. */
+  /** The number of commands scheduled since the genesis. It gives each scheduled command a unique number. */
   #scheduledCount = 0;
   /** The newest reading of each replica in this round. */
   readonly #readings = new Map<ReplicaId, number>();
@@ -45,7 +53,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   readonly #timestamps = new Map<ReplicaId, number>();
   #changes = 0;
   #flushedChanges = 0;
-  /** Whether a request of the entry that is executing has begun the round, so that no correct replica has read its clock for it. */
+  /**
+   * Whether the current round began during the entry that is executing. If so, no correct replica has read
+   * its clock for this round yet, so further requests of the entry can join the round.
+   */
   #isRoundNew = false;
   #hasNewReading = false;
 
@@ -54,12 +65,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#deferred = new DeferredRequests(options.hash, options.parameters.pipeline);
   }
 
-  /** False in a cluster without host keys, or whose state is no tree. */
+  /** Whether the cluster has an agreed time: false without host keys, and while the state is not a tree. */
   get isAvailable(): boolean {
     return this.#entries !== null;
   }
 
-  /** Milliseconds since 1970; 0 until the first round has ended. */
+  /** The agreed time in milliseconds since 1970; 0 until the first round has ended. */
   get now(): number {
     return this.#now;
   }
@@ -68,7 +79,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#round;
   }
 
-  /** Requests of this round and of earlier ones may use {@link now}. */
+  /**
+   * The round that gave {@link now}. Requests deferred to that round or to an earlier one may use that time.
+   */
   get agreedRound(): number {
     return this.#agreedRound;
   }
@@ -90,7 +103,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#schedule?.size ?? 0;
   }
 
-  /** From which time on a reading counts: always if requests wait, else from the first scheduled command; infinite if nothing waits. */
+  /**
+   * The earliest clock value for which a reading is useful: 0 if requests are deferred, otherwise the time of
+   * the first scheduled command, or infinity if there is none.
+   */
   get wantedFrom(): number {
     return this.#deferred.size > 0 ? 0 : this.#due;
   }
@@ -113,7 +129,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return readingOf(request) !== null && this.isAvailable && this.#options.hostKeys.includes(request.client);
   }
 
-  /** No reading under this key up to this timestamp executes any more. */
+  /**
+   * The timestamp of the last executed reading under this host key. Only readings with higher timestamps
+   * execute.
+   */
   lastReading(key: Digest): number {
     return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
   }
@@ -131,10 +150,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#hasNewReading = true;
   }
 
-  /** Defers a request until a round has ended whose readings were all taken after this entry. */
+  /** Defers a request until the end of a round whose readings are all taken after the current entry. */
   defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
     if (this.#deferred.size === 0) {
-      // Readings for a scheduled command may be older than this request.
+      // A new round begins, because readings taken for a scheduled command may be older than this request.
       this.#beginRound();
       this.#isRoundNew = true;
     }
@@ -152,7 +171,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#schedule === null ? NO_TIME : this.#schedule.refusal(count, bytes);
   }
 
-  /** A command for a time that has passed runs at the next later time, so a command that schedules itself cannot hold up the others. */
+  /**
+   * Schedules a command. A time in the past is moved to just after the agreed time, so that a command that
+   * schedules itself cannot block other commands.
+   */
   add(scheduled: ScheduledCommand): void {
     const at = Math.min(Math.max(scheduled.at, this.#now + 1), COUNTER_MAX);
     this.#scheduledCount += 1;
@@ -173,7 +195,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const agreed = this.#agreement();
     if (agreed === null) return false;
 
-    // The time stands still until all that is due at the present time has run. That is a finite amount of work.
+    // The agreed time does not advance until all commands and requests that are due at the current time have
+    // run. That backlog is finite.
     if (!this.#hasBacklog()) {
       this.#now = Math.max(this.#now, agreed);
       this.#agreedRound = this.#round;
@@ -182,7 +205,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return true;
   }
 
-  /** Forgets the readings of the previous epoch, whose members had other positions. */
+  /** Discards the readings of the previous epoch, because replica ids may differ in the new epoch. */
   enterEpoch(): void {
     if (this.#timestamps.size === 0) return;
     this.#timestamps.clear();
@@ -197,7 +220,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#schedule = new Schedule(entries);
     this.#deferred = new DeferredRequests(hash, parameters.pipeline);
     const record = readRecord(entries);
-    // A tree without the record is older than any use of the time, and so is this object.
+    // A tree without the record is from before the first use of the time, so the fields keep their initial
+    // values.
     if (record === null) return;
     const input = new Reader(record);
     [this.#now, this.#round, this.#agreedRound] = [input.u48(), input.u48(), input.u48()];
@@ -210,7 +234,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#flushedChanges = this.#changes;
   }
 
-  /** Most requests are deferred for milliseconds, so only those that wait during a checkpoint are written to the tree. */
+  /**
+   * Writes this state to the tree, before a checkpoint. It is not written earlier, because most requests are
+   * deferred for milliseconds only.
+   */
   flush(): void {
     if (this.#entries === null || this.#flushedChanges === this.#changes) return;
     this.#flushedChanges = this.#changes;

@@ -8,18 +8,24 @@ import type { Hash } from "../../wire/value.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
 
-/** The root's timer for the next reading. */
+/** The id of the replica's timer that triggers the next reading of the clock. */
 export const TIME_TIMER: TimerId = 6;
 const FIRST_PERIOD_MILLIS = 1_000;
-/** The period grows to this many suspicion delays, so that a primary cannot hold a reading back until the next one replaces it. */
+/**
+ * The period between readings grows to this many times `suspicionDelay`. A primary that withholds a reading
+ * is then suspected before the next reading replaces that one.
+ */
 const SUSPICION_DELAYS = 4;
 const UNSIGNED: Uint8Array = new Uint8Array(64);
 
-/** What a driver gives a replica for the agreed time. */
+/** The clock and the callback that a driver gives a replica for the agreed time. */
 export interface ClockOptions {
   /** Milliseconds since 1970 on this machine. Called only while requests or scheduled commands wait for the time. */
   readonly clock?: (() => number) | undefined;
-  /** Called once in a round in which enough replicas have given readings, and the readings still differ after a repetition. */
+  /**
+   * Called at most once per round, when enough readings are ordered but differ by more than the tolerance
+   * even after they were repeated.
+   */
   readonly onClocksDisagree?: ((readings: ReadonlyMap<ReplicaId, number>) => void) | undefined;
 }
 
@@ -30,7 +36,7 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly time: AgreedTime;
-  /** Whether this replica executes slots that the others have long executed. */
+  /** Whether this replica is catching up with its peers. It then submits no readings. */
   readonly isBehind: () => boolean;
 }
 
@@ -38,20 +44,23 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
 export interface TimeStatus {
   /** The last agreed time, in milliseconds since 1970; 0 if no command has needed one. */
   readonly agreed: number;
-  /** Requests that wait for the agreed time. */
+  /** The number of requests that wait for the agreed time. */
   readonly deferred: number;
-  /** Scheduled commands that have not run. */
+  /** The number of scheduled commands that have not run yet. */
   readonly scheduled: number;
   /** Whether commands wait because too few clocks lie within the tolerance. */
   readonly clocksDisagree: boolean;
 }
 
-/** Submits readings of this replica's clock while something waits for the agreed time (docs/adr/agreed-time.md). */
+/**
+ * Submits readings of this replica's clock while requests or scheduled commands wait for the agreed time
+ * (docs/adr/agreed-time.md).
+ */
 export class ClockReader {
   readonly #options: ClockReaderOptions;
   #seenChanges = 0;
   #round = 0;
-  /** Readings that this replica has taken in `#round`. */
+  /** The number of readings that this replica has taken in the round `#round`. */
   #count = 0;
   #repeatAt = 0;
   #timestamp = 0;
@@ -73,7 +82,10 @@ export class ClockReader {
     if (this.#seenChanges !== this.#options.time.changes) this.tick();
   }
 
-  /** To be called when the timer expires, and in every status period, because the clock can be set at any moment. */
+  /**
+   * Submits a reading if one is due, and sets the timer for the next. Called when the timer expires, and also
+   * in every status period, because an operator can set the machine's clock at any moment.
+   */
   tick(): void {
     const { time, clock, isBehind } = this.#options;
     this.#seenChanges = time.changes;
@@ -99,7 +111,10 @@ export class ClockReader {
     return period;
   }
 
-  /** A reading that is ordered need not be repeated while the round only lacks the readings of others. */
+  /**
+   * Whether another reading can help. It cannot if this replica's reading is ordered and the round only lacks
+   * others'.
+   */
   #isRepeatUseful(): boolean {
     const { self, time } = this.#options;
     return !time.readings.has(self) || time.readings.size >= time.readingsNeeded;
@@ -131,7 +146,10 @@ export class ClockReader {
     onClocksDisagree?.(time.readings);
   }
 
-  /** A longer wait needs no timer, as {@link tick} is called in every status period. */
+  /**
+   * Sets the timer. A wait longer than a status period needs none, as {@link tick} is called in every status
+   * period.
+   */
   #arm(millis: number): void {
     const { port, parameters } = this.#options;
     if (millis * 1_000 > parameters.statusPeriod) return this.#disarm();

@@ -7,14 +7,19 @@ import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { TIME_LIMITS } from "./limits.ts";
 
-/** An ordered request that waits for the agreed time, or behind an earlier request of its client that does. */
+/**
+ * An ordered request that waits for the agreed time, or for an earlier deferred request of the same client.
+ */
 export interface Deferred {
   readonly request: Request;
   /** The first round that began after the request was ordered. The request may use the time of this round or a later one. */
   readonly round: number;
   /** The results of the operations that have run. */
   results: readonly Uint8Array[];
-  /** Whether the next operation has asked for the time. Otherwise the request only waits for its turn. */
+  /**
+   * Whether the next operation has asked for the time. If not, the request waits for an earlier one of its
+   * client.
+   */
   needsTime: boolean;
 }
 
@@ -37,7 +42,7 @@ export class DeferredRequests {
     return this.#all.size;
   }
 
-  /** Oldest first. Requests may be removed during the iteration. */
+  /** Iterates over all deferred requests, oldest first. Requests may be removed during the iteration. */
   all(): IterableIterator<Deferred> {
     return this.#all.values();
   }
@@ -47,7 +52,7 @@ export class DeferredRequests {
     return this.#all.size === 0 ? NONE : (this.#byClient.get(client) ?? NONE);
   }
 
-  /** The timestamp of a client's newest request; 0 if it has none. */
+  /** The timestamp of a client's newest deferred request; 0 if the client has none. */
   lastOf(client: Digest): number {
     return this.#all.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
   }
@@ -66,7 +71,10 @@ export class DeferredRequests {
     this.#insert({ ...deferred, request: Request.read(copy, this.#hash) });
   }
 
-  /** Notes that a request has run up to an operation that needs the time. Returns false if the results exceed the limit. */
+  /**
+   * Stores the results of a request that has run up to an operation that needs the time. Returns false, and
+   * stores nothing, if the deferred requests would then exceed their size limit.
+   */
   advance(deferred: Deferred, results: readonly Uint8Array[]): boolean {
     const bytes = this.#bytes + bytesOf(results) - bytesOf(deferred.results);
     if (bytes > TIME_LIMITS.deferredBytesMax) return false;
@@ -112,7 +120,7 @@ export class DeferredRequests {
   }
 }
 
-/** The size of results together. */
+/** The total size of the results in bytes. */
 export function bytesOf(results: readonly Uint8Array[]): number {
   let bytes = 0;
   for (const result of results) bytes += result.length;

@@ -1,13 +1,19 @@
-/** Limits on what waits for the agreed time. They determine results, so they are equal at all replicas. */
+/**
+ * Limits on deferred requests and scheduled commands. They affect results, so they must be equal at all
+ * replicas.
+ */
 export const TIME_LIMITS = {
-  /** Deferred requests of all clients. One client can have `pipeline` of them. */
+  /**
+   * The maximum number of deferred requests of all clients. The parameter `pipeline` limits those of one
+   * client.
+   */
   deferredMax: 10_000,
-  /** Deferred requests with their results so far: 16 MiB. */
+  /** The maximum total size of the deferred requests and their partial results: 16 MiB. */
   deferredBytesMax: 16_777_216,
-  /** Scheduled commands that have not run. */
+  /** The maximum number of scheduled commands that have not run yet. */
   scheduledMax: 100_000,
-  /** The bytes of these commands together: 64 MiB. */
+  /** The maximum total size of the scheduled commands that have not run yet: 64 MiB. */
   scheduledBytesMax: 67_108_864,
-  /** Scheduled commands that run in one entry. The others run in the next rounds. */
+  /** The maximum number of scheduled commands that run in one entry. The rest run in later rounds. */
   scheduledPerEntryMax: 1_000,
 } as const;

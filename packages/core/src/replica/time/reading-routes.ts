@@ -6,7 +6,7 @@ import { Forward } from "../../wire/forward.ts";
 import type { Request } from "../../wire/request.ts";
 import type { RequestHandler } from "../request-handler.ts";
 
-/** The parts of a replica through which its readings reach the order. */
+/** The parts of a replica that are needed to get a reading of its clock proposed. */
 export interface ReadingRoutes {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
@@ -15,7 +15,10 @@ export interface ReadingRoutes {
   readonly handler: Pick<RequestHandler, "onReading" | "coordinatorOf">;
 }
 
-/** Has a reading of this replica's clock proposed. `repeats` is the number of its earlier readings in the round. */
+/**
+ * Passes a reading of this replica's clock to a replica that can propose it. `repeats` is the number of this
+ * replica's earlier readings in the round.
+ */
 export function routeReading(routes: ReadingRoutes, request: Request, repeats: number): void {
   const { self, faults, port, orderer, handler } = routes;
   const { partitioned, away } = orderer.routing;
@@ -23,13 +26,14 @@ export function routeReading(routes: ReadingRoutes, request: Request, repeats: n
   if (mayHold) handler.onReading(request);
   if (partitioned) {
     if (mayHold && repeats === 0) return;
-    // This replica may be unable to propose, so each of its peers is asked in turn.
+    // This replica may be unable to propose, so each repetition of the reading goes to another peer.
     const helpers = peersOf(self, faults.n).filter((peer) => !away.includes(peer));
     const helper = helpers[(self + repeats) % helpers.length];
     if (helper !== undefined) port.send(helper, new Forward(request));
     return;
   }
-  // All replicas wait for a repeated reading, because one complaint does not end the view of a primary that leaves readings out.
+  // A repeated reading is broadcast, so that all replicas wait for it and suspect a primary that leaves it
+  // out. One replica's complaint would not end the view.
   if (repeats > 0) return port.broadcast(new Forward(request));
   const coordinator = handler.coordinatorOf(request.client);
   if (coordinator !== self) port.send(coordinator, new Forward(request));

@@ -13,9 +13,12 @@ import { bytesOf, type Deferred } from "./deferred-requests.ts";
 import { TIME_LIMITS } from "./limits.ts";
 
 export interface RequestRunnerOptions extends OperationRunnerOptions {
-  /** Absent if the cluster has no agreed time. */
+  /** The state of the agreed time; absent if the cluster has no agreed time. */
   readonly time?: AgreedTime | undefined;
-  /** Called when a request was deferred or a reading was executed. Neither is proposed again, and neither has a reply now. */
+  /**
+   * Called when a request was deferred or a clock reading was executed. The request gets no reply now, but
+   * must not be proposed again.
+   */
   readonly taken?: ((client: Digest, timestamp: number) => void) | undefined;
   /** Called when a scheduled command has failed. No client learns of the failure. */
   readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
@@ -32,16 +35,19 @@ export interface ExecutedRequest {
 /** The entry that is executing. */
 export interface RunningEntry {
   readonly delivery: Delivery;
-  /** The requests that have ended in this entry. */
+  /** The requests that have finished during this entry. */
   readonly executed: ExecutedRequest[];
-  /** The size of their results. */
+  /** The total size of the results in `executed`. */
   bytes: number;
 }
 
 const TOO_MANY = "too many requests wait for the agreed time; try again later";
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
-/** Runs requests at once or defers them, and runs scheduled commands and deferred requests when a round ends. */
+/**
+ * Runs requests, and defers those that need the agreed time. When a round of clock readings ends, this class
+ * runs the scheduled commands that are due, and then the deferred requests.
+ */
 export class RequestRunner {
   readonly #options: RequestRunnerOptions;
   readonly #operations: OperationRunner;
@@ -61,13 +67,17 @@ export class RequestRunner {
     return true;
   }
 
-  /** Runs a client's new request, as far as that is possible without a time. */
+  /**
+   * Runs a client's new request. The request is deferred if an operation needs the time, or if an earlier
+   * request of the client is deferred.
+   */
   run(request: Request, entry: RunningEntry): void {
     const { time, taken } = this.#options;
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
     if (isFirst && this.#proceed(request, results, entry, time?.isAvailable === true ? null : NO_TIME))
-      // The copy has no spare capacity. Results are kept with the reply for a long time.
+      // The results are copied to drop the array's spare capacity, because the reply keeps them for a long
+      // time.
       return end(entry, { request, results: results.slice() });
     if (time?.deferred.hasRoom(request, results) === true) {
       time.defer(request, results, isFirst);
@@ -78,14 +88,20 @@ export class RequestRunner {
     end(entry, { request, results });
   }
 
-  /** Ends a client's deferred requests now, because a later one cannot wait behind them. Operations that need the time fail. */
+  /**
+   * Finishes a client's deferred requests at once, because a later request of the client cannot be deferred
+   * behind them. Operations that need the time fail.
+   */
   release(client: Digest, entry: RunningEntry): void {
     const { time } = this.#options;
     if (time === undefined) return;
     for (const deferred of time.deferred.of(client)) this.#resume(time, deferred, entry, TOO_MANY);
   }
 
-  /** To be called after the requests of each entry. A request that sees a time runs after all commands that are due at that time. */
+  /**
+   * Called after the requests of each entry. If a round has ended, runs the due scheduled commands and then
+   * the deferred requests, so a request sees the effects of all commands that were due at its time.
+   */
   endEntry(entry: RunningEntry): void {
     const { time } = this.#options;
     if (time?.endEntry() !== true) return;
@@ -96,7 +112,10 @@ export class RequestRunner {
     this.#resumeAll(time, entry);
   }
 
-  /** Runs the requests of the round that has ended, and lets the requests behind them run until they need the time themselves. */
+  /**
+   * Runs the requests that were deferred to the round that has ended. Requests queued behind them run until
+   * they need the time themselves.
+   */
   #resumeAll(time: AgreedTime, entry: RunningEntry): void {
     for (const deferred of time.deferred.all()) {
       if (time.deferred.of(deferred.request.client)[0] !== deferred) continue;
@@ -141,7 +160,7 @@ export class RequestRunner {
   }
 }
 
-/** Adds a request whose operations all have results to the entry. */
+/** Records a finished request, whose operations all have results, in the entry. */
 export function end(entry: RunningEntry, executed: ExecutedRequest): void {
   entry.executed.push(executed);
   entry.bytes += bytesOf(executed.results);

@@ -9,10 +9,13 @@ import { TIME_LIMITS } from "./limits.ts";
 /** First byte of the key of a scheduled command. */
 const SCHEDULED = 1;
 
-/** Scheduled commands run in the order of their times, and of their numbers if the times are equal. */
+/**
+ * The sort key of a scheduled command. Commands run in the order of `at`, and of `number` if the times are
+ * equal.
+ */
 interface Place {
   readonly at: number;
-  /** No other command of the cluster has this number. */
+  /** A serial number that is unique among all commands that the cluster has scheduled. */
   readonly number: number;
 }
 
@@ -42,7 +45,7 @@ export class Schedule {
     return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Why so many more commands of so many bytes do not fit; null if they do. */
+  /** The reason why `count` more commands of `bytes` bytes in total cannot be scheduled; null if they can. */
   refusal(count: number, bytes: number): string | null {
     const { scheduledMax, scheduledBytesMax } = TIME_LIMITS;
     if (this.size + count > scheduledMax)

@@ -1,11 +1,17 @@
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** First byte of the key of a piece of the record. It differs from that of a scheduled command. */
+/**
+ * The first byte of the keys under which the record's pieces are stored. Keys of scheduled commands begin
+ * with 1.
+ */
 const RECORD = 0;
 const PIECE_BYTES = 65_536;
 
-/** Stores the record of the round and the deferred requests, in pieces that each fit into a page. */
+/**
+ * Stores the encoded state of the agreed time (the round and the deferred requests), in pieces that fit into
+ * a page.
+ */
 export function writeRecord(entries: Entries, record: Uint8Array): void {
   let piece = 0;
   for (; piece * PIECE_BYTES < record.length; piece += 1)
@@ -13,7 +19,7 @@ export function writeRecord(entries: Entries, record: Uint8Array): void {
   while (entries.delete(keyOf(piece))) piece += 1;
 }
 
-/** A copy of what {@link writeRecord} has stored; null if it has stored nothing. */
+/** Reassembles the record that {@link writeRecord} has stored; null if there is none. */
 export function readRecord(entries: Entries): Uint8Array | null {
   const out = new Writer(256);
   for (let piece = 0; ; piece += 1) {

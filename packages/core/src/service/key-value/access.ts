@@ -25,10 +25,12 @@ interface Grant extends Interval {
   readonly right: Right;
 }
 
-/** Prefixes that the text of a refusal lists. */
+/** The maximum number of granted prefixes that the message of a refusal lists. */
 const LISTED_MAX = 3;
 
-/** What one client may do. Every `check` throws a {@link StoreRefusal}. */
+/**
+ * The rights of one client. Every `check` method throws a {@link StoreRefusal} if the client lacks the right.
+ */
 export class Rights {
   readonly #client: Digest;
   readonly #grants: readonly Grant[];
@@ -38,7 +40,10 @@ export class Rights {
     this.#grants = grants;
   }
 
-  /** Whether one prefix covers the keys from `start` on and before `end`, or without `end` the key `start`. */
+  /**
+   * Whether one granted prefix covers all keys in `[start, end)`. Without `end`, only the key `start` is
+   * tested.
+   */
   allows(right: Right, start: Uint8Array, end: Uint8Array = joinBytes(start, [0])): boolean {
     const covers = (grant: Grant): boolean =>
       compareBytes(grant.start, start) <= 0 && compareBytes(end, grant.end) <= 0;
@@ -57,7 +62,7 @@ export class Rights {
     throw this.#refusal(right, `${right} all keys with the prefix ${quoted(prefix)}${bounds}`);
   }
 
-  /** For what concerns no particular key: the client needs the right under some prefix. */
+  /** Checks an action that concerns no particular key: the client needs the right for at least one prefix. */
   checkAny(right: Right, action: string): void {
     if (!this.#grants.some((grant) => includes(grant, right))) throw this.#refusal(right, action);
   }
@@ -85,7 +90,7 @@ export class Rights {
 /** The rights of everybody in a store without rules. */
 export const ALL_RIGHTS: Rights = new Rights("", grantsOf({ clients: "anyone", read: [], write: [""] }));
 
-/** The access rules of a store. What no rule grants is closed. */
+/** The access rules of a store. Access that no rule grants is denied. */
 export class AccessRules {
   readonly #ofAnyone: readonly Grant[];
   readonly #byClient = new Map<Digest, readonly Grant[]>();
@@ -117,7 +122,10 @@ function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return joinBytes(prefix.subarray(0, -1), [last === undefined ? RESERVED : last + 1]);
 }
 
-/** Writing includes reading, because the results of writes and conditions tell about the values. */
+/**
+ * Whether a grant gives a right. Writing includes reading, because results of writes and conditions reveal
+ * values.
+ */
 function includes(grant: Grant, right: Right): boolean {
   return right === "read" || grant.right === "write";
 }

@@ -32,13 +32,13 @@ export function readChoice<T>(input: Reader, choices: readonly T[], first = 0): 
   return choice;
 }
 
-/** The keys from `start` on and before `end`. */
+/** The keys from `start` (inclusive) to `end` (exclusive). */
 export interface Interval {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
 }
 
-/** The keys that begin with `prefix`, from `from` on and before `to`. */
+/** The keys that begin with `prefix` and lie between `from` (inclusive) and `to` (exclusive). */
 export interface Selection {
   readonly prefix: string;
   readonly from: string;
@@ -56,7 +56,7 @@ export function intervalOf({ prefix, from, to }: Selection): Interval {
   return intersect(all, { start: encodeUtf8(from), end: to === null ? all.end : encodeUtf8(to) });
 }
 
-/** What is left of an interval after a page that ended with the key `last`. */
+/** The part of an interval that remains to be listed after a page that ended with the key `last`. */
 export function remainderOf(interval: Interval, last: Uint8Array, reverse: boolean): Interval {
   return intersect(
     interval,

@@ -6,13 +6,19 @@ import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-opera
 import { type Comparison, decodeRequest, isStoreRequest, type Step } from "./requests.ts";
 import { decodeResult, type StepResult, type Stored } from "./results.ts";
 
-/** An operation for people and for receipts. A value is text, or `{ hex }` if the value is no text in UTF-8. */
+/**
+ * An operation in readable form, for output and receipts. A value is shown as text, or as `{ hex }` if it is
+ * not UTF-8.
+ */
 export interface DescribedOperation {
   readonly name: string;
   readonly args: Json;
 }
 
-/** Describes what `KeyValue.apply` or `query` gets. A transaction of one step is named after that step. Throws `DecodeError`. */
+/**
+ * Describes an encoded command or query of the store. A transaction of one step is named after that step.
+ * Throws `DecodeError`.
+ */
 export function describeOperation(operation: Uint8Array): DescribedOperation {
   if (!isStoreRequest(operation)) {
     const plain = decodePlain(operation);

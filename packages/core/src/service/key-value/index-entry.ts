@@ -2,7 +2,9 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 
-/** What a key shows that was last written before the store kept revisions. */
+/**
+ * The revisions that are reported for a key that was last written before the store began to keep revisions.
+ */
 export const OLDER: Revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
 
 /**
@@ -14,7 +16,10 @@ const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
 const REVISIONS_BYTES = 24;
 
-/** Encodes what the index holds for a key. An older key has no revisions of its own. */
+/**
+ * Encodes the index's entry for a key. `revisions` is null if the key was written before the store kept
+ * revisions.
+ */
 export function encodeIndexEntry(value: Uint8Array, revisions: Revisions | null): Uint8Array {
   const isCopied = value.length <= COPIED_BYTES_MAX;
   const out = new Writer(1 + (revisions === null ? 0 : REVISIONS_BYTES) + (isCopied ? value.length : 0));

@@ -13,7 +13,10 @@ export interface Lease {
   /** The client that was granted the lease. */
   readonly owner: Digest;
   readonly ttlMillis: number;
-  /** In agreed milliseconds since 1970, as `expiresAt` is. */
+  /**
+   * The agreed time at which the lease was granted, in milliseconds since 1970. `expiresAt` has the same
+   * unit.
+   */
   readonly grantedAt: number;
   readonly expiresAt: number;
   readonly keys: number;
@@ -21,14 +24,17 @@ export interface Lease {
 }
 
 const ID_BYTES = 6;
-/** The names of the counters beside those of clients, which have 32 bytes. */
+/**
+ * The names of two global counters. They cannot collide with a client's counter, whose name is its key of 32
+ * bytes.
+ */
 const ALL_LEASES = Uint8Array.of(0);
 const LAST_ID = Uint8Array.of(1);
 
 /** The stored leases, and which keys are attached to each. Methods throw a {@link StoreRefusal} at a limit. */
 export class Leases {
   readonly #writes: PendingWrites;
-  /** For each attached key, the id of its lease followed by the key. */
+  /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
   readonly #attached: OrderedKeys;
 
   constructor(writes: PendingWrites) {
@@ -44,7 +50,10 @@ export class Leases {
     return { id, owner, ttlMillis, grantedAt, expiresAt, keys: input.u32(), keyBytes: input.u32() };
   }
 
-  /** The lease, which must exist, and must belong to `owner` if that is given. */
+  /**
+   * Returns a lease. Throws a `StoreRefusal` if the lease does not exist, or if `owner` is given and does not
+   * own it.
+   */
   get(id: number, owner?: Digest): Lease {
     const lease = this.find(id);
     if (lease === undefined) throw leaseNotFound(id);

@@ -7,26 +7,29 @@ export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
 
 /** Limits of ranges, transactions, leases and access rules. They decide results, so a change needs a feature level. */
 export const STORE_LIMITS = {
-  /** Keys that the ranges of one transaction return together. */
+  /** The maximum number of keys that all ranges of one transaction return. */
   rangeKeysMax: 1000,
-  /** Comparisons of a transaction, and steps in each of its two branches. */
+  /** The maximum number of comparisons in a transaction, and of steps in each of its two branches. */
   stepsMax: 128,
-  /** Keys that one transaction writes or deletes. */
+  /** The maximum number of keys that one transaction writes or deletes. */
   changesMax: 1000,
-  /** The events of one operation together: the changed keys, their new values, and up to 38 bytes for each. 1 MiB. */
+  /**
+   * The maximum size of one operation's events (1 MiB): the changed keys, their new values, and up to 38
+   * bytes each.
+   */
   changeBytesMax: 1_048_576,
   leasesMax: 10_000,
   leasesPerClientMax: 1000,
   leaseKeysMax: 1000,
-  /** The keys of one lease together, so that their list fits into a result: 192 KiB. */
+  /** The maximum total size of one lease's keys (192 KiB), so that their list fits into a result. */
   leaseKeyBytesMax: 196_608,
   ttlMillisMin: 1000,
-  /** 365 days. */
+  /** The longest time to live of a lease: 365 days. */
   ttlMillisMax: 31_536_000_000,
-  /** Keys that one command adds to the ordered index, plus those of the page that crosses this number. */
+  /** While the ordered index is built, one command stops reading pages once it has found this many keys. */
   indexStepKeys: 1024,
-  /** Pages of the state that one command reads to build the index. */
+  /** While the ordered index is built, one command reads at most this many pages of the state. */
   indexStepPages: 256,
-  /** Access rules, and prefixes in each list of a rule. */
+  /** The maximum number of access rules, and of prefixes in each list of a rule. */
   rulesMax: 1000,
 } as const;

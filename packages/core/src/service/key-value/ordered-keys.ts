@@ -15,7 +15,9 @@ import { Writer } from "../../wire/writer.ts";
 import { compareBytes, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
 import { type PendingWrites, type RecordKind, recordKey } from "./pending-writes.ts";
 
-/** A larger node is split. A node of this size fits into a page of the state tree. */
+/**
+ * A node is split when it exceeds this size. A node of this size still fits into a page of the state tree.
+ */
 const NODE_BYTES_MAX = 3900;
 /** A node with fewer entries is not split, so that each half has two, however long the keys are. */
 const SPLIT_ENTRIES_MIN = 4;
@@ -25,7 +27,7 @@ interface Top {
   readonly root: Uint8Array;
   /** Levels of inner nodes above the leaves. */
   readonly height: number;
-  /** How many ids have been given out. */
+  /** The number of node ids that have been assigned so far. */
   readonly ids: number;
 }
 
@@ -139,7 +141,7 @@ export class OrderedKeys {
     }
   }
 
-  /** Only an empty root has no entry in the state. */
+  /** Reads a node. A node that is not stored is empty, which only the root can be. */
   #read(id: Uint8Array): Uint8Array {
     return this.#writes.get(recordKey(this.#record, id)) ?? EMPTY_PAGE;
   }

@@ -19,7 +19,10 @@ interface Known {
 /** The writes of one operation, which reach the entries only at `commit`. An operation that throws therefore changes nothing. */
 export class PendingWrites {
   readonly #entries: Entries;
-  /** The writes, and the store's own entries that were read: an operation reads the upper nodes of the index many times. */
+  /**
+   * Caches the writes, and also the reads of the store's own entries, as an operation reads the index's upper
+   * nodes often.
+   */
   readonly #known = new Map<string, Known>();
   #hasWrites = false;
 
@@ -27,7 +30,7 @@ export class PendingWrites {
     this.#entries = entries;
   }
 
-  /** A view that is valid until `commit`. */
+  /** Reads a value, including pending writes. The result is a view that is valid until `commit`. */
   get(key: Uint8Array): Uint8Array | undefined {
     const isOwn = key[0] === RESERVED;
     if (!isOwn && !this.#hasWrites) return this.#entries.get(key);
@@ -39,7 +42,10 @@ export class PendingWrites {
     return value;
   }
 
-  /** Undefined deletes the key. Neither key nor value may be a view of a value that the operation also writes. */
+  /**
+   * Buffers a write; undefined deletes the key. Neither argument may be a view of a value that the operation
+   * also writes.
+   */
   set(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#known.set(nameOf(key), { key, value, isWritten: true });
     this.#hasWrites = true;

@@ -4,7 +4,7 @@ import { Writer } from "../../wire/writer.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
 import { checkedValue, encodeKey } from "./requests.ts";
 
-/** The first byte of the operations that every version has. */
+/** The first byte of a plain put, get or delete. Every version of the store knows these three operations. */
 export const PlainTag = { Put: 1, Get: 2, Delete: 3 } as const;
 
 /** A decoded operation. Keys stay in UTF-8, because decoding them would double the cost of an operation. */
@@ -62,7 +62,7 @@ export function encodeValue(value: Uint8Array | undefined): Uint8Array {
   return result;
 }
 
-/** Throws {@link DecodeError}. */
+/** Decodes a plain put, get or delete. Throws {@link DecodeError}. */
 export function decodePlain(bytes: Uint8Array): PlainOperation {
   const input = new Reader(bytes);
   const operation = readOperation(input);

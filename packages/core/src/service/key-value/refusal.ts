@@ -3,7 +3,7 @@ const CODES = ["ACCESS_DENIED", "LEASE_NOT_FOUND", "LIMIT_EXCEEDED", "UNSUPPORTE
 /** Why the store refuses an operation. */
 export type StoreRefusalCode = (typeof CODES)[number];
 
-/** Characters of a key that a message shows. The text of an outcome is limited. */
+/** A message shows at most this many characters of a key, because the text of an outcome is limited. */
 const SHOWN_MAX = 60;
 
 /** The store refuses an operation and changes nothing. An outcome carries only text, so the message begins with the code. */

@@ -11,10 +11,12 @@ export const OPERATORS = ["=", "!=", "<", ">"] as const;
 const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
 const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
 const REQUESTS = ["transaction", "grant", "keepAlive", "revoke", "timeToLive", "expire"] as const;
-/** The first byte of the first request. The plain put, get and delete have 1 to 3. */
+/**
+ * The tag (first byte) of the first type in `REQUESTS`. The plain put, get and delete have the tags 1 to 3.
+ */
 const FIRST_TAG = 4;
 const NUMBER_MAX = 2 ** 48 - 1;
-/** Room for the kind of the operation and for a receipt's wrapping. */
+/** The bytes of an operation that are reserved for its kind and for the prefix that asks for a receipt. */
 const MARGIN_BYTES = 64;
 
 export type Operator = (typeof OPERATORS)[number];
@@ -27,7 +29,7 @@ export type Comparison = { readonly key: string; readonly operator: Operator } &
 
 export interface RangeStep extends Selection {
   readonly type: "range";
-  /** The last key of the previous page. */
+  /** The last key of the previous page, after which this page continues; null for the first page. */
   readonly after: string | null;
   readonly limit: number;
   readonly reverse: boolean;
@@ -36,11 +38,14 @@ export interface RangeStep extends Selection {
 
 export interface DeleteRangeStep extends Selection {
   readonly type: "deleteRange";
-  /** 0 deletes all keys, or none if there are too many. */
+  /**
+   * The maximum number of keys to delete. With 0, all keys are deleted, or the step is refused if there are
+   * too many.
+   */
   readonly limit: number;
 }
 
-/** One step of a transaction. The lease 0 is none. */
+/** One step of a transaction. In a put, `lease` is 0 if the key has no lease. */
 export type Step =
   | { readonly type: "get" | "delete"; readonly key: string }
   | { readonly type: "put"; readonly key: string; readonly value: Uint8Array; readonly lease: number }
@@ -62,7 +67,10 @@ export type StoreRequest =
   | { readonly type: "grant"; readonly ttlMillis: number }
   | { readonly type: "keepAlive" | "revoke" | "timeToLive" | "expire"; readonly lease: number };
 
-/** Whether the bytes are meant as a {@link StoreRequest}. */
+/**
+ * Whether an operation's first byte marks it as a {@link StoreRequest}, and not as a plain put, get or
+ * delete.
+ */
 export function isStoreRequest(operation: Uint8Array): boolean {
   return (operation[0] ?? 0) >= FIRST_TAG;
 }
@@ -78,7 +86,10 @@ export function needsIndex({ success, failure }: TransactionRequest): boolean {
   return [...success, ...failure].some(({ type }) => type === "range" || type === "deleteRange");
 }
 
-/** Throws {@link MalformedOperation}, which names what is invalid or above a limit. */
+/**
+ * Encodes a request. Throws {@link MalformedOperation}, which names the field that is invalid or above its
+ * limit.
+ */
 export function encodeRequest(request: StoreRequest): Uint8Array {
   const out = new Writer().u8(FIRST_TAG + REQUESTS.indexOf(request.type));
   const { ttlMillisMin, ttlMillisMax } = STORE_LIMITS;
@@ -96,7 +107,7 @@ export function encodeRequest(request: StoreRequest): Uint8Array {
   return out.finish();
 }
 
-/** Throws {@link DecodeError}. Values are views of `bytes`. */
+/** Decodes a request. The values in the result are views of `bytes`. Throws {@link DecodeError}. */
 export function decodeRequest(bytes: Uint8Array): StoreRequest {
   const input = new Reader(bytes);
   const request = readRequest(input);

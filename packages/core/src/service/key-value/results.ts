@@ -3,13 +3,13 @@ import { Writer } from "../../wire/writer.ts";
 import { readChoice } from "./bytes.ts";
 import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 
-/** What the store knows about a key beside its value. */
+/** The metadata of a key: the revisions of its creation and its last change, its version and its lease. */
 export interface Revisions {
   readonly createRevision: number;
   readonly modRevision: number;
   /** 1 when the key is created, and one more with each put. */
   readonly version: number;
-  /** 0 for none. */
+  /** The id of the lease to which the key is attached; 0 if there is none. */
   readonly lease: number;
 }
 
@@ -24,7 +24,9 @@ export interface Listed extends Stored {
   readonly key: Uint8Array;
 }
 
-/** The result of a get omits the key, so that the largest value fits into a result. */
+/**
+ * The result of one step of a transaction. A get omits the key, so that the largest value fits into a result.
+ */
 export type StepResult =
   | { readonly type: "get"; readonly stored: Stored | null }
   | { readonly type: "range"; readonly entries: readonly Listed[]; readonly more: boolean }
@@ -44,11 +46,14 @@ export interface LeaseResult {
   readonly lease: number;
   readonly ttlMillis: number;
   readonly remainingMillis: number;
-  /** Only in the result of `timeToLive`. */
+  /** The keys that are attached to the lease. Empty except in the result of `timeToLive`. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** `indexing` says that the request has not executed, because the ordered index is incomplete. Sent as a command, each try adds to the index. */
+/**
+ * The result of a request. `indexing` means that the request has not executed, because the ordered index is
+ * incomplete. The client repeats the request as a command, and each attempt extends the index.
+ */
 export type StoreResult =
   | TransactionResult
   | LeaseResult
@@ -58,7 +63,7 @@ export type StoreResult =
 /** A change of one key, as the data of an event. */
 export interface Change {
   readonly revision: number;
-  /** Null for a delete. */
+  /** The key's new value and revisions; null if the key was deleted. */
   readonly stored: Stored | null;
 }
 
@@ -67,7 +72,7 @@ export const EventType = { Start: "start", Put: "put", Delete: "delete" } as con
 
 const RESULTS = ["transaction", "lease", "revoked", "indexing"] as const;
 const STEP_RESULTS = ["get", "range", "put", "delete", "deleteRange"] as const;
-/** Bytes of a listed key in a result, beside the key and the value. */
+/** The overhead of one listed key in a result, in addition to the bytes of the key and the value. */
 export const LISTED_BYTES = 32;
 
 export function writeRevisions(out: Writer, revisions: Revisions): Writer {
@@ -89,7 +94,7 @@ export function encodeChange({ revision, stored }: Change): Uint8Array {
   ).finish();
 }
 
-/** Throws `DecodeError`. */
+/** Decodes the data of a put or delete event. Throws `DecodeError`. */
 export function decodeChange(bytes: Uint8Array): Change {
   const input = new Reader(bytes);
   const change = { revision: input.u48(), stored: input.flag() ? readStored(input) : null };
@@ -109,7 +114,7 @@ export function encodeResult(result: StoreResult): Uint8Array {
   return out.finish();
 }
 
-/** Throws `DecodeError`. Keys and values are views of `bytes`. */
+/** Decodes the result of a request. Keys and values are views of `bytes`. Throws `DecodeError`. */
 export function decodeResult(bytes: Uint8Array): StoreResult {
   const input = new Reader(bytes);
   const result = readResult(input);

@@ -7,10 +7,10 @@ import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
 import { type Asking, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
-/** The longest time from the grant of a lease to its first scheduled command. */
+/** The first scheduled check of a lease's expiry runs at most this long after the grant. */
 const FIRST_CHECK_MILLIS = 10_000;
 
-/** What one request runs with. */
+/** The context of one request: the caller, its rights and the replica's invocation. */
 interface Running extends Asking {
   readonly invocation: Invocation;
 }
@@ -47,7 +47,10 @@ export function atomically<T>(
   return result;
 }
 
-/** Only a guess. A request that schedules changes no key, so it runs once. */
+/**
+ * Guesses how many keys the request changes, for {@link atomically}. A request that schedules a command
+ * changes no key, so the guess 0 is right and the command is not scheduled twice.
+ */
 function expectedChanges(request: StoreRequest): number {
   if (request.type !== "transaction") return 0;
   return request.success.filter(({ type }) => type === "put" || type === "delete").length;
@@ -79,7 +82,10 @@ function grant(draft: StoreDraft, ttlMillis: number, { caller, rights, invocatio
   return resultOf(lease, now);
 }
 
-/** A lease has one scheduled command at a time: `expire` finds that the lease was renewed, and schedules itself again. */
+/**
+ * Renews a lease without scheduling anything. The pending `expire` finds the lease renewed, and schedules
+ * itself again.
+ */
 function keepAlive(draft: StoreDraft, lease: Lease, now: number): StoreResult {
   if (now >= lease.expiresAt) throw leaseNotFound(lease.id);
   const renewed = { ...lease, expiresAt: now + lease.ttlMillis };
@@ -110,8 +116,9 @@ function expire(draft: StoreDraft, id: number, invocation: Invocation): StoreRes
 }
 
 /**
- * A scheduled command cannot be withdrawn, so that of a revoked lease takes room until it runs. The command of a long lease therefore runs
- * early, each time the lease's age has doubled.
+ * Schedules the next check of a lease's expiry. A scheduled command cannot be cancelled, so the check of a
+ * revoked lease counts against the limits until it runs. A long lease is therefore checked early, each time
+ * its age has doubled.
  */
 function scheduleExpiry({ id, grantedAt, expiresAt }: Lease, invocation: Invocation): void {
   const now = invocation.now();

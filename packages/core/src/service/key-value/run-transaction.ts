@@ -18,14 +18,19 @@ import {
 import { LISTED_BYTES, type Listed, type StepResult, type StoreResult } from "./results.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
-/** Who asks, and whether as a query, which changes nothing. */
+/**
+ * The caller of a request, its rights, and whether the request came as a query, which must change nothing.
+ */
 export interface Asking {
   readonly caller: Digest;
   readonly rights: Rights;
   readonly isQuery: boolean;
 }
 
-/** Upper bounds on the bytes of a result beside keys and values: for the transaction, and for each step. */
+/**
+ * Upper bounds on the overhead in a result, apart from keys and values: for the transaction, and for each
+ * step.
+ */
 const HEAD_BYTES = 16;
 const STEP_BYTES = 32;
 
@@ -46,7 +51,10 @@ export function runTransaction(draft: StoreDraft, request: TransactionRequest, a
   return { type: "transaction", revision: draft.revision, succeeded, results };
 }
 
-/** Checks both branches, so that a refusal does not depend on the data. */
+/**
+ * Checks the caller's rights for both branches of the transaction, so that a refusal does not depend on the
+ * data.
+ */
 function checkAccess({ compare, success, failure }: TransactionRequest, rights: Rights): void {
   for (const { key } of compare) rights.checkKey("read", encodeUtf8(key));
   for (const step of [...success, ...failure]) {
@@ -57,13 +65,19 @@ function checkAccess({ compare, success, failure }: TransactionRequest, rights: 
   rights.checkAny("read", "read the store's revision");
 }
 
-/** A put with a lease needs no mention: the grant of the lease has started the revisions. */
+/**
+ * Whether the store must keep revisions for this request. A put with a lease is not tested, because granting
+ * the lease has already turned revisions on.
+ */
 function needsRevisions(request: TransactionRequest): boolean {
   const isOnValue = ({ target }: Comparison): boolean => ["value", "digest", "exists"].includes(target);
   return request.withRevisions || needsIndex(request) || !request.compare.every(isOnValue);
 }
 
-/** As in etcd, the numbers of an absent key are 0, and every comparison of its value fails. */
+/**
+ * Evaluates a comparison. As in etcd, an absent key has 0 for all its numbers, and fails every comparison of
+ * its value.
+ */
 function holds(draft: StoreDraft, comparison: Comparison): boolean {
   const order = orderOf(draft, comparison);
   if (order === null) return false;
@@ -114,7 +128,10 @@ class StepRunner {
     return { type: "get", stored };
   }
 
-  /** A page ends early when the result is full. A page that could not hold its first key is refused, so that paging always advances. */
+  /**
+   * Lists one page of a range. The page ends early when the result is full. If not even the first key fits,
+   * the step is refused, because a client would otherwise ask for the same empty page for ever.
+   */
   #range(step: RangeStep): StepResult {
     const { after, reverse, keysOnly } = step;
     const interval =
@@ -137,7 +154,8 @@ class StepRunner {
   }
 
   #deleteRange(step: DeleteRangeStep): StepResult {
-    // Without a limit, one key more than an operation may change makes the draft refuse.
+    // A step without a limit tries one key more than an operation may change, so that too large a range is
+    // refused.
     const limit = step.limit === 0 ? STORE_LIMITS.changesMax + 1 : step.limit;
     const found = this.#draft.list(intervalOf(step), limit + 1);
     for (const { key } of found.slice(0, limit)) this.#draft.delete(key.slice());

@@ -13,17 +13,21 @@ import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
 
-/** The key of the entry that exists from the first use of revisions on. */
+/**
+ * The key of the store's header, which holds the revision and the index's progress. It exists once revisions
+ * are kept.
+ */
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
 
-/** What every key shows while the store keeps no revisions. */
+/** The revisions that are reported for every key while the store keeps no revisions. */
 const UNKEPT: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
 /**
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
  *
- * Once the store keeps revisions, each change of a key is an event, and the store's revision is the number of its last event. A revision
- * is therefore also a cursor of events. The index has the revisions of all keys that were written since, and gets the older keys by `extendIndex`.
+ * Once the store keeps revisions, each change of a key is an event, and the store's revision is the number of
+ * its last event. A revision is therefore also a cursor of events. The ordered index has all keys that were
+ * written since revisions were turned on, and `extendIndex` adds the older keys.
  */
 export class StoreDraft {
   readonly leases: Leases;
@@ -35,11 +39,16 @@ export class StoreDraft {
   #changes = 0;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #base = 0;
-  /** Where the scan for older keys goes on; null when the index is complete. */
+  /**
+   * The position at which the scan for keys that the index lacks continues; null when the index is complete.
+   */
   #position: Uint8Array | null = NO_BYTES;
   #hasScanned = false;
 
-  /** All changes of an operation get the number of its last event as their revision, so the draft must be told how many there will be. */
+  /**
+   * The revision of all changes of an operation is the number of its last event, so the draft must know the
+   * number of changes in advance.
+   */
   constructor(entries: Entries, expectedChanges: number) {
     this.tree = present(entries.tree, "entries in a state tree");
     this.#writes = new PendingWrites(entries);
@@ -66,7 +75,7 @@ export class StoreDraft {
     return this.#position === null;
   }
 
-  /** Has the store keep revisions and emit events from now on. */
+  /** Turns on revisions and events, unless the store keeps them already. */
   keepRevisions(): void {
     if (this.#base > 0) return;
     this.#base = OLDER.modRevision;
@@ -116,7 +125,10 @@ export class StoreDraft {
       .map(({ key, value }) => ({ key, ...decodeIndexEntry(value) }));
   }
 
-  /** Returns whether the key existed. The key leaves the lease that it had. */
+  /**
+   * Writes a key and attaches it to `lease` (0 for none) in place of its former lease. Returns whether the
+   * key existed.
+   */
   put(key: Uint8Array, value: Uint8Array, lease: number): boolean {
     const before = this.get(key)?.revisions;
     this.#writes.set(key, value);
@@ -139,7 +151,7 @@ export class StoreDraft {
     return true;
   }
 
-  /** Emits the events first, because `emit` may refuse them. */
+  /** Emits the events and then applies the writes. The events come first, because `emit` may throw. */
   commit(invocation: Invocation): void {
     const bytes = this.#events.reduce(
       (sum, { type, key, data }) => sum + type.length + key.length + data.length,

@@ -3,17 +3,25 @@ import { type Collection, CollectionsState } from "../collection.ts";
 import type { EntryMap } from "../collection-changes.ts";
 import type { Snapshots } from "../held-state.ts";
 
-/** What one conversion may touch. Clients wait while a conversion runs. */
+/**
+ * Limits on one conversion of a service's data. They are needed because clients wait while a conversion runs.
+ */
 const CONVERSION_LIMITS = {
-  /** Entries of collections that are read or written. The nodes of the index of keys count too. */
+  /**
+   * The maximum number of entries of collections that are read or written, including the nodes of the index
+   * of keys.
+   */
   entriesMax: 10_000,
-  /** Bytes that are read, and bytes that are written: 16 MiB each, as `OPEN_BYTES_MAX`. A state without collections is read and written as a whole. */
+  /**
+   * The maximum number of bytes read, and of bytes written: 16 MiB each. A state without collections is read
+   * and written as a whole.
+   */
   bytesMax: 16_777_216,
 };
 
 const ADVICE = "convert large data by ordinary commands of the new version";
 
-/** The user's function. Only a conversion of collections gets `before`. */
+/** The function `convert` of a service's definition. Only a conversion of collections gets `before`. */
 export type Convert = (state: never, before: never) => unknown;
 
 /** How one version stores its state. */
@@ -21,7 +29,7 @@ export type StoredForm =
   | { readonly kind: "collections"; readonly names: readonly string[] }
   | { readonly kind: "snapshot"; readonly snapshots: Snapshots<object> };
 
-/** The snapshots of a state of plain data. */
+/** Serializes and deserializes a state of plain data, as canonical JSON. */
 export const PLAIN_SNAPSHOTS: Snapshots<object> = {
   snapshot(state) {
     if (typeof state === "object" && state !== null) return encodeJson(state);
@@ -30,7 +38,7 @@ export const PLAIN_SNAPSHOTS: Snapshots<object> = {
   restore: (bytes) => decodeJson(bytes) as object,
 };
 
-/** Converts a snapshot. Throws what the conversion throws, and beyond the limits. */
+/** Converts a serialized state to the next version. Throws if `convert` throws or a limit is exceeded. */
 export function convertSnapshot(
   bytes: Uint8Array,
   [from, to]: readonly [Snapshots<object>, Snapshots<object>],
@@ -45,7 +53,10 @@ export function convertSnapshot(
   return converted;
 }
 
-/** Converts collections as one command over `entries`. Throws what the conversion throws, and if data would be left without a collection. */
+/**
+ * Converts the collections in `entries` atomically. Throws if `convert` throws, or if a collection that the
+ * new version lacks still has data.
+ */
 export function convertCollections(
   entries: EntryMap,
   [from, to]: readonly [readonly string[], readonly string[]],

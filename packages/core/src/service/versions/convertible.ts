@@ -7,7 +7,7 @@ import { withState } from "../with-state.ts";
 import { convertCollections, convertSnapshot, PendingEntries } from "./conversion.ts";
 import type { ServiceVersion, Succession } from "./versions.ts";
 
-/** Runs one read of the replica's store. */
+/** Wraps each read of the stored state during a conversion, and returns the result of `read`. */
 export type StoreRead = (read: () => Uint8Array | undefined) => Uint8Array | undefined;
 
 /**
@@ -19,7 +19,10 @@ export class Convertible {
   /** The running version, then the later ones. */
   readonly #line: readonly ServiceVersion[];
   readonly #own: PagedState;
-  /** The snapshot of a later version; null while the running version holds the state. */
+  /**
+   * The state after a conversion, serialized by a later version; null while the running version holds the
+   * state.
+   */
   #converted: PagedState | null = null;
 
   constructor(service: Service, line: readonly ServiceVersion[]) {
@@ -30,8 +33,8 @@ export class Convertible {
   }
 
   /**
-   * Runs the conversions up to a later version, and changes nothing. Returns the function that makes the result the state. Throws what a
-   * conversion throws, and beyond the limits.
+   * Runs the conversions up to a later version without changing the state. Returns the function that commits
+   * the result. Throws if a conversion throws or exceeds a limit.
    */
   prepare(version: string, read: StoreRead = (run) => run()): () => void {
     const line = this.#line.slice(0, this.#line.findIndex((each) => each.version === version) + 1);
@@ -40,7 +43,7 @@ export class Convertible {
     if (this.#own.moveInto !== undefined) return prepareCollections(mapOf(this.#own), steps, read);
     const pages = pagesOf(this.#own);
     const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps));
-    // Throws unless the new version can read the result.
+    // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
     return () => {
       this.#converted = converted;
@@ -106,7 +109,10 @@ function prepareCollections(saved: EntryMap, steps: readonly Succession[], read:
   return () => entries.commit();
 }
 
-/** The state of collections is a `PagedMap`, perhaps of another copy of this package. */
+/**
+ * The state of collections as a map. Methods are tested, as the `PagedMap` may be from another copy of this
+ * package.
+ */
 function mapOf(state: PagedState): EntryMap {
   if ("get" in state && "put" in state && "delete" in state) return state as EntryMap;
   throw new Error("a service that replaces the state of a defined service cannot be converted");

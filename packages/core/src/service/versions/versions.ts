@@ -1,7 +1,9 @@
 import type { Service, ServiceId } from "../service.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
 
-/** How a version takes over the data of the version before. */
+/**
+ * The form in which a version stores its data, and the function that converts the previous version's data.
+ */
 export interface Succession {
   readonly form: StoredForm;
   readonly convert: Convert | undefined;
@@ -12,7 +14,10 @@ export interface ServiceVersion extends ServiceId {
   create(): Service;
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;
-  /** For the replica. Absent in a service that an earlier release of `defineService` made. */
+  /**
+   * How the replica converts data for this version. Absent if an earlier release of `defineService` made the
+   * service.
+   */
   readonly succession?: Succession | undefined;
 }
 
