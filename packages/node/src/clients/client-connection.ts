@@ -12,9 +12,12 @@ import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Version, kind, cluster and client: no frame before the hello is longer. */
+/**
+ * The size of a hello (version, kind, cluster and client), which is the limit for frames until the hello has
+ * arrived.
+ */
 const HELLO_BYTES = 2 + 32 + 32;
-/** Version, kind, length and a request. */
+/** The limit for frames after the hello: version, kind, length and the largest request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const FAREWELL_MILLIS = 1_000;
@@ -65,7 +68,9 @@ export class ClientConnection {
   #closed = false;
   readonly #replies: ReplyQueue;
   readonly #pauses = new Set<PauseReason>();
-  /** Bytes of a frame that is not complete, and when its first one came. */
+  /**
+   * The number of bytes that have arrived of an incomplete frame, and the time at which its first byte came.
+   */
   #partialBytes = 0;
   #partialSinceMillis = 0;
   /** Number of sweeps since the client last sent data. */
@@ -215,5 +220,5 @@ export class ClientConnection {
   }
 }
 
-/** Stands for a frame whose length is out of bounds. */
+/** The marker that is passed to `onFrame` in place of a frame whose length is out of bounds. */
 export const TOO_LONG: Uint8Array = new Uint8Array(0);

@@ -30,7 +30,10 @@ export class ClientPort {
   readonly #options: ClientPortOptions;
   readonly #limits: ClientLimits;
   readonly #epochs: EpochServer | undefined;
-  /** The connections that wait for a server, each with the function that passes it on. They count as pending. */
+  /**
+   * The connections that wait for a server, each with the function that hands it to the server. They count
+   * against the limit of pending connections.
+   */
   readonly #waiting = new Map<TLSSocket, (receiver: Receiver) => void>();
   #receiver: Receiver | undefined;
   #listener: Listener | undefined;
@@ -65,7 +68,10 @@ export class ClientPort {
     return this.#options.epochs?.handovers().at(-1);
   }
 
-  /** Gives the waiting and all later connections of clients to a server. After a call without one, connections wait. */
+  /**
+   * Hands the waiting connections and all later ones to a server. After a call with undefined, new
+   * connections wait.
+   */
   serve(receiver: Receiver | undefined): void {
     this.#receiver = receiver;
     if (receiver !== undefined) for (const pass of [...this.#waiting.values()]) pass(receiver);
@@ -118,7 +124,10 @@ export class ClientPort {
   }
 }
 
-/** In the order of preference. A port without a source of epochs does not offer the first two. */
+/**
+ * The ALPN protocols in the order of preference. A port without a source of epochs does not offer the first
+ * two.
+ */
 const ALL_PROTOCOLS = [EPOCH_PROTOCOL, FOLLOWING_PROTOCOL, EXPORT_PROTOCOL, ...CLIENT_PROTOCOLS];
 
 /**

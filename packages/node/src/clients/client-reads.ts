@@ -49,7 +49,10 @@ export class ClientReads {
   }
 }
 
-/** `take` removes the read from its connection, and returns false if the read was cancelled. */
+/**
+ * Builds the read that is passed to the replica, with a `reply` that sends the outcome on the connection.
+ * `take` removes the read from the connection's open reads, and returns false if it was cancelled.
+ */
 function readOf(message: ReadRequest, connection: Connection, take: () => boolean): ClientRead {
   const { client, id, topic, request } = message;
   const reply: ClientRead["reply"] = (outcome) => {

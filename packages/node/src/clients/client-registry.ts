@@ -14,7 +14,7 @@ export class ClientRegistry {
     return this.#connections.size;
   }
 
-  /** Pairs of a client and a connection. */
+  /** The number of pairs of a client and a connection. A client with two connections counts twice. */
   get hellos(): number {
     return this.#hellos;
   }

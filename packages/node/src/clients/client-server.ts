@@ -138,7 +138,10 @@ export class ClientServer {
     }
   }
 
-  /** Whether a client is connected through a released library, which does not follow epochs and so keeps its first `client.json`. */
+  /**
+   * Whether a client is connected through an older client library that does not follow epochs, and so keeps
+   * the keys of its first `client.json`.
+   */
   hasOldLibrary(client: Digest): boolean {
     for (const connection of this.#registry.of(client)) if (!connection.followsEpochs) return true;
     return false;
@@ -244,7 +247,7 @@ export class ClientServer {
     return displaced === undefined ? refusal : null;
   }
 
-  /** The refusal of one client leaves the connection open for the clients that share it. */
+  /** Refuses one client's hello. The connection stays open if other clients share it. */
   #refuseHello(connection: ClientConnection, refusal: Refusal, fault: ClientFault): void {
     if (connection.clients.size === 0) return connection.refuse(refusal, fault);
     connection.send(encodeReplicaMessage(refusal));

@@ -7,7 +7,9 @@ import { Countdown } from "@destiny/system/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
 
 /**
- * Answers questions about epochs. A connection gets one page for its handshake, has a deadline, and counts as pending until it closes.
+ * Answers requests for the handovers between epochs. Each connection sends one question, gets one page, and
+ * is closed. The connection has a deadline, and counts against the limit of pending connections until it
+ * closes.
  */
 export class EpochServer {
   readonly #source: EpochSource;

@@ -12,7 +12,9 @@ type Reader = Pick<ClientConnection, "pause" | "resume">;
 export class FrameBudget {
   readonly #bytesMax: number;
   readonly #reserved = new Map<Reader, number>();
-  /** In the order of arrival. */
+  /**
+   * The connections that wait for a reservation, with the length of their frames, in the order of arrival.
+   */
   readonly #waiting = new Map<Reader, number>();
   #bytes = 0;
 
@@ -25,7 +27,10 @@ export class FrameBudget {
     return this.#waiting.size > 0 && this.#reserved.has(connection);
   }
 
-  /** The connection is in the middle of a frame of this length. Repeated calls for one frame change nothing. */
+  /**
+   * Called when a connection is in the middle of a frame of this length. Reserves the length, or pauses the
+   * connection. Repeated calls for one frame change nothing.
+   */
   reserve(connection: Reader, bytes: number): void {
     if (bytes <= SMALL_FRAME_BYTES || this.#reserved.has(connection)) return;
     if (this.#waiting.size === 0 && this.#fits(bytes)) return this.#grant(connection, bytes);
@@ -33,7 +38,10 @@ export class FrameBudget {
     connection.pause("frames");
   }
 
-  /** The connection's frame is complete, or the connection is closed. */
+  /**
+   * Called when the connection's frame is complete, or the connection is closed. Frees its reservation, and
+   * resumes the waiting connections that now fit.
+   */
   release(connection: Reader): void {
     const reserved = this.#reserved.get(connection);
     if (reserved === undefined && !this.#waiting.delete(connection)) return;

@@ -10,7 +10,7 @@ export function openFilesMax(): number {
   }
 }
 
-/** Descriptors for the store, the signer, peers, HTTP and handshakes. */
+/** The number of file descriptors that are reserved for the store, the signer, peers, HTTP and handshakes. */
 const RESERVED_FILES = 3_072;
 
 /** Lowers a limit of client connections so that clients cannot take the file descriptors that the replica needs. */

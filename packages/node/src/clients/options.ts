@@ -25,7 +25,7 @@ export interface ClientLimits {
   readonly frameTimeoutMillis: number;
   /** Replaces `frameTimeoutMillis` while other frames wait for the memory that this frame holds. */
   readonly blockingFrameTimeoutMillis: number;
-  /** A connection that has replies to write and has written none for so long is closed. */
+  /** A connection is closed if it has replies to write and no write has completed for this long. */
   readonly stallTimeoutMillis: number;
   /**
    * Number of sweeps (one per second) without data after which a client that uses heartbeats is disconnected.
@@ -121,7 +121,7 @@ export interface ExportHandler {
   close(): void;
 }
 
-/** What the client server needs of a replica for certified reads. */
+/** The replica's functions that the client server calls for certified reads. */
 export interface ReadHandler {
   /** Whether the client has signed this request for this replica. */
   isSigned(request: ReadRequest): Promise<boolean>;
@@ -136,7 +136,10 @@ export interface ClientPortOptions {
   readonly certPem: string;
   readonly keyPem: string;
   readonly limits?: Partial<ClientLimits>;
-  /** What the port tells about epochs. Without a source, the port behaves like that of a version without epochs. */
+  /**
+   * The source of the port's answers about epochs. Without a source, the port behaves like that of a version
+   * without epochs.
+   */
   readonly epochs?: EpochSource | undefined;
   /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
   readonly report: (fault: ClientFault, client: Digest | undefined) => void;
@@ -163,9 +166,9 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
   /** Handles a client's request for another coordinator. The signature is not verified yet. */
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
-  /** Certified reads are refused if absent. */
+  /** Serves certified reads. If absent, such reads are refused. */
   readonly reads?: ReadHandler;
-  /** Exports are refused if absent. The handler is closed with the server. */
+  /** Serves exports, and is closed with the server. If absent, exports are refused. */
   readonly exports?: ExportHandler;
 }
 

@@ -19,7 +19,8 @@ export class ReadingTurns {
 
   spend(connection: Reader, bytes: number): void {
     this.#spent += bytes;
-    // Light traffic adds up over many turns and needs no callback in most of them.
+    // Schedule the reset of the budget only when half of it is spent. Light traffic then needs no callback in
+    // most turns.
     if (this.#spent > TURN_BYTES / 2) this.#schedule();
     if (this.#spent <= TURN_BYTES) return;
     this.#waiting.add(connection);

@@ -11,12 +11,15 @@ import { memberOf } from "../genesis/epoch.ts";
 import { clusterOf, type Genesis, type GenesisReplica } from "../genesis/genesis.ts";
 import { readGenesis } from "../genesis/read-genesis.ts";
 
-/** What a cluster's folder says of the cluster's epochs, and which of its folders belongs to which member. */
+/**
+ * Reads a cluster's folder: the epochs that its machines know, and which machine's folder belongs to which
+ * member.
+ */
 export class ClusterMachines {
   readonly #directory: string;
   readonly #genesis: Genesis;
   #epochs: readonly Genesis[];
-  /** The folders by host key, as far as they were looked for. */
+  /** A cache of the machines' folders by host key. */
   readonly #folders = new Map<string, string>();
 
   /** Throws `ConfigurationError` unless the folder has a genesis. */
@@ -56,7 +59,10 @@ export class ClusterMachines {
     });
   }
 
-  /** The members that the last change has removed while they ran, and that have not deleted their keys, so may still be needed. */
+  /**
+   * The former members that the last change has removed and that still have their keys. They must be started,
+   * because the new members may still need their state.
+   */
   leavers(): { readonly folder: string; readonly member: number }[] {
     const [epochs, { replicas }] = [this.epochs(), this.current()];
     const staying = replicas.map((replica) => this.folderOf(replica));
@@ -84,7 +90,10 @@ export class ClusterMachines {
   }
 }
 
-/** Null also for a card that cannot be read, which the machine itself reports when it starts. */
+/**
+ * The card in a folder; null if it is missing or cannot be read. The machine itself reports a damaged card
+ * when it starts.
+ */
 function cardIn(folder: string): MemberCard | null {
   try {
     return readMemberCard(join(folder, CARD_FILE));

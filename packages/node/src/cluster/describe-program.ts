@@ -17,7 +17,10 @@ export function describeProgram(file: string, founding?: Json): Promise<ServiceI
   return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding);
 }
 
-/** Like {@link describeProgram}, for a cluster that has data already. A later version need not fit the founding data of the first. */
+/**
+ * Like {@link describeProgram}, for a cluster that has data already. The founding data is not checked,
+ * because only the service's first version must accept it.
+ */
 export function describeLaterProgram(file: string): Promise<ServiceId> {
   return askProgram(file, [`--${CONTINUES_STATE}`]);
 }
@@ -27,7 +30,8 @@ async function askProgram(file: string, flags: readonly string[], founding?: Jso
   const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
     stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
   });
-  // A program that cannot be loaded ends without reading, and says why on its standard error.
+  // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
+  // reason on its standard error.
   child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
   let told: ServiceId | null = null;
   child.on("message", (message: ServiceId | null) => {

@@ -30,7 +30,10 @@ export interface LocalClusterOptions {
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
-  /** Called when a replica's process exits without having been stopped or killed by this object, unless a former member ends as it should. */
+  /**
+   * Called when a replica's process exits without having been stopped or killed by this object. Not called
+   * for a removed member that exits with status 0.
+   */
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
   /** Called periodically while a replica is still starting, with the seconds that have passed. */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
@@ -115,7 +118,8 @@ export class LocalCluster {
       // Report the first failure; the other errors are only its consequences.
       throw this.#stopping.signal.reason ?? failed.reason;
     }
-    // A former member may be the only one that has the state. One that is no longer needed ends instead of starting.
+    // Start former members too, because one may be the only machine that has the state. One that is no longer
+    // needed exits at once, so failures are ignored.
     await Promise.allSettled(
       this.machines.leavers().map(({ folder, member }) => this.startMachine(folder, member)),
     );
@@ -207,7 +211,8 @@ export class LocalCluster {
       await this.startMachine(folder, member);
       await this.change(intentOf(card), { ...options, onProgress });
     } catch (error) {
-      // No change names the machine of a refused one.
+      // If the change was refused before it was drafted, no change names the new machine, so its folder is
+      // deleted.
       if (!isDrafted) await this.#discard(folder);
       throw error;
     }

@@ -185,7 +185,7 @@ export class ReplicaProcess {
   }
 }
 
-/** An exit in words. */
+/** Describes how a process has ended, for a message. */
 export function describeExit({ code, signal, reason }: Exit): string {
   const cause = reason === "" ? "" : `: ${reason}`;
   if (signal !== null) return `ended by ${signal}${cause}`;

@@ -7,7 +7,7 @@ export interface ResourceUse {
   readonly residentBytes: number;
 }
 
-/** Ticks of the CPU clock in a second, as Linux tells programs on every platform that Node runs on. */
+/** The unit of processor times in `/proc`, which is the same on every Linux platform that Node runs on. */
 const TICKS_PER_SECOND = 100;
 const KIBIBYTE = 1024;
 
@@ -19,7 +19,7 @@ export function resourceUse(pid: number): ResourceUse | null {
   const resident = /^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`) ?? "");
   if (stat === null || resident === null) return null;
   const fields = fieldsOf(stat);
-  // Fields 14 and 15 of proc(5), counted after the name.
+  // User and system time are fields 14 and 15 in proc(5). `fields` begins with field 3, after the name.
   const ticks = Number(fields[11]) + Number(fields[12]);
   return { cpuSeconds: ticks / TICKS_PER_SECOND, residentBytes: Number(resident[1]) * KIBIBYTE };
 }

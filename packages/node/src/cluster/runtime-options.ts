@@ -24,7 +24,7 @@ interface Addon {
   replaceProcess(strings: Uint8Array): void;
 }
 
-/** Node has this function from version 22.15 on. */
+/** The type of `process.execve`, which Node has from version 22.15 on. */
 interface Replaceable {
   execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never;
 }

@@ -9,9 +9,12 @@ import { CLUSTER_FILES } from "./cluster-files.ts";
 import type { DealtCluster } from "./deal.ts";
 import { readClientKey } from "./key-files.ts";
 
-/** The name of all gateways in a rule. */
+/** The word that stands for the keys of all gateways in an access rule. */
 export const GATEWAYS = "gateways";
-/** The names of clients whose keys do not exist before the cluster does. */
+/**
+ * The words that a rule may use in place of a public key. These clients' keys do not exist yet when the file
+ * is written.
+ */
 const NAMES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
 const SAYS = `must be a public key of 64 hexadecimal digits, or one of ${NAMES.map((name) => `"${name}"`).join(", ")}`;
 const REMEDY =
@@ -28,7 +31,7 @@ export function readAccessFile(path: string): readonly GenesisAccessRule[] {
   return readJsonFile(path, z.strictObject({ rules: accessShape(client) }), REMEDY).rules;
 }
 
-/** The cluster with the rules in its genesis. */
+/** Adds the access rules to the genesis of a new cluster, with keys in place of the clients' names. */
 export function withAccessRules(
   cluster: DealtCluster,
   rules: readonly GenesisAccessRule[] | undefined,

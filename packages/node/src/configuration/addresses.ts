@@ -5,7 +5,10 @@ import type { HostPort } from "../genesis/genesis.ts";
 import { ANY_HOST } from "../network/listen.ts";
 import type { ListenAddresses } from "./replica-settings.ts";
 
-/** Ports of one replica, one after the other: mesh, clients, HTTP. Status listeners follow after all replicas of a host. */
+/**
+ * The number of consecutive ports that one replica gets: mesh, clients, HTTP. The ports of the status
+ * listeners follow those of all replicas on the host.
+ */
 const PORTS_EACH = 3;
 /** Default first port on other machines, where free ports cannot be probed. */
 const REMOTE_BASE_PORT = 7_100;
@@ -17,11 +20,14 @@ const ATTEMPTS_MAX = 64;
 /** Who may reach an HTTP listener: programs of the same machine, whoever reaches the replica, or nobody. */
 export type HttpExposure = "loopback" | "exposed" | "off";
 
-/** Where the replicas of a new cluster are to be. */
+/** The hosts and ports that are wanted for the replicas of a new cluster. */
 export interface AddressPlan {
   /** One host per replica. */
   readonly hosts: readonly string[];
-  /** First port on each host; found if absent. */
+  /**
+   * The first port on each host. If absent, a free range is searched on this machine, and the default is used
+   * on others.
+   */
   readonly basePort?: number | undefined;
   readonly http: HttpExposure;
   /**

@@ -4,10 +4,13 @@ import { parseJson } from "@destiny/system/files/read-json";
 import { readText } from "@destiny/system/files/read-text";
 
 const HOW = "destiny key show FILE prints the id of a key";
-/** A word that is meant as an id, although digits may be missing or wrong. */
+/** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
 const ID_LIKE = /[0-9a-z]{40,}/gi;
 const HEADING = /\b(ids?|keys?|clients?|names?)\b/i;
-/** The members under which an object may hold its ids. Its other members, such as a name, are then ignored. */
+/**
+ * Matches the names of JSON properties that hold ids. If an object has such a property, its other properties,
+ * such as a name, are ignored.
+ */
 const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
 
 /**

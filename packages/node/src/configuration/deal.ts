@@ -45,7 +45,7 @@ export interface DealtReplica {
   readonly tlsKeyPem: string;
 }
 
-/** A new cluster, with every secret that there is in it. */
+/** A new cluster: its genesis, and all secrets of its replicas, its default client and its administrator. */
 export interface DealtCluster {
   readonly genesis: Genesis;
   readonly replicas: readonly DealtReplica[];
@@ -120,8 +120,8 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
 }
 
 /**
- * The cluster with these administrators, or else with one whose key is drawn now. A genesis of an earlier feature level gets none by
- * default, because released versions must read it.
+ * Adds the `named` administrators to the genesis, or else one administrator with a new key. Below feature
+ * level 3 none is added by default, because versions without administrators must be able to read the genesis.
  */
 export function withAdministrators(cluster: DealtCluster, named: Genesis["administrators"]): DealtCluster {
   const { genesis } = cluster;

@@ -8,7 +8,7 @@ import { APPROVALS_FILE } from "../signers/approval-file.ts";
 export interface ExternalSigner {
   readonly cardPath: string;
   readonly approvalsPath: string;
-  /** Takes the place of the card's address. */
+  /** If present, the replica connects here and not to the address in the signer's card. */
   readonly address: HostPort | undefined;
 }
 
@@ -18,7 +18,8 @@ export function externalSignerIn(
   keys: string,
   address: HostPort | undefined,
 ): ExternalSigner {
-  // During a rotation two signers run, and the setting names the present one.
+  // The address in `replica.json` is that of the present signer. During a rotation it must not be used for
+  // the next signer, which runs at the same time.
   const isOthers = keys !== directory && existsSync(join(directory, SIGNER_CARD_FILE));
   return {
     cardPath: join(keys, SIGNER_CARD_FILE),

@@ -84,7 +84,10 @@ export interface ClusterPlan {
     | undefined;
 }
 
-/** What a new cluster runs, with which data and for whom, wherever its keys come from. */
+/**
+ * The settings of a new cluster that do not depend on how its keys are made: its service, its data and its
+ * clients.
+ */
 export type ClusterTerms = Pick<
   ClusterPlan,
   "name" | "service" | "program" | "founding" | "admission" | "access" | "parameters"
@@ -175,13 +178,16 @@ export function newParameters(protocol: string, n: number, chosen?: Partial<Para
   return parameters;
 }
 
-/** New clusters prove their replies under every protocol. A genesis for an earlier version must not have the setting. */
+/**
+ * Adds the default `replies: "proven"`, so that new clusters prove their replies under every protocol. Below
+ * feature level 3 the setting is left out, because earlier versions refuse it.
+ */
 function withReplies({ replies, ...others }: Parameters): Parameters {
   if (replies !== undefined) return { ...others, replies };
   return hasFeature(others, "applications") ? { ...others, replies: "proven" } : others;
 }
 
-/** The defaults are based on measurements: see the decision record on certificate schemes. */
+/** The default kinds of certificates for n replicas. docs/adr/certificate-schemes.md has the measurements. */
 function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["kind"]> {
   if (n <= LIST_REPLICAS_MAX) return { commits: "list", replies: "list" };
   return { commits: "multisig", replies: "threshold" };

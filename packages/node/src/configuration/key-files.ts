@@ -12,11 +12,14 @@ import { hexOf } from "../genesis/shape.ts";
 export interface ReplicaSecrets {
   /** Ed25519 seed of the genesis' `hostKey`. */
   readonly hostSeed: string;
-  /** Secret of its share of scheme `pi`. */
+  /** The secret key for the replica's shares of certificates on replies (scheme `pi`). */
   readonly replyShareSecret: string;
-  /** Secret of its share of scheme `sigma`, if the protocol has a fast path. */
+  /**
+   * The secret key for the replica's shares of certificates on the fast path (scheme `sigma`), if the
+   * protocol has one.
+   */
   readonly fastShareSecret?: string | undefined;
-  /** Ed25519 seed of its HTTP gateway's client. */
+  /** Ed25519 seed of the client key with which the replica's HTTP gateway submits commands. */
   readonly gatewaySeed: string;
 }
 
@@ -38,7 +41,10 @@ export function writeReplicaKey(path: string, secrets: ReplicaSecrets): void {
   writeNewFile(path, toJsonText({ format: FORMAT, ...secrets }), 0o600);
 }
 
-/** Throws {@link ConfigurationError} if the file is missing, not as written, or open to others. */
+/**
+ * Reads a `replica.key`. Throws {@link ConfigurationError} if the file is missing, invalid, or readable by
+ * other users.
+ */
 export function readReplicaKey(path: string): ReplicaSecrets {
   checkSecretFile(path, REMEDY);
   const { format: _, ...secrets } = readJsonFile(path, replicaKey, REMEDY);

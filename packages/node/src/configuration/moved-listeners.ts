@@ -5,8 +5,10 @@ import { isLoopback } from "./addresses.ts";
 import type { ListenAddresses } from "./replica-settings.ts";
 
 /**
- * Where a member listens after its moves. `entries` are the member's entries in the epochs so far, oldest first. A host or port in
- * `replica.json` that equals the one of an earlier entry follows the move. Any other value is the operator's choice, and stays.
+ * The addresses at which a member listens, after the changes that have moved it. `listen` is from
+ * `replica.json`, and `entries` are the member's entries in all epochs so far, oldest first. A host or port
+ * that equals the one in an earlier entry is replaced by the newest one. Any other value was chosen by the
+ * operator, and stays.
  */
 export function listenAfterMoves(
   listen: ListenAddresses,

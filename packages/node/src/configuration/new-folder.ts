@@ -23,8 +23,9 @@ export function makeDraft(parent: string, name: string): string {
 }
 
 /**
- * Moves the files one by one, because an existing folder may be a mount point, which cannot be replaced. The
- * file `last` marks the folder as complete.
+ * Moves the content of the folder `from` into the existing folder `to`. The files are moved one by one,
+ * because `to` may be a mount point, which cannot be replaced. The file named `last` is moved last, so its
+ * presence shows that the folder is complete.
  */
 export function moveContent(from: string, to: string, last: string): void {
   const names = readdirSync(from).filter((name) => name !== last);
@@ -33,8 +34,9 @@ export function moveContent(from: string, to: string, last: string): void {
 }
 
 /**
- * Fills a new or empty folder, given by its absolute path, with what `write` puts into a draft. The file `last` marks the folder as
- * complete. Leaves nothing if `write` throws.
+ * Fills a new or empty folder, given by its absolute path: `write` fills a temporary folder, whose content is
+ * then moved into place. The file named `last` is moved last, so its presence shows that the folder is
+ * complete. Leaves no files if `write` throws.
  */
 export async function writeNewFolder<T>(
   directory: string,

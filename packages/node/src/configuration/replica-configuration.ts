@@ -47,7 +47,10 @@ export interface ReplicaConfiguration {
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
   readonly dataDirectory: string;
-  /** Present if the entry of the replica says that its signer is external. The replica then uses neither of the next two paths. */
+  /**
+   * Present if the description marks this replica's signer as external. `signerDirectory` and
+   * `signerSocketPath` are then unused.
+   */
   readonly externalSigner?: ExternalSigner | undefined;
   readonly signerDirectory: string;
   /**
@@ -60,7 +63,10 @@ export interface ReplicaConfiguration {
   readonly secrets: ReplicaSecrets;
   /** The private key of the certificate in `self`. */
   readonly tlsKeyPem: string;
-  /** Whether a replay of the log may differ from the recorded results. Set for one start, and in no file. */
+  /**
+   * Whether a replay of the log may differ from the recorded results. Comes from a flag of one start, and is
+   * never stored.
+   */
   readonly acceptsChangedResults?: boolean;
 }
 

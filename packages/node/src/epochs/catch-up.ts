@@ -6,8 +6,9 @@ import { KnownEpochs } from "./known-epochs.ts";
 const ANSWER_MILLIS = 2_000;
 
 /**
- * Asks the members once for handovers, and saves those that hold. Returns whether the folder now knows a later epoch. For a replica that
- * cannot start in the epoch that it knows, because its program or its address fits only a later one. Throws `ConfigurationError`.
+ * Asks the members once for handovers, and saves the valid ones in the replica's folder. Returns whether the
+ * folder now has a later epoch than before. Called when a replica cannot start in the newest epoch in its
+ * folder, because its program or its address fits only a later epoch. Throws `ConfigurationError`.
  */
 export async function catchUp(directory: string): Promise<boolean> {
   const known = new KnownEpochs(directory, readEpochs(directory));

@@ -38,7 +38,10 @@ export function nextOf(change: DescribedChange | null): Genesis | undefined {
  */
 export class ChangeFinder {
   readonly epoch: Genesis;
-  /** By certificate: the highest serial number of which the member says that it is no longer pending. */
+  /**
+   * By a member's certificate fingerprint: the highest serial number of a change that the member reports as
+   * no longer pending.
+   */
   readonly #gone = new Map<string, number>();
   #newest: DescribedChange | null = null;
 
@@ -46,7 +49,10 @@ export class ChangeFinder {
     this.epoch = epoch;
   }
 
-  /** Whether enough members have reported for {@link pending} to mean something. */
+  /**
+   * Whether {@link pending} is reliable: a member has reported an approved change, or f + 1 members have
+   * reported that none is pending.
+   */
   get hasFound(): boolean {
     return this.#newest !== null || this.#isGone();
   }
@@ -61,7 +67,10 @@ export class ChangeFinder {
     return denials >= faultsOfGenesis(this.epoch).oneCorrect;
   }
 
-  /** Takes the report of the machine with this certificate. */
+  /**
+   * Records the report of the machine that has this certificate. Reports of other machines than this epoch's
+   * members are ignored.
+   */
   note(fingerprint: string | undefined, { epoch, role, serial, pending }: MachineReport): void {
     const member = this.epoch.replicas.find(({ certificate }) => certificate.fingerprint === fingerprint);
     if (member === undefined || role !== "member" || epoch !== epochOf(this.epoch).number) return;

@@ -11,7 +11,10 @@ import { clusterOf, type Genesis, type GenesisReplica, parametersOf } from "../g
 /** The public keys by which a description names a signer. */
 export type SignerKeys = Pick<SubsystemDescription, "bootEpoch" | "identityKey" | "shareKey">;
 
-/** Why `next` cannot follow the `present` epoch once the machines with the `required` host keys are ready; null if it can. */
+/**
+ * Why the description `next` is no valid successor of the `present` epoch; null if it is valid. `required`
+ * lists the host keys of the machines that must be ready before the epoch changes.
+ */
 export function flawOfChange(present: Genesis, next: Genesis, required: readonly string[]): string | null {
   const epoch = (present.epoch ?? 0) + 1;
   if (clusterOf(next) !== clusterOf(present)) return "the description is of another cluster";
@@ -39,7 +42,11 @@ function flawOfLevel(next: Genesis): string | null {
   return null;
 }
 
-/** A machine finds itself by its host key, its store by its number, and its place in the mesh by its certificate. The three go together. */
+/**
+ * Checks that a member keeps its host key, its member number and its certificate together. A machine finds
+ * its entry in a description by the host key, its store by the number, and its peers identify it by the
+ * certificate, so an entry that mixes them would make these three disagree.
+ */
 function flawOfMembers(present: Genesis, next: Genesis): string | null {
   for (const replica of next.replicas) {
     const byKey = present.replicas.find(({ hostKey }) => hostKey === replica.hostKey);
@@ -63,8 +70,10 @@ export function flawOfSigner(next: Genesis, own: GenesisReplica, signer: SignerK
 }
 
 /**
- * Why `next` cannot follow if a member that keeps its host key must keep its external signer; null if each does. `admittedAt` gives the
- * signer that the present epoch has last admitted at a position. A description from outdated reports would bring a replaced signer back.
+ * Checks that each member that keeps its host key in `next` also keeps its external signer. Returns the
+ * reason why not, or null. `admittedAt` gives the signer that the present epoch has last admitted at a
+ * position. Without this check, a description that was drafted from outdated reports would bring a replaced
+ * signer back.
  */
 export function flawOfExternalSigners(
   present: Genesis,

@@ -8,18 +8,24 @@ import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./e
 import { outsidersOf } from "./guests.ts";
 import { Readiness } from "./readiness.ts";
 
-/** A joining machine learns only from the members' reports that its change is replaced. */
+/**
+ * The longest pause between two polls by a joining machine. The pause is short, because such a machine learns
+ * only from the members' reports that its change has been replaced.
+ */
 const JOINING_PAUSE_MILLIS = 1_000;
 const PAUSE_MILLIS = 5_000;
 
 export interface ChangeFollowerOptions {
-  /** Gets handovers that another machine has sent. They are not verified. */
+  /** Called with the handovers that another machine has sent. The callee must verify them. */
   readonly onHandovers: (handovers: readonly Uint8Array[]) => Promise<void>;
-  /** The change that named this joining machine is gone, or another change has replaced it. */
+  /** Called when the change that named this joining machine is cancelled (null) or replaced by `change`. */
   readonly onReplaced: (change: DescribedChange | null) => void;
 }
 
-/** Follows the changes during one run: asks for handovers, lets guests in, and gets the machine ready for the pending change. */
+/**
+ * Follows changes of the cluster while a machine runs in one epoch: polls other machines for handovers, lets
+ * the machines that the pending change adds connect, and gets this machine ready for the pending change.
+ */
 export class ChangeFollower {
   readonly #run: EpochRun;
   readonly #options: ChangeFollowerOptions;
@@ -27,7 +33,9 @@ export class ChangeFollower {
   #watch: EpochWatch | undefined;
   #pending: DescribedChange | null = null;
   #readiness: Readiness | null = null;
-  /** Resolves when the readiness for all earlier changes has released its ports. */
+  /**
+   * Resolves when the `Readiness` objects of all earlier changes have closed the ports that they had opened.
+   */
   #released: Promise<unknown> = Promise.resolve();
   #isCaughtUp: boolean;
   #isStopped = false;
@@ -61,12 +69,17 @@ export class ChangeFollower {
     });
   }
 
-  /** There is a sign that a peer is in another epoch. */
+  /**
+   * Called when a peer seems to be in another epoch. Polls for handovers as soon as the rate limit allows.
+   */
   onDoubt(): void {
     this.#watch?.soon();
   }
 
-  /** The replica has executed a change; null if none is pending any more. */
+  /**
+   * Called when the replica has executed a command that makes a change pending, or (with null) cancels the
+   * pending change.
+   */
   onChange(approved: ApprovedChange | null): void {
     const { log } = this.#run.lasting;
     if (approved === null) log("info", "the pending change is cancelled", {});
@@ -74,7 +87,9 @@ export class ChangeFollower {
     this.#follow(approved && describeChange(approved));
   }
 
-  /** The joining machine has a recent state. */
+  /**
+   * Called when the joining machine has fetched a recent state. Checks again whether the machine is ready.
+   */
   onCaughtUp(): void {
     this.#run.lasting.log("info", "the state is fetched", {});
     this.#isCaughtUp = true;
@@ -96,7 +111,10 @@ export class ChangeFollower {
     this.#readiness = change && new Readiness(this.#run, change, options);
   }
 
-  /** A member with a link is in this epoch and knows no later one, so a cluster whose links are all up asks nothing. */
+  /**
+   * The machines to poll for handovers. A member polls only while a link to a peer is down: a linked peer is
+   * in this epoch and knows no later one. A joining machine polls all members.
+   */
   #informants(): readonly Informant[] {
     const { epoch, role, mesh, configuration } = this.#run;
     const others = epoch.replicas.filter(({ hostKey }) => hostKey !== configuration.self.hostKey);
@@ -107,7 +125,8 @@ export class ChangeFollower {
     const newcomers = outsidersOf(epoch, nextOf(this.#pending)).map(informantOf);
     const isAlone = asked.length === others.length;
     const hints = isAlone ? informantsInFolder(configuration.directory) : [];
-    // A member may have another certificate by now, and handovers prove themselves.
+    // No certificate is required: a member may have another one by now, and handovers are verified by their
+    // signatures.
     return [...members, ...newcomers, ...hints].map(({ host, port }) => ({ host, port }));
   }
 

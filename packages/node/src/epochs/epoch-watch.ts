@@ -10,17 +10,20 @@ import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
 /** The shortest time between two rounds of questions. The time doubles with every round, up to `pauseMillisMax`. */
 const PAUSE_MILLIS_MIN = 150;
 const ANSWER_MILLIS = 10_000;
-/** Machines that are asked in one round. */
+/** The most machines that are asked in one round. */
 const ASKED_MAX = 8;
 
-/** A machine's client port. */
+/** The client port of a machine that is asked for handovers and for its report. */
 export interface Informant extends HostPort {
-  /** The certificate that the machine must have. Needed only where its report is used, because handovers prove themselves. */
+  /**
+   * The certificate that the machine must have. Needed only if the machine's report is used: handovers are
+   * verified by their signatures.
+   */
   readonly fingerprint?: string | undefined;
 }
 
 export interface EpochWatchOptions {
-  /** Whom to ask now; may be nobody. */
+  /** Returns the machines that may be asked in this round. The list may be empty. */
   readonly informants: () => readonly Informant[];
   /** The newest epoch that this machine knows. */
   readonly after: () => number;
@@ -54,7 +57,7 @@ export function informantsInFolder(directory: string): Informant[] {
 /** Asks other machines for handovers and reports, again and again, at a bounded rate. */
 export class EpochWatch {
   readonly #options: EpochWatchOptions;
-  /** The open questions, by address and certificate. */
+  /** The requests that await an answer, by address and certificate. */
   readonly #asking = new Map<string, AbortController>();
   #timer: NodeJS.Timeout | undefined;
   #pauseMillis = PAUSE_MILLIS_MIN;
@@ -66,13 +69,16 @@ export class EpochWatch {
     this.soon();
   }
 
-  /** Asks as soon as the rate allows, because there is a sign that the epoch has ended. */
+  /**
+   * Begins the next round as soon as the rate limit allows. Called when there is a sign that the epoch has
+   * ended.
+   */
   soon(): void {
     this.#pauseMillis = PAUSE_MILLIS_MIN;
     this.#schedule();
   }
 
-  /** No callback comes afterwards. */
+  /** Aborts all requests. No callback is called afterwards. */
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#timer);

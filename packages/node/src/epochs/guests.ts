@@ -10,7 +10,10 @@ export function outsidersOf(epoch: Genesis, other: Genesis | undefined): readonl
   return other?.replicas.filter(({ certificate }) => !own.has(certificate.fingerprint)) ?? [];
 }
 
-/** The guests of an epoch, with the ids from n on: those who left with `previous`, then those whom `pending` adds. */
+/**
+ * The machines that may connect in an epoch without being members. They get the ids from n on: first the
+ * members of `previous` that have left, then the machines that the `pending` description adds.
+ */
 export function guestsOf(epoch: Genesis, previous: Genesis | undefined, pending?: Genesis): MeshGuest[] {
   const guests = [...outsidersOf(epoch, previous), ...outsidersOf(epoch, pending)];
   return guests.map(({ certificate: { fingerprint } }, place) => ({
@@ -19,7 +22,10 @@ export function guestsOf(epoch: Genesis, previous: Genesis | undefined, pending?
   }));
 }
 
-/** What the hello of a link names, so that no frame passes from one epoch to another. In epoch 0 it is the cluster's identity. */
+/**
+ * The digest that both ends of a link must name in their hello. It differs in each epoch, so that no frame
+ * passes from one epoch to another. In epoch 0 it is the cluster's identity.
+ */
 export function linkNameOf(genesis: Genesis): Digest {
   const cluster = clusterOf(genesis);
   if (genesis.epoch === undefined) return cluster;

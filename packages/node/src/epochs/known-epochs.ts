@@ -24,7 +24,7 @@ export class KnownEpochs {
     this.identity = identityOf(present(epochs[0], "the genesis"));
   }
 
-  /** From the genesis on. */
+  /** The configurations of all known epochs, from the genesis on. */
   get all(): readonly Genesis[] {
     return this.#all;
   }
@@ -42,7 +42,7 @@ export class KnownEpochs {
     return this.#handovers;
   }
 
-  /** Those of the handovers that follow the current epoch and hold, up to the first that does not. */
+  /** Verifies the handovers that follow the current epoch, and returns them up to the first invalid one. */
   async verified(handovers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
     if (handovers.length === 0) return [];
     const chain = new EpochChain(describeCluster(this.current));

@@ -10,7 +10,7 @@ import type { Genesis } from "../genesis/genesis.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
 import { coreStatusOf } from "../host/run-status.ts";
 
-/** All packages have the same version. */
+/** The version of Destiny. All its packages have the same version, so this package's is used. */
 const { version } = createRequire(import.meta.url)("../../package.json") as { version: string };
 
 /** What a machine reports in every role. */
@@ -33,7 +33,7 @@ export function idleReportOf({ hostKey, role, epoch, services }: MachineFacts): 
   };
 }
 
-/** The report of a machine in a run. */
+/** The report of a machine that runs a replica or a learner. */
 export function reportOf(
   run: EpochRun,
   follower: { readonly pending: ApprovedChange | null; readonly unready: string | null },
@@ -55,7 +55,10 @@ export function reportOf(
   };
 }
 
-/** `readiness` is absent for a machine that does not execute. */
+/**
+ * The report of a pending change. `readiness` has one entry for each required machine, and is absent if this
+ * machine does not execute commands.
+ */
 export function pendingReportOf(
   approved: ApprovedChange,
   readiness: readonly Readiness[] = [],

@@ -45,8 +45,9 @@ function certificateAt(address: HostPort): Promise<string> {
 }
 
 /**
- * Occupies the addresses at which a machine will listen in the next epoch and does not listen yet. That shows that the machine can
- * listen there, and lets the others probe the addresses. Throws `ConfigurationError`, and leaves nothing open then.
+ * Opens listeners at the addresses that a machine will have in the next epoch and does not use yet. This
+ * shows that the machine can listen there, and lets the other members probe the addresses. Throws
+ * `ConfigurationError` after closing the listeners that were already open.
  */
 export async function occupyNextAddresses(
   now: ReplicaConfiguration,

@@ -26,7 +26,10 @@ import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
 const RETRY_MILLIS_MIN = 100;
 const RETRY_MILLIS_MAX = 1_000;
 const CHECKING = "it is checking the change";
-/** A reason is logged once it has held for this long, because a new machine takes a moment to answer. */
+/**
+ * The reason for not being ready is logged only this long after the checks began, because a new machine takes
+ * a moment to answer.
+ */
 const PATIENCE_MILLIS = 3_000;
 
 export interface ReadinessOptions {
@@ -36,7 +39,10 @@ export interface ReadinessOptions {
   readonly isCaughtUp: () => boolean;
 }
 
-/** Checks, again and again, whether this machine can run the next epoch, and then says `Ready` under its next host key. */
+/**
+ * Checks repeatedly whether this machine can run the next epoch. Once it can, submits a `Ready` request,
+ * signed with the host key that the machine will have in that epoch.
+ */
 export class Readiness {
   readonly #run: EpochRun;
   readonly #change: DescribedChange;
@@ -76,13 +82,19 @@ export class Readiness {
     await Promise.all(listeners.map((listener) => listener.close()));
   }
 
-  /** Also true for keys in `next/`, which the operator may have drawn since the last look. */
+  /**
+   * Whether the change requires this machine to be ready. The keys in `next/` count too, and are read each
+   * time, because the operator may have drawn them since the last check.
+   */
   #isRequired(): boolean {
     const own = hostKeysIn(this.#run.configuration);
     return this.#required().some((key) => own.includes(key));
   }
 
-  /** The reason, if the change awaits keys at this machine's address that the machine does not have. */
+  /**
+   * A reason for not being ready if the change requires a machine at this address whose keys this machine
+   * lacks; otherwise null.
+   */
   #lackOfKeys(): string | null {
     const { host, port } = this.#run.configuration.self.client;
     const here = nextOf(this.#change)?.replicas.find(
@@ -117,7 +129,10 @@ export class Readiness {
     this.#run.lasting.log("warn", "not ready for the pending change", { reason: unready });
   }
 
-  /** The machine's configuration in the next epoch, or the reason why it is not ready. Throws `ConfigurationError` for a reason too. */
+  /**
+   * Runs all checks once. Returns the machine's configuration in the next epoch if it is ready, and otherwise
+   * the reason why not. A `ConfigurationError` that is thrown is such a reason too.
+   */
   async #check(): Promise<ReplicaConfiguration | string> {
     const { epoch, configuration, lasting } = this.#run;
     const { next } = this.#change;
@@ -139,7 +154,10 @@ export class Readiness {
     return lasting.services.readiness(next) ?? own;
   }
 
-  /** Only a member has executed the admissions that came before the change. */
+  /**
+   * Checks that `next` names the present external signer of every member. Only a member can check this,
+   * because only a member has executed the admissions of new signers.
+   */
   #flawOfOthers(next: Genesis): string | null {
     const { role, epoch, roster } = this.#run;
     return role === "member"
@@ -158,7 +176,8 @@ export class Readiness {
     const { external } = (isRotating ? readNextKeys(directory)?.card.signer : undefined) ?? self.signer;
     if (external !== own.self.signer.external)
       return `its signer is ${external ? "" : "not "}external, and the description says otherwise: make the change again`;
-    // The present signer was checked when the machine connected, and a second connection would replace that one.
+    // Only a new external signer is probed. The present signer was checked when the machine connected to it,
+    // and a second connection would displace that connection.
     return isRotating && external ? unfitnessOfSigner(own) : null;
   }
 

@@ -23,7 +23,10 @@ import {
   versionsOf,
 } from "../service/program.ts";
 
-/** The result of a trial is used again for this many times its duration, so that trials take a small share of a replica's time. */
+/**
+ * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
+ * many times the trial's duration, so that trials take a small share of a replica's time.
+ */
 const PAUSE_PER_COST = 30;
 
 export interface ServiceVersionsOptions {
@@ -37,7 +40,7 @@ export interface ServiceVersionsOptions {
 /** The service of the epoch that was opened last. */
 interface Running {
   readonly genesis: Genesis;
-  /** The index of its version. */
+  /** The index of the service's version among the program's versions. */
   readonly place: number;
   readonly convertible: Convertible;
   readonly service: Service;
@@ -45,12 +48,15 @@ interface Running {
 
 /** The versions of the service that a program has, and the service that runs in each epoch of one process (docs/upgrades.md). */
 export class ServiceVersions {
-  /** The oldest first. Empty if the service has no id. */
+  /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
   readonly versions: readonly ServiceId[];
   readonly #program: Program;
   readonly #ids: readonly (ServiceId | null)[];
   readonly #options: ServiceVersionsOptions;
-  /** Set if the program's service cannot be made again. */
+  /**
+   * The state that all epochs share, if the program is a service instance and so cannot create a new service
+   * for each epoch.
+   */
   readonly #lasting: PagedState | undefined;
   #running: Running | null = null;
   #failure: string | null = null;
@@ -65,7 +71,7 @@ export class ServiceVersions {
     this.#lasting = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
   }
 
-  /** The epoch that was opened last, and its service; null before. */
+  /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
   get current(): Pick<Running, "genesis" | "service"> | null {
     return this.#running;
   }
@@ -119,7 +125,11 @@ export class ServiceVersions {
     return this.#try(running, place);
   }
 
-  /** For `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the program cannot convert to the version of the next epoch. */
+  /**
+   * Converts the running service's data to the version of the next epoch, and returns whether that has
+   * succeeded. Passed to the core as `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the
+   * program lacks that version, or the version is older than the running one.
+   */
   readonly convert = ({ description }: Change): boolean => {
     const running = present(this.#running ?? undefined, "an open epoch");
     const next = decodeDescription(description);
@@ -141,7 +151,11 @@ export class ServiceVersions {
     return this.#trial.failure === null ? null : `in a trial, ${this.#trial.failure}`;
   }
 
-  /** Asks a service whether it runs at the next epoch's feature level. A service that cannot be made again gets its level back. */
+  /**
+   * Why the service refuses the next epoch's feature level; null if it accepts the level. The test sets the
+   * level on a new service. If the program is a single instance, the test uses the running state and then
+   * restores the level.
+   */
   #refusalOfLevel(place: number, next: Genesis): string | null {
     const before = this.#running?.genesis;
     const { featureLevel } = parametersOf(next);

@@ -22,7 +22,7 @@ const SILENCE_MILLIS = 10_000;
 export interface WaitingOptions {
   readonly directory: string;
   readonly keys: MachineKeys;
-  /** Where the port for clients listens. */
+  /** The address at which the machine listens for clients. */
   readonly listen: HostPort;
   readonly services: readonly ServiceId[];
   readonly log: HostLog;
@@ -55,7 +55,7 @@ export class WaitingMachine {
     });
   }
 
-  /** Listens, and begins to ask. Throws {@link ConfigurationError}. */
+  /** Opens the client port, and begins to poll the members. Throws {@link ConfigurationError}. */
   static async open(options: WaitingOptions): Promise<WaitingMachine> {
     const machine = new WaitingMachine(options);
     await machine.#start();
@@ -82,7 +82,8 @@ export class WaitingMachine {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#watch?.stop();
-    // A late connection would replace that of the running machine.
+    // Wait for the probe of the signer: if it connected later, it would displace the connection of the
+    // replica that starts next.
     await this.#signerCheck;
     await this.#port?.close();
   }
@@ -104,7 +105,10 @@ export class WaitingMachine {
     else this.#resolve(configuration);
   }
 
-  /** A running machine would wait for its signer without answering, so this machine waits here, and reports why. */
+  /**
+   * Probes the external signer, and resolves {@link named} only if the signer is usable. A started replica
+   * would wait for its signer without answering anybody, whereas this object can report what is wrong.
+   */
   #checkSigner(configuration: ReplicaConfiguration): void {
     const note = (reason: string | null): void => {
       if (reason === null) return this.#resolve(configuration);

@@ -2,7 +2,7 @@
 export class ByteQueue {
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #chunks: Uint8Array[] = [];
-  /** Bytes of the first chunk that are taken. */
+  /** The number of bytes that were already taken from the first chunk. */
   #at = 0;
   #length = 0;
   #position = 0;
@@ -16,12 +16,12 @@ export class ByteQueue {
     return this.#length;
   }
 
-  /** Bytes that were taken. */
+  /** The number of bytes that were taken from the stream so far. */
   get position(): number {
     return this.#position;
   }
 
-  /** Waits until so many bytes can be taken. Returns false if the stream ends before. */
+  /** Waits until `length` bytes can be taken. Returns false if the stream ends before that. */
   async fill(length: number): Promise<boolean> {
     while (this.#length < length) {
       const next = await this.#source.next();
@@ -33,7 +33,9 @@ export class ByteQueue {
     return true;
   }
 
-  /** Takes bytes that are there. The result may be a view into a chunk. */
+  /**
+   * Takes `length` bytes, which {@link fill} must have made available. The result may be a view into a chunk.
+   */
   take(length: number): Uint8Array {
     const first = this.#takeOfChunk(length);
     if (first.length === length) return first;

@@ -11,7 +11,10 @@ import { Answer, encodeRequest } from "./export-protocol.ts";
 
 const CONNECT_MILLIS = 5_000;
 
-/** One replica has not given its export. The message is a clause about that replica. */
+/**
+ * The download from one replica has failed. The message is a clause whose subject is that replica: "it is
+ * busy ...".
+ */
 export class SourceError extends Error {
   override readonly name = "SourceError";
   /** Whether every correct replica would give the same reason. */
@@ -23,14 +26,14 @@ export class SourceError extends Error {
   }
 }
 
-/** How slow a replica may be. */
+/** The lowest speed at which a download from a replica is continued. */
 export interface Patience {
   readonly bytesPerSecond: number;
-  /** How far the replica may fall behind that rate. Its answer may take twice as long. */
+  /** How far the replica may fall behind that rate. The first byte may take twice as long. */
   readonly lagMillis: number;
 }
 
-/** What is asked of a replica. */
+/** The options of one download: the request to the replica, and the limits on its speed. */
 export interface Download {
   readonly cluster: Digest;
   readonly key: Ed25519Key;
@@ -70,7 +73,7 @@ function dial(
 ): Promise<TLSSocket> {
   const tls = {
     secureContext: clientContext(),
-    // An engine without exports chooses the second protocol, and is recognised by that choice.
+    // A version of Destiny without exports chooses the second protocol, and is recognised by that choice.
     ALPNProtocols: [EXPORT_PROTOCOL, CLIENT_PROTOCOL],
     // The caller compares the certificate's fingerprint.
     rejectUnauthorized: false,
@@ -81,7 +84,7 @@ function dial(
     late.abort(new Error(`${host}:${port} does not answer`)),
   );
   return new Promise<TLSSocket>((resolve, failed) => {
-    // The stream's iterator reports errors.
+    // The listener ignores errors, because the stream's iterator reports them.
     const secured = (socket: TLSSocket): void => resolve(socket.on("error", () => undefined));
     openTls({ host, port }, tls, AbortSignal.any([signal, late.signal]), { secured, failed });
   }).finally(() => deadline.stop());

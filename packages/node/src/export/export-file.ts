@@ -73,8 +73,8 @@ export function checkTarget(path: string): void {
 }
 
 /**
- * Verifies an export while writing it under a temporary name, which only its owner can read. The file gets its name when it is complete
- * and durable. After a failure nothing is left.
+ * Verifies an export while writing it under a temporary name, which only its owner can read. The file gets
+ * its name when it is complete and durable. After a failure the temporary file is deleted.
  */
 export async function saveExport(
   path: string,
@@ -99,7 +99,9 @@ export async function saveExport(
   }
 }
 
-/** Passes the chunks on and writes them, while the next ones are read. */
+/**
+ * Yields the chunks unchanged, and also writes them to the file. A write runs while the next chunks are read.
+ */
 async function* copied(
   chunks: AsyncIterable<Uint8Array>,
   file: FileHandle,

@@ -18,7 +18,7 @@ import { EXPORT_PROTOCOL } from "../clients/options.ts";
 export const Answer = { Granted: 0, NotAdministrator: 1, Busy: 2, NoTree: 3, NoCheckpoint: 4 } as const;
 export type Answer = (typeof Answer)[keyof typeof Answer];
 
-/** Key, slot and signature. */
+/** The size of a request: the administrator's public key, a slot of 48 bits, and the signature. */
 export const REQUEST_BYTES: number = PUBLIC_KEY_BYTES + 6 + SIGNATURE_BYTES;
 
 /** A request for a state that includes `slot`, which counts from the genesis. The request is valid on this connection only. */
@@ -27,7 +27,10 @@ export function encodeRequest(socket: TLSSocket, cluster: Digest, key: Ed25519Ke
   return new Writer(REQUEST_BYTES).raw(key.publicKey).u48(slot).raw(signature).finish();
 }
 
-/** The slot of a request of {@link REQUEST_BYTES}; null unless one of these keys, in hex, has signed for this connection. */
+/**
+ * Verifies a request of {@link REQUEST_BYTES} bytes, and returns the slot that it asks for. Returns null
+ * unless one of `keys`, which are in hex, has signed the request for this connection.
+ */
 export function openRequest(
   request: Uint8Array,
   socket: TLSSocket,
@@ -39,7 +42,10 @@ export function openRequest(
   return openEd25519().verify({ publicKey, message: statementOf(socket, cluster), signature }) ? slot : null;
 }
 
-/** Both ends derive the same bytes from their TLS session (RFC 8446, 7.5), and neither can make another session give these bytes. */
+/**
+ * The bytes that a request's signature covers. They include keying material that both ends derive from their
+ * TLS session (RFC 8446, 7.5), so a request cannot be replayed on another connection.
+ */
 function statementOf(socket: TLSSocket, cluster: Digest): Uint8Array {
   const session = socket.exportKeyingMaterial(32, `EXPORTER-${EXPORT_PROTOCOL}`, Buffer.alloc(0));
   return exportStatement({ cluster, configuration: 0 }, "request", toDigest(session));

@@ -12,7 +12,7 @@ import { decodeHeader, ExportError, type ExportHeader, HEADER_BYTES_MAX, MAGIC, 
 import { checkHeader, type ExportHead } from "./header-check.ts";
 import { type NodeSink, TreeCheck } from "./tree-check.ts";
 
-/** Is told the bytes of the state that are verified, and of the whole state. */
+/** Reports progress: `done` bytes of the state are verified, out of `total`. */
 export type OnProgress = (done: number, total: number) => void;
 
 /** How an export is read. */
@@ -23,11 +23,14 @@ export interface ReadOptions {
   readonly onHead?: ((head: ExportHead) => void) | undefined;
   readonly sink?: NodeSink | undefined;
   readonly onProgress?: OnProgress | undefined;
-  /** Whether to stop as soon as the result is known, and leave most of the tree unread. */
+  /**
+   * Whether to stop once the header and the state's members are read. Most of the tree then stays unread and
+   * unverified.
+   */
   readonly isPreview?: boolean | undefined;
 }
 
-/** What an export holds. */
+/** The verified header of an export, and the number of bytes read. */
 export interface ExportFacts extends ExportHead {
   /** The bytes that were read. */
   readonly bytes: number;
@@ -97,7 +100,10 @@ function changedAt(position: number): ExportError {
   return new ExportError(`it has been changed: the part at byte ${position} does not match its digest`);
 }
 
-/** The state after an epoch's end belongs to the next description, because the end has converted the service's data. */
+/**
+ * Adjusts the head if the exported state is the final state of an epoch. The end of an epoch converts the
+ * service's data, so that state belongs to the next epoch's description.
+ */
 function withEnding(head: ExportHead, tree: TreeCheck): ExportHead {
   if (head.slot === head.genesis.start?.slot) return head;
   const members = new Membership({ self: ROOT, hash: digestOf, identities: null, push: () => undefined });

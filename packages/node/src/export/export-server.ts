@@ -20,7 +20,7 @@ const PATIENCE_MILLIS = 60_000;
 const REQUEST_MILLIS = 5_000;
 const POLL_MILLIS = 20;
 
-/** What a member serves exports from, in one epoch. */
+/** The parts of a member that its export server uses during one epoch. */
 export interface ExportServerOptions {
   readonly configuration: Pick<ReplicaConfiguration, "directory" | "genesis" | "epochs">;
   readonly store: Pick<Store, "range" | "page" | "nodes" | "loadCheckpoint" | "pin">;
@@ -97,7 +97,8 @@ export class ExportServer {
       const anchor = anchorIn(store);
       if (anchor === null || anchor.seq < seq) continue;
       if (anchor.pageCount !== TREE_LEAVES) return Answer.NoTree;
-      // Under load a checkpoint is stable before it is saved, and is replaced soon after. So the pin comes first.
+      // Pin the checkpoint before waiting for it: under load a checkpoint becomes stable before it is saved,
+      // and is replaced soon after.
       const release = store.pin(anchor.seq);
       const tree = await this.#whenSaved(anchor.seq, isWanted).catch((error: unknown) => {
         release();
@@ -109,7 +110,10 @@ export class ExportServer {
     return Answer.NoCheckpoint;
   }
 
-  /** Null if the store has gone past the checkpoint without keeping it. */
+  /**
+   * Waits until the checkpoint of this slot is saved, and returns its tree. Null if the store has skipped
+   * that checkpoint, or the export is no longer wanted.
+   */
   async #whenSaved(seq: number, isWanted: () => boolean): Promise<StoredTree | null> {
     const { store } = this.#options;
     for (; isWanted(); await setTimeout(POLL_MILLIS))
@@ -139,7 +143,8 @@ async function readRequest(socket: TLSSocket, signal: AbortSignal): Promise<Uint
     request = socket.read(REQUEST_BYTES);
   }
   socket.resume();
-  // A stream that has ended gives what it has, and such a request has no valid signature.
+  // A stream that has ended may return fewer bytes. They are padded with zeroes, so the signature check
+  // fails.
   return Buffer.concat([request], REQUEST_BYTES);
 }
 

@@ -18,7 +18,10 @@ import { digestOfTree, exportChunks, type StoredTree } from "./tree-frames.ts";
 /** How a stopped replica's folder is exported. */
 export interface SurvivorOptions {
   readonly out: string;
-  /** Executes the log after the newest checkpoint. With null, the export ends at the newest stable checkpoint, and is certified. */
+  /**
+   * The service that executes the log after the newest checkpoint. If null, the export ends at the newest
+   * stable checkpoint, and has the cluster's certificate.
+   */
   readonly execution: Execution | null;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: OnProgress | undefined;
@@ -30,7 +33,10 @@ interface Content {
   readonly tree: StoredTree;
 }
 
-/** Writes a verified export of what a stopped replica's folder holds, and leaves the folder as it is. Throws `ConfigurationError`. */
+/**
+ * Writes a verified export of the state in a stopped replica's folder, and leaves the folder unchanged.
+ * Throws `ConfigurationError`.
+ */
 export function exportSurvivor(
   configuration: ReplicaConfiguration,
   { out, execution, signal, onProgress, log }: SurvivorOptions,

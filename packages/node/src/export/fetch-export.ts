@@ -14,7 +14,10 @@ import type { ExportHead } from "./header-check.ts";
 
 /** A query that no service has. It fills a slot and changes nothing. */
 const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
-/** No checkpoint period is longer than so many slots. Further fillers are sent slowly. */
+/**
+ * The number of fillers that are sent without a pause. No checkpoint period has more slots, so further
+ * fillers are sent slowly.
+ */
 const FILLERS_FAST = 256;
 const FILLER_PAUSE_MILLIS = 100;
 const EPOCHS_MILLIS = 2_000;
@@ -30,7 +33,7 @@ const ROUNDS: readonly Patience[] = [
 /** How a running cluster is exported. */
 export interface FetchExportOptions {
   readonly cluster: ClusterDescription;
-  /** Orders the queries that bring a checkpoint about. */
+  /** The client that submits the filler queries, which make the cluster reach its next checkpoint. */
   readonly client: Pick<Client, "submit">;
   /** The seed of an administrator's key. */
   readonly administrator: Uint8Array;
@@ -39,9 +42,9 @@ export interface FetchExportOptions {
   readonly first?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: OnProgress | undefined;
-  /** Is told why a replica is given up, and of a new epoch. */
+  /** Gets a line when a replica is given up, and when a new epoch has begun. */
   readonly log?: ((line: string) => void) | undefined;
-  /** For tests. */
+  /** Replaces the default speeds of the rounds. Only tests set this. */
   readonly rounds?: readonly Patience[] | undefined;
 }
 
@@ -66,7 +69,8 @@ export async function fetchExport(options: FetchExportOptions): Promise<ExportFa
 /** An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts. */
 async function fill(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
   for (let sent = 0; !signal.aborted; sent += 1) {
-    // A cluster that orders nothing reaches no checkpoint, and its replicas say so.
+    // Failures are ignored here: a cluster that orders nothing reaches no checkpoint, and the download
+    // reports that.
     const isOrdered = await client.submit(FILLER, { signal }).then(Boolean, () => false);
     if (!isOrdered || sent >= FILLERS_FAST) await setTimeout(FILLER_PAUSE_MILLIS);
   }
@@ -123,7 +127,10 @@ class Fetch {
     return null;
   }
 
-  /** Throws once a correct replica must be among those that give a final reason. */
+  /**
+   * Records why a replica has given no export. Throws once f + 1 replicas give the same final reason, because
+   * one of them is correct.
+   */
   #note(replica: number, failure: SourceError): void {
     this.#failures.set(replica, failure);
     if (!failure.isFinal) return this.#options.log?.(`replica ${replica} is given up: ${failure.message}`);

@@ -9,7 +9,9 @@ import * as opening from "../store/opening.ts";
 import { Store } from "../store/store.ts";
 import type { NodeSink } from "./tree-check.ts";
 
-/** Bytes of nodes that may wait for the disk: 12 MiB, three pieces of the store. */
+/**
+ * The most bytes of nodes that may wait to be written: 12 MiB.
+ */
 const WAITING_BYTES_MAX = 12_582_912;
 
 /** Gives all nodes of a tree to `sink`, and awaits `pace` after about a megabyte. */
@@ -66,7 +68,7 @@ export async function writeFirstStore(
   }
 }
 
-/** Copies a closed store that has no log, and gives the copy to another replica. */
+/** Copies a closed store that has no log, and marks the copy as the store of the replica in `identity`. */
 export async function copyStore(from: string, to: string, identity: opening.Identity): Promise<void> {
   opening.prepareDirectory(to);
   for (const pathIn of [opening.nodesPath, opening.dataPath]) {

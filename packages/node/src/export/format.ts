@@ -16,12 +16,15 @@ export const MAGIC: Uint8Array = Buffer.from(`${NAME}1\n`);
 /** The size of the genesis and all handovers together: 256 MiB. */
 export const HEADER_BYTES_MAX = 268_435_456;
 
-/** An export is cut, changed, or not what it should be, or no export could be had. The message names the cause. */
+/**
+ * An export is truncated, changed or of the wrong cluster, or no replica has given one. The message names the
+ * cause.
+ */
 export class ExportError extends Error {
   override readonly name = "ExportError";
 }
 
-/** The word of one replica for a state that has no certificate. */
+/** One replica's signed statement that vouches for a state which has no certificate of the cluster. */
 export interface SurvivorWord {
   /** The replica's position in the last epoch. */
   readonly replica: number;

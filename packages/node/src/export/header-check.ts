@@ -29,7 +29,10 @@ import { ExportError, type ExportHeader, type SurvivorWord, wordSubjectOf } from
 export interface ExportHead {
   /** The cluster's identity, in hex. */
   readonly cluster: string;
-  /** The digest of the genesis. It is the identity, unless the genesis has a hand-written one. */
+  /**
+   * The digest of the genesis. It equals the cluster's identity, unless the genesis states its `identity` in
+   * a field.
+   */
   readonly genesisDigest: Digest;
   /** The configuration that the state belongs to. */
   readonly genesis: Genesis;
@@ -48,8 +51,8 @@ interface Tools {
 }
 
 /**
- * Verifies the way from the genesis over all handovers to the digest of the state. With `expected`, the export must be of that cluster.
- * Throws {@link ExportError}.
+ * Verifies the chain of proofs in a header: the genesis, each handover, and the certificate or signature over
+ * the state's digest. With `expected`, the export must be of that cluster. Throws {@link ExportError}.
  */
 export async function checkHeader(header: ExportHeader, expected?: ClusterDescription): Promise<ExportHead> {
   const tools = { backend: openBls(() => undefined), signatures: new SignatureVerifier(openEd25519()) };
@@ -69,7 +72,8 @@ export async function checkHeader(header: ExportHeader, expected?: ClusterDescri
 async function epochsOf({ identity, handovers }: ExportHeader, tools: Tools): Promise<readonly Genesis[]> {
   const first = parseIdentity(identity);
   if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
-  // The parsed genesis has made-up addresses, which in format 1 would give another identity.
+  // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
+  // digest that covers the addresses.
   const epochs: Genesis[] = [{ ...first, identity: first.identity ?? toHex(digestOf(identity)) }];
   for (const bytes of handovers) {
     const ended = epochs.at(-1) as Genesis;
@@ -113,7 +117,10 @@ async function checkState(header: ExportHeader, genesis: Genesis, tools: Tools):
   return head;
 }
 
-/** Whether the anchor's root covers this tree, which is the second of two leaves. */
+/**
+ * Whether the stable checkpoint (`anchor`) covers the state tree with this digest. A checkpoint's Merkle tree
+ * has two leaves, and the state tree is the second.
+ */
 function leadsTo(anchor: Anchor, state: Digest): boolean {
   return (
     anchor.pageCount === TREE_LEAVES && anchor.path[0] === state && openAnchor(anchor, digestOf) !== null

@@ -6,7 +6,7 @@ import { interceptReplicaProgram } from "../process/replica-program.ts";
 import { guardProcess } from "../service/guard-service.ts";
 import type { Execution } from "./replay-log.ts";
 
-/** Where a service comes from. */
+/** Options of {@link openService}. */
 export interface ServiceSource {
   /** The module of the service; the key-value store if absent. */
   readonly program?: string | undefined;
@@ -20,7 +20,8 @@ export async function openService(
   genesis: Genesis,
   { program, assumed, log }: ServiceSource,
 ): Promise<Execution> {
-  // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
+  // Install the guards against non-determinism before the module is loaded, because the module may keep a
+  // reference to `Date.now` or compute a local date.
   if (program !== undefined) guardProcess(parametersOf(genesis));
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);

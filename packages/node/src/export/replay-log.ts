@@ -33,7 +33,7 @@ export type Execution = Pick<ReplicaOptions, "service" | "convert">;
 
 /** The state after all slots that a log has decided. */
 export interface Replayed {
-  /** Counted from the genesis. */
+  /** The last slot that the state includes, counted from the genesis. */
   readonly slot: number;
   readonly tree: StoredTree;
 }
@@ -53,7 +53,8 @@ export async function replayLog(
   const results = new ResultLog(dir, () => slotsBefore + (saved?.seq ?? 0));
   const checksums = new StateChecksums(service);
   const check = new ReplayCheck({ log: results, checksums, accept: refuseDifference });
-  // Checkpoints up to this slot exist already, and must keep their form.
+  // Checkpoints up to this slot exist already, so the replay must compute them in their original format.
+  // Later ones are trees.
   const known = Math.max(saved?.seq ?? 0, anchorIn(store)?.seq ?? 0);
   let slot = 0;
   const lone = new LoneReplica(genesis, store, known, {
@@ -74,7 +75,10 @@ export async function replayLog(
   }
 }
 
-/** A replica whose effects are dropped. */
+/**
+ * A replica that only replays its log. Its effects are dropped, except that the last checkpoint to be saved
+ * is remembered.
+ */
 class LoneReplica {
   readonly replica: Replica;
   readonly #treeFrom: number;
@@ -104,7 +108,10 @@ class LoneReplica {
     });
   }
 
-  /** Takes a checkpoint in the ordering's place, under a slot that has none. Returns the number of the tree's root. */
+  /**
+   * Forces a checkpoint of the present state, which the orderer normally asks for, under a slot number that
+   * no real checkpoint has. Returns the node number of the tree's root.
+   */
   seal(): number {
     const seq = Math.max(this.#treeFrom, this.replica.status().executed) + UNREACHED_SLOTS;
     present(this.#superior, "an ordering").checkpoint(seq, new Uint8Array(0));
@@ -114,7 +121,10 @@ class LoneReplica {
   }
 }
 
-/** Puts the last checkpoint beyond any anchor in the log, whose digest the replica would compare. */
+/**
+ * Added to the slot number of the forced checkpoint. The replica compares a checkpoint with a stable
+ * checkpoint of the same slot in its log, so the number must be beyond all of those.
+ */
 const UNREACHED_SLOTS = 2 ** 40;
 
 function savedIn(store: Store, { genesis, directory }: ReplicaConfiguration): RestoredCheckpoint | null {

@@ -46,7 +46,10 @@ export interface RestoredCluster extends InitialCluster {
   readonly from: ExportHead;
 }
 
-/** Makes a cluster with new keys whose state is that of an export. Throws {@link ExportError} or `ConfigurationError`, and then leaves nothing. */
+/**
+ * Makes a cluster with new keys whose state is that of an export. Throws {@link ExportError} or
+ * `ConfigurationError`, and then leaves no files.
+ */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
   const { from, at, source } = await openExport(options);
   const start: ClusterPlan["start"] = {
@@ -61,7 +64,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
 /** An export whose header is verified. */
 export interface OpenedExport {
   readonly from: ExportHead;
-  /** What the genesis of a cluster that begins with this export says. */
+  /** The field `start` of the genesis of a cluster that begins with this export. */
   readonly at: EpochStart;
   /** Reads and verifies the whole state. */
   readonly source: TreeSource;
@@ -81,7 +84,10 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
   };
 }
 
-/** The terms of a cluster that continues the exported one. Throws `ConfigurationError` unless the chosen program can run the service. */
+/**
+ * The settings of a new cluster that continues the exported one: the operator's choices, completed from the
+ * old genesis. Throws `ConfigurationError` unless the chosen program can run the service.
+ */
 export async function termsAfter(
   old: Genesis,
   chosen: ClusterTerms,
@@ -133,7 +139,10 @@ export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameter
   };
 }
 
-/** A rule that names all old gateways names the new ones. */
+/**
+ * The access rules for the new cluster. A rule that names all old gateways names the new gateways in their
+ * place.
+ */
 function accessOf({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
   const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
   return access?.map((rule) =>
@@ -143,7 +152,10 @@ function accessOf({ access, replicas }: Genesis): readonly GenesisAccessRule[] |
   );
 }
 
-/** The old gateways are dropped, because their keys lie on the lost machines, unless a rule names one of them. */
+/**
+ * The admitted clients of the new cluster. The old gateways' keys are dropped, because they lie on the lost
+ * machines. A gateway's key that an access rule still names is kept.
+ */
 function admissionOf(
   { admission, replicas }: Genesis,
   access: readonly GenesisAccessRule[] = [],

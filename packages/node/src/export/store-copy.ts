@@ -50,7 +50,8 @@ export async function withStoreCopy<T>(
       failed: () => undefined, // Nothing has to become durable, and what cannot be read throws.
     };
     const store = await Store.open({ ...options, keeper: async () => keeper }).catch((error: unknown) => {
-      // A backup has no external signer of its own age.
+      // The store is older than the external signer's records, as a restored backup is. Open the store
+      // without those records.
       if (!(error instanceof OldStore) || configuration.externalSigner === undefined) throw error;
       log(`${dataDirectory} is an old copy: the export lacks what the replica has executed since`);
       return Store.open(options);
@@ -65,7 +66,10 @@ export async function withStoreCopy<T>(
   }
 }
 
-/** Holds the store's lock during the work. No replica runs on a folder whose lock is absent or cannot be written. */
+/**
+ * Holds the lock of the data folder during the work, and throws if a replica holds it. If the lock file is
+ * absent or read-only, no replica can run on the folder, so no lock is taken.
+ */
 async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): Promise<T> {
   try {
     accessSync(join(dataDirectory, "lock"), constants.W_OK);
@@ -86,7 +90,10 @@ async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): P
   }
 }
 
-/** After a crash the newest records of the log are only in the signer's journal. */
+/**
+ * Reads the records that the signer keeps, and wraps them as a read-only keeper for the store's copy. After a
+ * crash the newest records of the log are only in the signer's journal.
+ */
 async function keeperOf(
   configuration: ReplicaConfiguration,
   log: (line: string) => void,

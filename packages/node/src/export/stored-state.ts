@@ -18,14 +18,20 @@ export function anchorIn(store: Pick<Store, "range">): Anchor | null {
   return message instanceof Anchor ? message : null;
 }
 
-/** The tree of a durable checkpoint; null if the store lacks the checkpoint, or has it in numbered pages. */
+/**
+ * The tree of a durable checkpoint; null if the store lacks the checkpoint, or has it in the older format of
+ * numbered pages.
+ */
 export function treeIn(store: Pick<Store, "page" | "nodes">, seq: number): StoredTree | null {
   const record = store.page(seq, 1);
   if (record === undefined || !isTreeOnDisk([record, record])) return null;
   return { nodes: store.nodes, root: rootIn(record) };
 }
 
-/** The way from the genesis to a replica's epoch. */
+/**
+ * The part of an export's header that proves a replica's epoch: the genesis and the handovers up to that
+ * epoch.
+ */
 export function chainOf({
   directory,
   genesis,

@@ -13,7 +13,7 @@ export type NodeSink = (record: Uint8Array) => number;
 interface OpenBranch {
   readonly encoded: Uint8Array;
   readonly children: readonly ChildSummary[];
-  /** The numbers of the children that are complete. */
+  /** The node numbers of the children that have been read completely. */
   readonly ids: number[];
 }
 
@@ -47,7 +47,10 @@ export class TreeCheck {
     return { done: this.#pageBytes, total: this.#pageBytesTotal };
   }
 
-  /** Takes the next node. Throws `DecodeError` unless the bytes are that node. */
+  /**
+   * Takes the bytes of the next node. Throws `DecodeError` unless they have the digest that the node's parent
+   * names.
+   */
   add(bytes: Uint8Array): void {
     const parent = this.#open.at(-1);
     const { digest, depth, isBranch } = parent?.children[parent.ids.length] ?? this.#root;
@@ -80,7 +83,7 @@ export class TreeCheck {
   }
 }
 
-/** A branch as a store holds it. */
+/** Encodes a branch as the store holds it: the hashed bytes, followed by the node numbers of its children. */
 function recordOf({ encoded, ids }: OpenBranch): Uint8Array {
   const out = new Writer(encoded.length + 6 * ids.length).raw(encoded);
   for (const id of ids) out.u48(id);

@@ -6,7 +6,7 @@ import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ExportHeader, encodeHeader } from "./format.ts";
 
-/** Bytes of an export that are read in one go: 256 KiB, which take about a millisecond. */
+/** The size of one chunk of an export: 256 KiB, which take about a millisecond to read from the store. */
 const CHUNK_BYTES = 262_144;
 
 /** A tree on the disk. */

@@ -5,7 +5,10 @@ import { nearest } from "./nearest.ts";
 
 /** Maximum problems listed in one error message. The first problem usually causes the others. */
 const PROBLEMS_MAX = 3;
-/** A genesis can list millions of clients. Node holds no text of 512 MiB or more. */
+/**
+ * The largest JSON file that is read. A genesis can list millions of clients, and Node cannot hold a string
+ * of 512 MiB or more.
+ */
 const MEBIBYTES_MAX = 500;
 
 /**
@@ -38,7 +41,7 @@ function describe(issue: z.core.$ZodIssue, known: readonly string[]): string {
   return `unknown setting ${names.join(", ")}${place === "" ? "" : ` in "${place}"`}`;
 }
 
-/** Every key that the shape has, at whatever depth. */
+/** All property names in a schema, at any depth, for suggesting one in place of a misspelt name. */
 function knownKeys(schema: z.ZodType): string[] {
   const keys = new Set<string>();
   const visit = (node: unknown): void => {

@@ -1,6 +1,8 @@
 /** Maximum edit distance at which a word counts as a misspelling of a known word. */
 const EDITS_MAX = 3;
-/** Longer words are no typing mistakes, and comparing them would take long. */
+/**
+ * The longest word that is compared. A longer word is no typing mistake, and comparing it would take long.
+ */
 const LENGTH_MAX = 64;
 
 /** The known word that was probably meant, if any is near enough. */

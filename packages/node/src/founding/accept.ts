@@ -23,7 +23,7 @@ import { type Expectations, numberOfFounder, reviewGenesis } from "./review.ts";
 
 const DRAFT = "accept";
 
-/** A founder's folder, and the genesis that it is to accept. */
+/** A founder's folder, and the genesis that the founder wants to accept. */
 export interface AcceptPlan extends Expectations {
   readonly genesis: Genesis;
   /** The folder that `createFounder` has made. */
@@ -34,7 +34,7 @@ export interface AcceptPlan extends Expectations {
   readonly from?: ExportChoice | undefined;
 }
 
-/** A folder that is ready to start. */
+/** The result of accepting a genesis. The folder can then start its replica. */
 export interface Accepted {
   /** The replica's number. */
   readonly id: number;
@@ -45,10 +45,13 @@ export interface Accepted {
 }
 
 /**
- * Checks a genesis against a founder's folder, and completes the folder. Throws {@link ConfigurationError} or `ExportError`.
+ * Checks a genesis against a founder's folder, and adds the files that the replica needs. Throws {@link
+ * ConfigurationError} or `ExportError`.
  *
- * Everything is written into a draft. Renaming the draft to `accepted/` decides for one genesis, and succeeds once. The files are then
- * moved into place, the genesis last. After a crash before the renaming nothing has changed, and after it another call moves the rest.
+ * The new files are written into a temporary folder. Renaming that folder to `accepted/` is the commit point:
+ * it succeeds only once, and binds the founder to this genesis. The files are then moved into place, the
+ * genesis last. A crash before the renaming changes nothing. After a later crash, another call moves the
+ * remaining files.
  */
 export async function acceptGenesis(plan: AcceptPlan): Promise<Accepted> {
   const { genesis } = plan;
@@ -62,7 +65,7 @@ export async function acceptGenesis(plan: AcceptPlan): Promise<Accepted> {
   const id = numberOfFounder(genesis, readFounder(directory));
   const opened = plan.from && (await openFirstState(genesis, plan.from));
   if (isNew) await decide(directory, { ...plan, id, opened });
-  // Another process may have decided meanwhile.
+  // Check again: another process may have committed the folder to another genesis meanwhile.
   if (!hasDecided(directory, genesis))
     throw new ConfigurationError(`${directory} has changed: run destiny accept again`);
   withAdvice(directory, () => complete(directory));
@@ -76,7 +79,7 @@ interface Decision extends AcceptPlan {
   readonly opened: OpenedExport | undefined;
 }
 
-/** Whether the folder has decided for this genesis. Throws if it has decided for another. */
+/** Whether the folder is already committed to this genesis. Throws if it is committed to another. */
 function hasDecided(directory: string, genesis: Genesis): boolean {
   const settings = readSettings(join(directory, FILES.settings));
   const path = [resolve(directory, settings.genesis), join(directory, FILES.accepted, FILES.genesis)].find(
@@ -165,7 +168,10 @@ function renameOnce(draft: string, accepted: string): void {
   }
 }
 
-/** Every other copy of the signer's keys is deleted before the signer can start, so that the keys never have a second journal. */
+/**
+ * Moves the files from `accepted/` into the replica's folder. First deletes every other copy of the signer's
+ * keys, so that no second signer with the same keys and its own counters can ever start.
+ */
 function complete(directory: string): void {
   const accepted = join(directory, FILES.accepted);
   syncDirectory(directory);

@@ -16,7 +16,10 @@ import { parseGenesis } from "../genesis/read-genesis.ts";
 import { type ExportChoice, verifyState } from "./first-state.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
 
-/** The specification of a cluster that is founded from cards. A list of clients gets the gateways added, and no default client. */
+/**
+ * The specification of a cluster that is founded from cards. If it lists the admitted clients, the gateways'
+ * keys are added to the list, but no default client is made.
+ */
 export interface AssemblyPlan extends ClusterTerms {
   /** The paths of the founding cards. Replica i has the card at index i. */
   readonly cards: readonly string[];
@@ -39,8 +42,8 @@ export interface AssembledCluster {
 type Founders = readonly [Founder, ...Founder[]];
 
 /**
- * Writes `genesis.json` and `client.json` for these cards. Reads no secret and draws nothing, so equal plans give equal bytes. Throws
- * {@link ConfigurationError} or `ExportError`, and leaves nothing then.
+ * Writes `genesis.json` and `client.json` for the plan's cards. Reads no secret and uses no randomness, so
+ * equal plans give equal bytes. Throws {@link ConfigurationError} or `ExportError`, and then leaves no files.
  */
 export async function assembleCluster(
   plan: AssemblyPlan,

@@ -19,7 +19,10 @@ export interface FounderPlan extends MachinePlace {
   readonly administrator?: string | undefined;
 }
 
-/** Makes a replica's folder that has keys and a founding card, and no genesis yet. Throws {@link ConfigurationError}, and leaves nothing then. */
+/**
+ * Makes a replica's folder that has keys and a founding card, and no genesis yet. Throws {@link
+ * ConfigurationError}, and then leaves no files.
+ */
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   const { signer, administrator, certificates: kind = signer?.scheme ?? "list" } = plan;
   const protocol = protocolOf(plan.protocol ?? "destiny");

@@ -9,7 +9,7 @@ import { isSameService } from "../service/program.ts";
 /** The file of an export, and how to read it. */
 export type ExportChoice = Omit<RestoreOptions, "plan" | "log">;
 
-/** Reads the whole state of an export and keeps nothing. Throws `ExportError`. */
+/** Verifies the whole state of an export by reading it, without storing it. Throws `ExportError`. */
 export async function verifyState({ source }: OpenedExport): Promise<void> {
   let count = 0;
   await source(

@@ -16,7 +16,7 @@ export type FoundingScheme = "list" | "multisig";
 
 /** What a founding card says. */
 export interface Founder {
-  /** How messages name the card: by its path. */
+  /** The path of the card, by which messages name it. */
   readonly label: string;
   readonly protocol: string;
   readonly scheme: FoundingScheme;

@@ -11,7 +11,7 @@ export interface Expectations {
   readonly cards?: readonly string[] | undefined;
   /** A public key in hex that must be among the administrators. */
   readonly administrator?: string | undefined;
-  /** The cluster's identity in hex, as the other organisations have told it. */
+  /** The cluster's identity in hex, as agreed with the other organisations. */
   readonly identity?: string | undefined;
 }
 
@@ -53,7 +53,11 @@ export function numberOfFounder(genesis: Genesis, { label, seat, protocol, admin
   );
 }
 
-/** A file that states its own identity could show the identity that the others compare, with other content. */
+/**
+ * Throws unless the file is the genesis of a new cluster that had no dealer. A stated `identity` is refused
+ * because it could show the identity that the organisations compare while the content differs. A threshold
+ * key is refused because its dealer knows all shares.
+ */
 function checkUndealt({ format, identity, epoch, replicas, schemes }: Genesis): void {
   const isFirst = epoch === undefined && replicas.every(({ member }) => member === undefined);
   if (format !== GENESIS_FORMAT || identity !== undefined || !isFirst)

@@ -3,7 +3,10 @@ import { nameReplicas } from "../epochs/changes/change-error.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
 
-/** What is allowed in a founded cluster, and is probably not what its founders want. Each warning is a sentence or two. */
+/**
+ * Warnings about settings of a genesis that are valid but probably unintended. Each warning is a sentence or
+ * two.
+ */
 export function warningsOf(genesis: Genesis): string[] {
   const { replicas, administrators } = genesis;
   const { f } = faultsOfGenesis(genesis);

@@ -25,7 +25,7 @@ export function jsonText(value: unknown): string {
   return `${JSON.stringify(value)}\n`;
 }
 
-/** The answer, if the request only reads. Otherwise throws an {@link HttpError}. */
+/** Returns `answer` if the request's method is GET or HEAD. Otherwise throws an {@link HttpError}. */
 export function read(request: IncomingMessage, answer: Answer): Answer {
   if (request.method === "GET" || request.method === "HEAD") return answer;
   throw notAllowed("GET, HEAD");

@@ -22,15 +22,15 @@ export interface StatusBackend {
   unreadiness(): readonly string[];
   /** Null while the replica starts. */
   status(): StatusReport | null;
-  /** In the text format of Prometheus. */
+  /** The metrics in the text format of Prometheus. */
   metrics(): Promise<string>;
 }
 
 /** The replica's operations that the gateway exposes over HTTP. */
 export interface GatewayBackend extends StatusBackend {
   /**
-   * Has one operation (`encodeOperation`) executed under the gateway's own key. Settles by the deadline; rejects with a
-   * `ClientError` of the client library.
+   * Submits one operation (`encodeOperation`) under the gateway's own key, and resolves with its outcome.
+   * Settles by the deadline; rejects with a `ClientError` of the client library.
    */
   execute(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply>;
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */

@@ -97,7 +97,8 @@ export class ClientRelays {
         for (const link of relay.links.values()) link.close();
         relay.links.clear();
       };
-      // A relay's positions are those of one epoch. Its last heartbeat names the next epoch.
+      // End the relay when an epoch begins, because its messages name replicas by their positions in one
+      // epoch. A last heartbeat tells the client the new epoch.
       const enter = (): void => {
         sendHeartbeat(relay);
         response.end();

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { hasBrowserHeaders } from "./browser-headers.ts";
 import { HttpError } from "./http-error.ts";
 
-/** Stands for every origin. */
+/** The entry in the list of origins that allows every origin. */
 const ANY = "*";
 /** The `Origin` value that browsers send for an opaque or hidden origin. */
 const HIDDEN = "null";

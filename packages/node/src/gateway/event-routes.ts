@@ -33,7 +33,10 @@ async function startOf(after: string | undefined, context: RouteContext): Promis
   return after === "now" ? events.newest(context.deadlineMillis) : numberOfCursor(events, after);
 }
 
-/** A service that `defineService` did not make may emit any bytes. */
+/**
+ * The field with an event's data: `data` if the bytes are JSON, and otherwise `dataBase64`. A service that
+ * `defineService` did not make may emit any bytes.
+ */
 function dataPart(data: Uint8Array): object {
   return (
     unlessMalformed(() => ({ data: decodeJson(data) })) ?? {

@@ -4,27 +4,29 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Answer } from "./answer.ts";
 import { HttpError, httpErrorOf } from "./http-error.ts";
 
-/** Streams of events and waits for locks that one gateway serves at a time. */
+/** The most streams of events and waits for locks that one gateway serves at a time. */
 const STREAMS_MAX = 128;
-/** Shorter than the read timeouts of proxies (nginx 60 s). */
+/**
+ * The interval between heartbeats on a stream. It is shorter than the read timeouts of proxies (nginx 60 s).
+ */
 export const HEARTBEAT_MILLIS = 10_000;
-/** How long a client may read nothing of what waits for it, before its stream ends. */
+/** A stream ends if its client has not read the buffered events for this long. */
 const STALL_MILLIS = 60_000;
 /** How long the response waits for a first event. An error in this time, such as a cursor that is too old, gets an HTTP status. */
 const OPENING_MILLIS = 250;
 // `X-Accel-Buffering` stops nginx from buffering the stream.
 const HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
 
-/** An event as a stream sends it: all of it as JSON, and the cursor also as the event's id. */
+/** An event of a stream. The whole object is sent as JSON, and its cursor is also sent as the event's id. */
 export interface StreamedEvent {
   readonly cursor: string | number;
 }
 
-/** Events in order, and where they begin. */
+/** The source of a stream's events, and the cursor at which they begin. */
 export interface EventFeed {
   /** The cursor after which the events begin. A client that loses the stream before its first event resumes there. */
   readonly after: string | undefined;
-  /** Must end when the signal aborts. */
+  /** Yields the events in order. The iteration must end when the signal aborts. */
   read(signal: AbortSignal): AsyncIterable<StreamedEvent>;
 }
 
@@ -37,7 +39,7 @@ export interface StreamOptions {
   readonly stallMillis?: number;
 }
 
-/** A place for a stream. The signal aborts when the place is freed. */
+/** A reservation under the limit of streams. `end` frees the reservation and aborts the signal. */
 interface Reserved {
   readonly signal: AbortSignal;
   readonly end: () => void;
@@ -99,7 +101,8 @@ export class EventStreams {
       controller.abort();
     };
     this.#count += 1;
-    // A response that never gets its connection reports no end, so the place is also freed with the connection.
+    // Also free the reservation when the connection closes: a pipelined response that never gets the socket
+    // emits no `close`.
     socket.once("close", end);
     return { signal: controller.signal, end };
   }

@@ -9,7 +9,10 @@ interface Executed {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Has one operation executed under the gateway's key. Rejects as `GatewayBackend.execute`. */
+/**
+ * Submits one operation under the gateway's key, and returns its outcome. Rejects like
+ * `GatewayBackend.execute`.
+ */
 export async function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
@@ -30,7 +33,10 @@ export async function execute(
   return { result: outcome.result, headers };
 }
 
-/** For a request that takes several operations: gives a context whose deadline is what is left of the request's deadline. */
+/**
+ * For a request that needs several operations: returns a function that gives a context with the time that is
+ * left of the request's deadline. That function throws an {@link HttpError} once no time is left.
+ */
 export function sharingDeadline(context: RouteContext): () => RouteContext {
   const deadline = performance.now() + context.deadlineMillis;
   return () => {

@@ -9,7 +9,10 @@ export interface HostOptions {
   readonly listen: { readonly host: string };
   /** Origins whose pages may use the gateway from a browser; `*` for all. */
   readonly origins: readonly string[];
-  /** `hostNames` of `replica.json`. If there are any, programs too must use a known name. */
+  /**
+   * The setting `hostNames` of `replica.json`. If it lists any, clients other than browsers must use a known
+   * name too.
+   */
   readonly hostNames?: readonly string[];
   /** The names that the genesis gives this replica. */
   readonly genesisNames?: readonly string[];

@@ -16,7 +16,7 @@ import { touchesData } from "./routes.ts";
 /** Resource limits and timeouts of the gateway. */
 export interface GatewayLimits {
   readonly connectionsMax: number;
-  /** Requests under way at once; further ones get 503. */
+  /** The most requests that are handled at once. Further requests get status 503. */
   readonly commandsMax: number;
   /** Maximum time to receive a request, from its first byte to its last. */
   readonly requestTimeoutMillis: number;
@@ -167,7 +167,7 @@ export class HttpGateway {
    */
   #stream(response: ServerResponse, begin: (response: ServerResponse) => void): void {
     if (response.socket === null) {
-      // Node sends what the response has buffered after this event.
+      // Begin in a microtask, because Node sends the response's buffered bytes only after the `socket` event.
       response.once("socket", () => queueMicrotask(() => this.#stream(response, begin)));
       return;
     }

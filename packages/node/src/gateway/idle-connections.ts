@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 
 /** Closes the connection that has been idle longest when a server reaches its limit, so that idle connections lock nobody out. */
 export class IdleConnections {
-  /** In the order in which they became idle. */
+  /** The idle connections, in the order in which they became idle. */
   readonly #idle = new Set<Duplex>();
   #open = 0;
 
@@ -18,12 +18,12 @@ export class IdleConnections {
     });
   }
 
-  /** A request has arrived on the connection. */
+  /** Called when a request has arrived on the connection, which must then not be closed as idle. */
   markBusy(socket: Duplex): void {
     this.#idle.delete(socket);
   }
 
-  /** All requests of the connection are answered. */
+  /** Called when all requests of the connection are answered, so that it may be closed to make room. */
   markIdle(socket: Duplex): void {
     if (!socket.destroyed) this.#idle.add(socket);
   }

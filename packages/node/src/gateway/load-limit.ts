@@ -59,7 +59,10 @@ export class DropPacer {
   }
 }
 
-/** A body of unknown length counts as the largest value. No body counts for more, since an announced length costs its sender nothing. */
+/**
+ * The bytes that a request's body counts against the limit. A body of unknown length counts as the largest
+ * value of the store. No body counts for more, because a sender can announce any length without sending it.
+ */
 function countedBytes({ headers }: Request): number {
   if (headers["transfer-encoding"] !== undefined) return VALUE_BYTES_MAX;
   const bytes = Number(headers["content-length"] ?? 0);

@@ -4,7 +4,11 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { mayReadAll } from "../genesis/access-rules.ts";
 import { HttpError } from "./http-error.ts";
 
-/** The key, if the gateway may read all keys; else throws an {@link HttpError}. A proof holds the key's whole page, on which any other keys may be. */
+/**
+ * Returns the key if the gateway may ask for its proof, and otherwise throws an {@link HttpError}. The
+ * gateway must be allowed to read all keys, because a proof contains the key's whole page, with other keys on
+ * it.
+ */
 export function provableKey({ genesis, self }: ReplicaConfiguration, key: Uint8Array): Uint8Array {
   if (mayReadAll(genesis, self.gatewayKey)) return key;
   throw new HttpError(

@@ -76,7 +76,10 @@ export async function route(request: IncomingMessage, context: RouteContext): Pr
   return read(request, await (answer === undefined ? describing(request, path, backend) : answer(backend)));
 }
 
-/** The help, the page, and the descriptions of the service. */
+/**
+ * Answers the routes that describe the gateway: the help text, the live page and its data, and the
+ * descriptions of the service.
+ */
 async function describing(request: IncomingMessage, path: string, backend: GatewayBackend): Promise<Answer> {
   switch (path) {
     case "/": {

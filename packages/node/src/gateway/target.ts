@@ -38,7 +38,10 @@ function unknownParameter(names: readonly string[]): HttpError {
   return new HttpError(400, "bad-path", message);
 }
 
-/** `URLSearchParams` would replace bytes that are not UTF-8, and so name another key. */
+/**
+ * Decodes one name or value of a query. `URLSearchParams` is not used, because it replaces bytes that are not
+ * UTF-8, which would name another key.
+ */
 function decodeParameter(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));

@@ -9,7 +9,7 @@ import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { type Genesis, type GenesisAccessRule, parametersOf } from "./genesis.ts";
 
-/** The name of all clients in a rule. */
+/** The word that stands for all clients in an access rule. */
 export const ANYONE = "anyone";
 
 const prefix = z
@@ -55,7 +55,10 @@ export function checkAccessRules(genesis: Genesis): void {
   }
 }
 
-/** Gives the store the access rules of a genesis, if that has any. Whoever executes the cluster's commands must call this first. */
+/**
+ * Gives the key-value store the access rules of a genesis, if it has any. Replicas, audits and exports must
+ * call this before they execute commands.
+ */
 export function applyAccessRules(service: Service, { access }: Genesis): void {
   if (access === undefined) return;
   if (!(service instanceof KeyValue)) throw notTheStore();

@@ -203,7 +203,11 @@ function checkAdministrators({ administrators, epoch, identity }: Genesis): void
     );
 }
 
-/** An external signer protects nothing if a replica holds a key that approves its replacement, or if a dealer has seen its share. */
+/**
+ * Throws unless the genesis lets external signers protect the cluster. They would protect nothing if a
+ * replica held a key that approves its signer's replacement, or if a dealer had seen the signer's share of a
+ * threshold key.
+ */
 function checkExternalSigners({ replicas, administrators, schemes }: Genesis): void {
   if (!replicas.some(({ signer }) => signer.external)) return;
   if (schemes.commits.kind === "threshold")

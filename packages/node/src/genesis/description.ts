@@ -13,7 +13,7 @@ import { parseGenesis } from "./read-genesis.ts";
  * `client.json`, so that clients need not know the protocols. `next` has `identity` and `epoch`, and no `start`.
  */
 export function encodeDescription(next: Genesis): Uint8Array {
-  // The handover tells the number of earlier slots, which nobody knows when the change is approved.
+  // `slotsBefore` is left out, because it is unknown when the change is approved. The handover supplies it.
   const client = clusterDescriptionToJson({ ...describeCluster(next), slotsBefore: undefined });
   const json = { client, genesis: next };
   return encodeJson(JSON.parse(JSON.stringify(json)));

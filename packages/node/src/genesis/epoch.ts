@@ -10,7 +10,7 @@ export function administratorsOf(genesis: Genesis): NonNullable<Genesis["adminis
   return genesis.administrators ?? { keys: hosts, threshold: faultsOfGenesis(genesis).available };
 }
 
-/** What the core knows of the epoch. */
+/** The epoch's number, count of earlier slots and administrators, in the form that the core takes. */
 export function epochOf(genesis: Genesis): Epoch {
   const { keys, threshold } = administratorsOf(genesis);
   const administrators = { keys: keys.map(digestOfHex), threshold };
@@ -27,7 +27,7 @@ export function memberOf({ id, member }: GenesisReplica): number {
   return member ?? id;
 }
 
-/** A key or digest of a file, as the core holds it. */
+/** Converts a key or a digest from hex, as files have it, to the core's `Digest` type. */
 export function digestOfHex(hex: string): Digest {
   return toDigest(Buffer.from(hex, "hex"));
 }

@@ -30,7 +30,8 @@ export function checkFounding(genesis: Genesis): void {
 export function checkFoundingValue(value: unknown, name: string): void {
   let bytes: number;
   try {
-    // The list stands for the genesis, which adds one level of nesting.
+    // Encode the value inside a list, because the genesis adds one level of nesting, which counts against the
+    // limit on depth.
     bytes = encodeJson([value]).length - "[]".length;
   } catch (error) {
     if (!(error instanceof PlainDataError)) throw error;

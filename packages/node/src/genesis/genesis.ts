@@ -70,7 +70,10 @@ export interface EpochStart {
   readonly exportedFrom?: string | undefined;
 }
 
-/** A user's protocol: which code the replicas must run, and what programs without that code need to know of it. */
+/**
+ * The record of a user's protocol: the digest of the code that the replicas must run, and the protocol's
+ * properties for programs that have not loaded that code.
+ */
 export interface ProtocolFile {
   /** SHA-256, in hex, over the file and the files that it imports by relative paths. */
   readonly digest: string;
@@ -121,7 +124,10 @@ export interface Genesis {
     readonly fast?: SchemeKeys | undefined;
   };
   readonly admission: GenesisClientPolicy;
-  /** If present, the key-value store is closed to all that these rules do not grant. */
+  /**
+   * If present, clients may read and write only those keys of the key-value store that these rules grant
+   * them.
+   */
   readonly access?: readonly GenesisAccessRule[] | undefined;
 }
 
@@ -144,13 +150,19 @@ export function identityOf(genesis: Genesis): Uint8Array {
   return encodeJson({ ...genesis, parameters: bornWith(genesis.parameters), replicas });
 }
 
-/** Omits a non-zero `treeFrom`, so that switching to the state tree later keeps the cluster's identity. */
+/**
+ * The parameters as they count for the cluster's identity. A non-zero `treeFrom` is omitted, so that
+ * switching to the state tree later keeps the identity.
+ */
 function bornWith(parameters: Parameters): Parameters {
   const { treeFrom, ...others } = parameters;
   return treeFrom === 0 ? parameters : others;
 }
 
-/** The parameters that the replicas run with. A genesis that names no feature level has the level with the number of its format. */
+/**
+ * The parameters that the replicas run with. If the genesis names no feature level, the level equals the
+ * number of the genesis's format.
+ */
 export function parametersOf({
   parameters,
   format,

@@ -83,8 +83,9 @@ export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: Subsyst
 }
 
 /**
- * Advances a signer of an earlier epoch to this one, and checks the signer like {@link checkSubsystem}. A signer that belongs elsewhere is
- * refused before it advances, because it could not go back.
+ * Advances a signer of an earlier epoch to this epoch, and checks the signer like {@link checkSubsystem}. The
+ * check is also made before advancing, because a signer of another replica or cluster could not be moved
+ * back.
  */
 export async function bindSubsystem(
   genesis: Genesis,

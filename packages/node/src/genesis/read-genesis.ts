@@ -28,7 +28,10 @@ export function parseGenesis(value: unknown): Genesis {
   return genesis;
 }
 
-/** Reads what `identityOf` has encoded. That has no addresses, so the replicas get addresses that lead nowhere. */
+/**
+ * Parses the bytes that `identityOf` has encoded. They lack the replicas' addresses, so each replica gets
+ * placeholder addresses under the domain `.invalid`.
+ */
 export function parseIdentity(bytes: Uint8Array): Genesis {
   const shape = z.looseObject({ replicas: z.array(z.looseObject({})) });
   const identity = checkShape(

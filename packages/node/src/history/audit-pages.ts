@@ -29,7 +29,7 @@ export interface AuditPagesOptions {
   readonly epochs: HistoryEpochs;
   readonly keys: EpochKeys;
   readonly replay: EpochReplay;
-  /** The last slot of the state with which the replay begins. */
+  /** The last slot that the replay's initial state includes. */
   readonly after: SequenceNumber;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: AuditProgress) => void) | undefined;
@@ -42,7 +42,10 @@ export async function auditPages(
   const { dir, epochs, after, signal, onProgress } = options;
   const { replay } = options.replay;
   let [holdsThrough, certificates] = [0, 0];
-  /** The handover at which the chain of epochs breaks. The history holds as far as it needs no later epoch. */
+  /**
+   * The finding about the first invalid handover, if any. The audit goes on, because pages before that
+   * handover's epoch can still be verified.
+   */
   let broken: Finding | null = null;
   const progress = (): AuditProgress => {
     const { commands, checkpoints } = replay;
@@ -71,7 +74,10 @@ export async function auditPages(
   }
 }
 
-/** A broken handover makes the next epoch's pages look uncertified, or its own file look missing. */
+/**
+ * Chooses the finding to report. An invalid handover (`broken`) makes the next epoch's pages look
+ * uncertified, or its own file look missing, so it is reported in place of such a finding.
+ */
 function causeOf(finding: Finding, broken: Finding | null): Finding {
   const mayFollow = finding.kind === "uncertified" || finding.file === broken?.file;
   return mayFollow ? (broken ?? finding) : finding;

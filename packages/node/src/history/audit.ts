@@ -27,7 +27,7 @@ export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" |
   readonly log?: ((line: string) => void) | undefined;
 }
 
-/** What an audit has found. The history holds if `finding` is null. */
+/** The result of an audit. The history is valid if `finding` is null. */
 export interface AuditReport extends AuditProgress {
   /** Null if the folder has no intact genesis. */
   readonly cluster: {
@@ -78,7 +78,8 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   const { name, protocol, service = null } = epochs.at(0);
   const identity = hexOf(digestOf(beginning.identity));
   const cluster = { identity, isTrusted: options.cluster !== undefined, name, protocol, service };
-  // From the genesis, the history holds as far as it needs no faulty handover. `auditPages` reports that handover.
+  // An audit from the genesis goes on despite an invalid handover, to verify the slots before it, and
+  // `auditPages` reports the handover. An audit from an export stops here.
   const finding = await epochs.read(dir);
   if (finding !== null && options.from !== undefined) return { ...NOTHING, cluster, finding };
   return { cluster, ...(await execute(epochs, beginning, options)) };

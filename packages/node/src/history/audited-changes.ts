@@ -5,7 +5,10 @@ import { clusterOf, type Genesis } from "../genesis/genesis.ts";
 import { hexOf } from "./finding.ts";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
-/** The address that `parseIdentity` gives to a replica, in the line that says that the replica leaves. */
+/**
+ * Matches the placeholder address that `parseIdentity` gives to each replica. The address is removed from the
+ * line that says that a replica leaves.
+ */
 const MADE_UP_ADDRESS = / at replica-\d+\.invalid:1/;
 
 /** A change of epoch that a handover proves. */
@@ -25,7 +28,10 @@ export interface AuditedChange {
   readonly isExecuted: boolean;
 }
 
-/** The changes between the epochs. `isExecuted` gets the number of an ended epoch. */
+/**
+ * Describes each change of epoch that the handovers prove. `isExecuted` tells whether the audit has executed
+ * the end of the epoch with a given number.
+ */
 export function changesOf(epochs: HistoryEpochs, isExecuted: (ended: number) => boolean): AuditedChange[] {
   return epochs.handovers.map(({ slot, approved: { change, approvals } }, ended) => {
     const next = epochs.at(ended + 1);
@@ -45,7 +51,10 @@ export function changesOf(epochs: HistoryEpochs, isExecuted: (ended: number) => 
   });
 }
 
-/** A history's genesis has no addresses, so a move in the first change cannot be told. */
+/**
+ * Copies the members' addresses from `next` into the genesis. A history's genesis has no addresses, and every
+ * member would otherwise seem to have moved in the first change.
+ */
 function withAddressesOf(next: Genesis, genesis: Genesis): Genesis {
   const replicas = genesis.replicas.map((replica) => {
     const { mesh, client, http, status } =

@@ -57,7 +57,10 @@ export class EpochReplay {
     return { kind: "missing", message, file, slot: finalSlot + 1 };
   }
 
-  /** Says that all records up to a slot have been applied. Returns the difference, if the epoch ends otherwise than its handover says. */
+  /**
+   * Called when all records up to `slot` have been applied. Compares the end of each epoch up to that slot
+   * with its handover, and returns the first difference.
+   */
   finish(slot: SequenceNumber): Finding | null {
     const handoverOf = (epoch: number) => this.#options.epochs.handovers[epoch]?.slot;
     while ((handoverOf(this.unfinished) ?? Number.POSITIVE_INFINITY) <= slot) {

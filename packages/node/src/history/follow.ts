@@ -10,12 +10,12 @@ import { comparePositions, FIRST_SLOT, PAGE_BYTES_MAX, type Position } from "./q
 
 /** The pause after a page that is not full. A trickle of commands then costs the cluster at most one certificate a second. */
 const PAUSE_MILLIS = 1_000;
-/** How often a follower that waits looks for the reason. */
+/** How often a follower checks whether something keeps pages from coming, to report the reason. */
 const WATCH_MILLIS = 2_000;
 
 type Fetcher = Pick<PageFetcher, "end" | "page" | "obstacle">;
 
-/** How far a follower has come. */
+/** The progress of a follower. */
 export interface FollowProgress {
   /** The last slot that the folder has completely. */
   readonly slot: SequenceNumber;
@@ -33,7 +33,10 @@ export interface FollowOptions {
   readonly from?: SequenceNumber | undefined;
   /** Ends the run, which then resolves with its progress. */
   readonly signal: AbortSignal;
-  /** If present, the run ends at the slot that the cluster has executed at its start, and fails after so long without a page. */
+  /**
+   * If present, the run ends at the slot that the cluster had executed when the run began, and fails if no
+   * page comes for `deadlineMillis`.
+   */
   readonly once?: { readonly deadlineMillis: number } | undefined;
   /** Called at the start and after each page is durable. */
   readonly onProgress?: ((progress: FollowProgress) => void) | undefined;
@@ -70,7 +73,10 @@ function checkFrom(end: Position, { dir, from = 1 }: FollowOptions): void {
   );
 }
 
-/** A fetcher that stores the handovers which an answer needs before it gives that answer. The reader follows the epochs by itself. */
+/**
+ * Wraps a page fetcher so that the handovers up to the reader's epoch are stored before each answer is
+ * returned. An audit needs them to verify the page. The reader learns of new epochs by itself.
+ */
 function withHandovers(reader: CertifiedReader, epochs: FollowedEpochs): Fetcher {
   const fetcher = new PageFetcher(reader);
   const reached = async <T>(answer: T, signal: AbortSignal): Promise<T> => {
@@ -134,7 +140,7 @@ function lastSlotBefore({ slot }: Position): SequenceNumber {
   return Math.max(0, slot - 1);
 }
 
-/** Reports what keeps pages from coming, and ends a single run that gets none. */
+/** Reports why no pages come, and aborts a run with `once` that gets no page before its deadline. */
 class Watch {
   readonly #late = new AbortController();
   readonly #deadline: NodeJS.Timeout | undefined;

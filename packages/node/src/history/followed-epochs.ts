@@ -15,7 +15,7 @@ import { HistoryEpochs } from "./history-epochs.ts";
 import type { Page } from "./page-files.ts";
 import { encodeSpan } from "./questions.ts";
 
-/** How long one machine may take for the handovers. */
+/** How long one machine may take to answer a request for handovers. */
 const ANSWER_MILLIS = 5_000;
 /** The pause after all members have been asked in vain. */
 const RETRY_MILLIS = 500;
@@ -46,7 +46,10 @@ export class FollowedEpochs {
     return this.#obstacle;
   }
 
-  /** Reads the genesis and the handovers of a folder with this last page. Returns whether the folder is the cluster's. */
+  /**
+   * Reads the genesis and the handovers of an existing folder, whose last page is `last`. Returns whether the
+   * folder belongs to the given cluster.
+   */
   async resume(last: Page): Promise<boolean> {
     try {
       this.#epochs = this.#fromFolder();
@@ -109,7 +112,8 @@ export class FollowedEpochs {
 
   async #ask({ clientHost: host, clientPort: port }: ReplicaAddress, signal: AbortSignal): Promise<void> {
     const within = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MILLIS)]);
-    // Handovers prove themselves, so any machine will do, and a machine that fails is passed over.
+    // Any machine may answer, because handovers are verified by their signatures. A machine that fails is
+    // skipped.
     const page = await this.#fetch({ host, port }, { after: this.#known, signal: within }).catch(() => null);
     signal.throwIfAborted();
     if (page === null || page.handovers.length === 0) return;

@@ -17,7 +17,7 @@ import { parseIdentity } from "../genesis/read-genesis.ts";
 import { type Finding, hexOf } from "./finding.ts";
 import type { Span } from "./questions.ts";
 
-/** The epochs of a history: the genesis, and what verified handovers lead to. */
+/** The epochs of a history: the genesis, and the epoch that each verified handover begins. */
 export class HistoryEpochs {
   readonly #chain: EpochChain;
   readonly #all: Genesis[];
@@ -27,7 +27,8 @@ export class HistoryEpochs {
 
   /** `identity` has the bytes whose digest is the cluster's identity. */
   constructor(identity: Uint8Array) {
-    // The parsed genesis has made-up addresses, which in format 1 would give another identity.
+    // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
+    // digest that covers the addresses.
     this.#all = [{ ...parseIdentity(identity), identity: hexOf(digestOf(identity)) }];
     this.#chain = new EpochChain(describeCluster(this.at(0)));
   }
@@ -37,12 +38,15 @@ export class HistoryEpochs {
     return this.#all;
   }
 
-  /** The one at index i ends epoch i. Each approval has its verdict. */
+  /**
+   * The verified handovers. The one at index i ends epoch i. The signatures of their approvals are checked,
+   * and `valid` is set in each.
+   */
   get handovers(): readonly Handover[] {
     return this.#handovers;
   }
 
-  /** What a client needs of the newest epoch. In epoch 0 the addresses lead nowhere. */
+  /** The newest epoch as a client describes it. In epoch 0 the addresses are placeholders. */
   get description(): ClusterDescription {
     return this.#chain.current;
   }
@@ -67,7 +71,10 @@ export class HistoryEpochs {
     this.#handovers.push(handover);
   }
 
-  /** Appends the further handovers in a follower's folder. Returns what is wrong with the first that does not hold. */
+  /**
+   * Reads and appends the handovers in a follower's folder that are not known yet. Returns the finding about
+   * the first invalid one, or null.
+   */
   async read(dir: string): Promise<Finding | null> {
     for (;;) {
       const next = this.#all.length;
@@ -81,7 +88,10 @@ export class HistoryEpochs {
     }
   }
 
-  /** Whether an epoch has signed a page for which it may vouch. An epoch vouches for its own slots and earlier ones, never for later ones. */
+  /**
+   * Whether the page with this span is signed by an epoch that may vouch for it, as `hasSigned` tells. An
+   * epoch may vouch for its own slots and earlier ones, never for later ones.
+   */
   async isVouched({ to }: Span, hasSigned: (epoch: number) => Promise<boolean>): Promise<boolean> {
     const first = this.epochOf(to.offset === 0 ? to.slot - 1 : to.slot);
     const epochs = [...this.#all.keys()].slice(first);

@@ -57,7 +57,10 @@ export class HistorySource implements ReadSource {
     return (span.from.slot === 0 ? this.#ofGenesis(span) : this.#ofLog(span)) ?? "unknown";
   }
 
-  /** If the log lacks the slot, the page is one for which `answer` says `unknown`. */
+  /**
+   * The end of the page that begins at `from`. If the log lacks that slot, the page ends at the next slot,
+   * and `answer` says `unknown` for it.
+   */
   #endOfPage(from: Position): Position {
     const { log, genesis } = this.#options;
     const extents = from.slot === 0 ? [{ slot: 0, length: genesis().length }] : log.extents(from.slot);
@@ -91,7 +94,10 @@ export class HistorySource implements ReadSource {
     return bytes;
   }
 
-  /** Null if the log has a hole in the span, if the span is too long, or if an offset lies outside its slot. */
+  /**
+   * The ranges in the audit log's files that hold a span. Null if the log lacks a slot of the span, if the
+   * span is longer than a page, or if an offset lies outside its slot.
+   */
   #piecesOf(span: Span): Piece[] | null {
     const pieces: Piece[] = [];
     const last = span.to.offset === 0 ? span.to.slot - 1 : span.to.slot;

@@ -22,7 +22,7 @@ export class HistoryGoneError extends Error {
 
 /** How many times all replicas must refuse a page before the page counts as gone. One round can fail because of an overload. */
 const ROUNDS = 2;
-/** Replicas that a message names. */
+/** The most replicas that the text of {@link PageFetcher.obstacle} names. */
 const LISTED_MAX = 3;
 
 type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
@@ -54,7 +54,7 @@ export class PageFetcher {
   /** The end of the history. All replicas are asked, because a replica may be behind. */
   async end(signal: AbortSignal): Promise<Position> {
     const reads = this.#reader.cluster.replicas.map(({ id }) =>
-      // Each read has a signal of its own, as a signal warns of more than ten listeners.
+      // Each read gets its own signal, because Node warns when one signal has more than ten listeners.
       this.#reader.read(ReadTopic.History, encodeRequest("end"), {
         ...{ signal: AbortSignal.any([signal]), first: id },
         accepts: (question) => decodeSpan(question).to.offset === 0,
@@ -72,9 +72,11 @@ export class PageFetcher {
       const page = await this.#unlessAllRefuse(from, signal);
       this.#refusers.clear();
       if (page !== null) return page;
-      // Replicas also refuse when they cannot reach each other. This waits until they can.
+      // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
+      // when they can, so wait for that.
       await this.end(signal);
-      // All links close at the end of an epoch, which looks like a refusal.
+      // A round in which the epoch has changed does not count: all links close at the end of an epoch, which
+      // looks like a refusal.
       rounds = this.#reader.cluster.epoch === epoch ? rounds + 1 : 0;
     }
     throw new HistoryGoneError(from.slot);

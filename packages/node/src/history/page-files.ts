@@ -45,7 +45,10 @@ export function fileNumbersIn(dir: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/** A frame with the span, the answer's length and checksum, and the certificate; then the answer. */
+/**
+ * Encodes a page for its file: a checksummed frame with the span, the answer's length and checksum, and the
+ * certificate, followed by the answer.
+ */
 export function encodePage({ from, to, answer, certificate }: Page): Buffer {
   const out = writePosition(to, writePosition(from, new Writer(28)));
   const fields = out.u32(answer.length).u32(crc32(answer)).finish();
@@ -64,12 +67,15 @@ export function pageAt(bytes: Buffer, offset: number): StoredPage | null {
   });
 }
 
-/** All heads have the same length, which is less than a sector. So a head can be overwritten in place. */
+/**
+ * Encodes the head file. Its length is fixed and less than a disk sector, so it can be overwritten in place
+ * atomically.
+ */
 export function encodeHead({ end, file }: Head): Buffer {
   return Buffer.concat(frameOf(writePosition(end, new Writer(15).u8(FORMAT)).u32(file).finish()));
 }
 
-/** Null if the bytes are no head. */
+/** Decodes the head file; null if its checksum, format or length is wrong. */
 export function decodeHead(bytes: Buffer): Head | null {
   return decodeFrame(bytes, 0, (input) => {
     const [format, end, file] = [input.u8(), readPosition(input), input.u32()];

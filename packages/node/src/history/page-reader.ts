@@ -17,7 +17,7 @@ import {
 } from "./page-files.ts";
 import { comparePositions, FIRST_SLOT, type Position, START } from "./questions.ts";
 
-/** The frame before a page's answer is never longer. */
+/** The largest size of the frame that precedes a page's answer in a file. */
 const PAGE_FRAME_BYTES_MAX = 1_200;
 const CHANGED = "A byte was changed, added or removed.";
 
@@ -33,7 +33,10 @@ export interface ReadPage extends Page {
   readonly records: readonly StoredRecord[];
 }
 
-/** Reads a follower's folder from its start, and checks all that needs no key: the files, the checksums, and that no page is missing. */
+/**
+ * Reads a follower's folder from its start, and makes the checks that need no key: that no file or page is
+ * missing, and that all checksums match.
+ */
 export class PageReader {
   readonly #dir: string;
   readonly #head: Head | null;
@@ -161,7 +164,10 @@ export class PageReader {
   }
 }
 
-/** The slot that a damaged record names, if that is possible in its place. Otherwise the first slot that the record can have. */
+/**
+ * The slot to report for a damaged record: the slot that its bytes name, if that slot is possible at this
+ * place, and otherwise the first possible slot.
+ */
 function slotOf(frame: Buffer, before: Buffer | undefined, { from, to }: Page): SequenceNumber {
   const first = before?.readUIntLE(0, SLOT_BYTES) ?? from.slot;
   if (frame.length < FRAME_HEAD_BYTES + SLOT_BYTES) return first;
@@ -169,7 +175,10 @@ function slotOf(frame: Buffer, before: Buffer | undefined, { from, to }: Page): 
   return named >= first && named <= to.slot ? named : first;
 }
 
-/** Whether a follower runs in the folder, so that an incomplete last page is being written. */
+/**
+ * Whether a follower is running in the folder. An incomplete last page is then being written, and is no
+ * damage.
+ */
 function isFollowed(dir: string): boolean {
   let fd: number | undefined;
   try {

@@ -35,7 +35,10 @@ export class PageWriter {
   readonly #dir: string;
   readonly #fileBytes: number;
   readonly #headFd: number;
-  /** The head at the start. If files were deleted, it stays until the pages have reached it again. */
+  /**
+   * The head file as it was when the folder was opened. If files of pages were deleted, the head is not
+   * overwritten until the pages have reached it again.
+   */
   #promised: Head | null = null;
   #file: { readonly number: number; readonly fd: number; bytes: number } | null = null;
   #end: Position = START;
@@ -72,7 +75,7 @@ export class PageWriter {
     return this.#end;
   }
 
-  /** Has the next page begin at a later slot. Only for a folder that has nothing but the genesis. */
+  /** Makes the next page begin at a later slot. Only for a folder that has nothing but the genesis. */
   beginAt(slot: number): void {
     this.#end = { slot, offset: 0 };
   }
@@ -86,7 +89,7 @@ export class PageWriter {
       fdatasyncSync(file.fd);
       file.bytes += bytes.length;
       this.#end = page.to;
-      // The head needs no sync: an older head is still true.
+      // The head file needs no sync: after a crash, an older head still names pages that are durable.
       this.#writeHead();
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

@@ -36,17 +36,19 @@ export function writePosition({ slot, offset }: Position, out: Writer): Writer {
   return out.u48(slot).u32(offset);
 }
 
-/** Throws `DecodeError`. */
+/** Reads a position. Throws `DecodeError`. */
 export function readPosition(input: Reader): Position {
   return { slot: input.u48(), offset: input.u32() };
 }
 
-/** The question that replicas sign. */
+/**
+ * Encodes a span as the question of a certified read. Replicas sign the question together with its answer.
+ */
 export function encodeSpan({ from, to }: Span): Uint8Array {
   return writePosition(to, writePosition(from, new Writer(20))).finish();
 }
 
-/** Throws `DecodeError`. */
+/** The inverse of {@link encodeSpan}. Throws `DecodeError`. */
 export function decodeSpan(question: Uint8Array): Span {
   const input = new Reader(question);
   const span = { from: readPosition(input), to: readPosition(input) };
@@ -54,12 +56,12 @@ export function decodeSpan(question: Uint8Array): Span {
   return span;
 }
 
-/** The request for the end has no bytes. */
+/** Encodes a follower's request: a position, or no bytes for "end". */
 export function encodeRequest(request: HistoryRequest): Uint8Array {
   return request === "end" ? new Uint8Array(0) : writePosition(request, new Writer(10)).finish();
 }
 
-/** Throws `DecodeError`. */
+/** The inverse of {@link encodeRequest}. Throws `DecodeError`. */
 export function decodeRequest(request: Uint8Array): HistoryRequest {
   if (request.length === 0) return "end";
   const input = new Reader(request);

@@ -13,10 +13,16 @@ interface OpenSlot {
   part: Uint8Array | null;
 }
 
-/** Turns what a replica executes into records, and appends them to the audit log in whole slots. */
+/**
+ * Turns the entries, assignments and checkpoints that a replica executes into records, and appends them to
+ * the audit log in whole slots.
+ */
 export class Recorder implements HistoryObserver {
   readonly #log: Pick<AuditLog, "append" | "skip">;
-  /** Oldest first. Slots wait here behind a checkpoint whose root is unknown, which is at most until the next checkpoint. */
+  /**
+   * The slots that are not in the audit log yet, oldest first. They wait behind a checkpoint whose root is
+   * not computed yet, at most until the next checkpoint.
+   */
   readonly #open: OpenSlot[] = [];
   #finished: SequenceNumber = 0;
   #isPartitioned = false;

@@ -10,7 +10,7 @@ import { frameOf, frameWith } from "../store/audit/frame.ts";
 import { CHECKPOINT_KIND } from "../store/audit/segments.ts";
 
 const Kind = { Genesis: 0, Entry: 1, Assignment: 2, Checkpoint: CHECKPOINT_KIND } as const;
-/** Room for the fields of any record but its bytes of variable length. */
+/** The buffer size for the fixed-length fields of any record. */
 const FIELDS_BYTES = 120;
 
 /** The only record of slot 0. */
@@ -47,7 +47,7 @@ export type HistoryRecord =
   | { readonly type: "assignment"; readonly seq: SequenceNumber; readonly request: AssignRequest }
   | CheckpointRecord;
 
-/** The lower half of each result's CRC-32, as an entry's record has them. */
+/** The low 16 bits of each result's CRC-32, in the form in which an entry's record stores them. */
 export function shortChecksumsOf(checksums: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(2 * checksums.length);
   for (let index = 0; index < checksums.length; index += 1) {

@@ -18,7 +18,10 @@ const CAUSES = "The service is not the one that the replicas ran, or is not dete
 
 export type ReplayOptions = Omit<ExecutionStateOptions, "self" | "replies" | "push" | "onResults">;
 
-/** A state other than the initial one, whose tree is among the nodes. */
+/**
+ * The state with which a replay begins if it does not begin with the initial state. The state's tree is
+ * already in the replay's node store.
+ */
 export interface ReplayStart {
   /** The last slot that the state includes. */
   readonly slot: SequenceNumber;
@@ -78,7 +81,7 @@ export class Replay {
     return present(this.#form.saved?.digest ?? undefined, "a sealed tree");
   }
 
-  /** Begins the next epoch on the tree that {@link seal} has left. */
+  /** Begins the next epoch on the tree that {@link seal} has written. */
   enter(options: ReplayOptions): void {
     const rootId = present(this.#form.saved?.id, "a sealed tree");
     this.#commandsBefore = this.commands;
@@ -88,7 +91,7 @@ export class Replay {
   #open(options: ReplayOptions, start: Omit<ReplayStart, "slot"> | null): [ExecutionState, TreeForm] {
     const state = createExecutionState({
       ...options,
-      // These two decide only who sends replies.
+      // `self` and `replies` only decide who sends replies, and a replay sends none.
       ...{ self: 0, replies: "proven" },
       push: () => undefined,
       onResults: (_, executed) => {

@@ -4,12 +4,18 @@ import { join } from "node:path";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { open, type RootDatabase } from "lmdb";
 
-/** Most nodes are dropped a few checkpoints after they were written, so the newest 64 MiB stay in memory. */
+/**
+ * The most bytes of nodes that are kept in memory: 64 MiB. Most nodes are dropped a few checkpoints after
+ * they were written, and so never reach the disk.
+ */
 const MEMORY_BYTES_MAX = 67_108_864;
 /** Estimated memory of a node beside its bytes. */
 const NODE_OVERHEAD = 200;
 
-/** The nodes of a state that is thrown away afterwards. What exceeds the memory goes to a database in the temporary folder. */
+/**
+ * Stores the nodes of an audit's state tree, which is discarded afterwards. Nodes beyond the memory limit go
+ * to a database in the temporary folder.
+ */
 export class ScratchNodes implements NodeStore {
   readonly left: readonly number[] = [];
   readonly isBehind: boolean = false;
@@ -25,7 +31,7 @@ export class ScratchNodes implements NodeStore {
     this.#memoryBytesMax = memoryBytesMax;
   }
 
-  /** The number after those that {@link add} has given. */
+  /** The lowest node number that {@link add} has not given yet. */
   get end(): number {
     return this.#end;
   }

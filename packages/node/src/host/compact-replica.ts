@@ -8,9 +8,13 @@ import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
 import { type Compaction, compactStore } from "../store/compaction.ts";
 import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
 
-/** Compacts the store of a stopped replica. Its signer runs meanwhile, because after a crash it may hold the newest records. */
+/**
+ * Compacts the store of a stopped replica. The replica's signer is opened for this, because after a crash the
+ * signer may hold the newest records of the log.
+ */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
-  // The store must know which of a user's messages it keeps below the watermark.
+  // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
+  // watermark.
   await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, member } = configuration;
   let signer: Awaited<ReturnType<typeof openKeeper>>;

@@ -35,8 +35,8 @@ export interface Disk extends OpenedSigner {
 }
 
 /**
- * Opens the store, which starts the signer or waits for an external one once the data folder is locked. Nothing is left running if it
- * rejects.
+ * Opens the store and the signer. The store locks the data folder first, and then starts the child signer or
+ * waits for the external one. If the promise rejects, nothing is left running.
  */
 export async function openDisk(
   configuration: ReplicaConfiguration,
@@ -54,7 +54,8 @@ export async function openDisk(
       : startChild(configuration, options));
     const { signer } = opened;
     parts.onStop(() => signer.close());
-    // A signer in memory keeps no records, so the store syncs by itself.
+    // An attested signer (tier T3) has no journal to keep records in, so the store syncs each write by
+    // itself.
     return signer.tier === "T3" ? undefined : signer;
   };
   try {
@@ -99,8 +100,9 @@ async function reachExternal(
 }
 
 /**
- * A store belongs to one member number. A machine may have fetched the state for a cancelled change that gave it another number, and
- * deletes that store.
+ * Records the member number for which this machine fetches the state, and deletes a store that was made under
+ * another number. That happens if a cancelled change gave the machine another number. A store is valid for
+ * one number only.
  */
 function claimData({ directory, dataDirectory, member, epochs, genesis }: ReplicaConfiguration): void {
   const path = join(directory, JOINED_AS);
@@ -122,14 +124,18 @@ export async function enterAsGuest({ store }: Disk, epoch: Genesis, directory: s
   await store.beginEpoch(number);
 }
 
-/** Brings a member's store and signer into its epoch, and returns whether its memory of that epoch is lost. Safe to repeat. */
+/**
+ * Brings a member's store and signer into its epoch, and returns whether the member has lost its memory of
+ * that epoch. Safe to repeat.
+ */
 export async function enterAsMember(disk: Disk, configuration: ReplicaConfiguration): Promise<MemoryOrigin> {
   const { store, signer, past } = disk;
   const { genesis, id, preamble, directory } = configuration;
   const { bootEpoch } = signer.description;
   const advances = signer.description.preamble.configuration < preamble.configuration;
   const memory = originOf(configuration, store, { past, bootEpoch, advances });
-  // After a crash, the advanced signer beside an empty log must not look like lost data.
+  // Record the signer before it advances. Otherwise, after a crash, an advanced signer beside the new epoch's
+  // empty log would look like lost data.
   if (advances && !memory.lost) await confirmSigner(configuration, store, bootEpoch);
   await enterAsGuest(disk, genesis, directory);
   await bindSubsystem(genesis, id, signer);

@@ -44,9 +44,15 @@ import { introduce, membersOf } from "./subsystems.ts";
 import { timeOptionsOf } from "./time-options.ts";
 import type { HostOptions, Role } from "./types.ts";
 
-/** At the end of an epoch, a peer that is behind needs the frames that are still queued for it. */
+/**
+ * How long the mesh may go on sending at the end of an epoch. A peer that is behind needs the frames that are
+ * still queued for it.
+ */
 const DRAIN_MILLIS = 100;
-/** How often a replica with a new external signer looks whether its approvals fit the signer in force. */
+/**
+ * How often a replica with a new external signer checks whether its approvals name the signer that is in
+ * force.
+ */
 const APPROVALS_MILLIS = 1_000;
 const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
   fetching: "member",
@@ -54,7 +60,7 @@ const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
   leaving: "leaving",
 };
 
-/** What a machine keeps from one run to the next. */
+/** The parts of a machine that stay open from one `EpochRun` to the next. */
 export interface Lasting extends HostOptions {
   readonly known: KnownEpochs;
   readonly disk: Disk;
@@ -70,7 +76,10 @@ export interface EpochRunOptions {
   readonly configuration: ReplicaConfiguration;
   readonly role: Role;
   readonly memory: MemoryOrigin | undefined;
-  /** Whether the peers start their runs at about the same time. */
+  /**
+   * Whether the peers start their runs at about the same time, as after a change of epoch. Failed connections
+   * are then expected for a moment.
+   */
   readonly gathers: boolean;
   readonly onNews: (news: EpochNews) => void;
   /** Called on a sign that a peer is in another epoch. */
@@ -78,8 +87,9 @@ export interface EpochRunOptions {
 }
 
 /**
- * One `Replica` or one `Learner` in the newest known epoch, with everything that knows positions: verifier, driver, mesh, and the
- * connections of clients. None of these parts passes into another epoch.
+ * Runs one `Replica` or one `Learner` in the newest known epoch, with all parts that depend on the members'
+ * positions: verifier, driver, mesh, and the connections of clients. The next epoch gets new ones of all
+ * these.
  */
 export class EpochRun {
   readonly epoch: Genesis;
@@ -115,7 +125,7 @@ export class EpochRun {
     return present(this.#mesh, "a run that has started");
   }
 
-  /** Undefined unless the role is `member`. */
+  /** The server for clients; undefined unless the role is `member`. */
   get clients(): ClientServer | undefined {
     return this.#clients;
   }
@@ -131,7 +141,10 @@ export class EpochRun {
       .bootEpoch;
   }
 
-  /** What this member's new external signer lacks to be admitted; null if it lacks no approval. */
+  /**
+   * Why this member's new external signer cannot be admitted yet, as a sentence for operators; null if no
+   * approval is missing.
+   */
   get awaitedApproval(): string | null {
     return this.#approvals?.lack(this.bootEpochAt(this.configuration.id)) ?? null;
   }
@@ -174,7 +187,10 @@ export class EpochRun {
     this.#parts.onStop(() => clients.close());
   }
 
-  /** Lets the machines link that a pending description adds; undefined if no change is pending. */
+  /**
+   * Lets the machines that the pending description `next` adds connect as guests. `next` is undefined if no
+   * change is pending.
+   */
   expect(next: Genesis | undefined): void {
     this.#next = next;
     if (this.role === "member" || this.role === "fetching")
@@ -193,7 +209,10 @@ export class EpochRun {
     return this.#parts.stop();
   }
 
-  /** The signer in force can change while this replica catches up, and with it what the approvals lack. */
+  /**
+   * Logs each new reason for which the signer's approvals do not suffice. The reason is checked repeatedly,
+   * because the signer in force can change while this replica catches up.
+   */
   #logAwaitedApproval(): void {
     let logged: string | null = null;
     const look = (): void => {
@@ -290,7 +309,10 @@ export class EpochRun {
   }
 }
 
-/** Whether the newest of these epochs has proven replies, while the first `client.json` of the cluster has no keys for them. */
+/**
+ * Whether the cluster began without proven replies and has them in the newest of these epochs. Clients with
+ * the first `client.json` then have no keys to verify proofs.
+ */
 function hasGainedProofs(epochs: readonly Genesis[]): boolean {
   const proves = epochs.map(provesReplies);
   return proves[0] === false && proves.at(-1) === true;

@@ -74,7 +74,10 @@ export async function connectOwnSigner(
   throw new ConfigurationError(`the external signer of ${externalSigner?.cardPath} ${flaw}`);
 }
 
-/** Connects as soon as the signer answers, and logs why it does not. Rejects with {@link StoppedWhileWaiting} or `ConfigurationError`. */
+/**
+ * Connects to the external signer, retrying until it answers, and logs why attempts fail. Rejects with {@link
+ * StoppedWhileWaiting} or `ConfigurationError`.
+ */
 export async function awaitOwnSigner(
   configuration: ReplicaConfiguration,
   { log, stopping }: Pick<HostOptions, "log" | "stopping">,
@@ -97,7 +100,10 @@ export async function awaitOwnSigner(
   throw new StoppedWhileWaiting("stopped while waiting for the external signer");
 }
 
-/** Why the external signer of a pending description cannot serve in that epoch; null if it can. No replica may be connected to that signer. */
+/**
+ * Why the external signer that a pending description names cannot serve in that epoch; null if it can. This
+ * connects to the signer and so displaces any other connection: no replica may be using the signer.
+ */
 export async function unfitnessOfSigner(next: ReplicaConfiguration): Promise<string | null> {
   try {
     const signer = await connectOwnSigner(next);
@@ -110,7 +116,10 @@ export async function unfitnessOfSigner(next: ReplicaConfiguration): Promise<str
   }
 }
 
-/** Why a signer is not that of the card, or can neither serve in the replica's epoch nor advance to it. */
+/**
+ * Checks the description that a signer sends when it connects. Returns why the signer differs from the card,
+ * or can neither serve in the replica's epoch nor advance to it; null if it is usable.
+ */
 function flawOfHello(
   found: SubsystemDescription,
   card: SignerCard,

@@ -14,8 +14,9 @@ export function readLastSigner(dataDirectory: string): number | null {
 }
 
 /**
- * Records the signer of this data. Must be called only when the log holds the consequences of a new signer durably, so that a start
- * that ends earlier is repeated as a start with a new signer.
+ * Records the boot epoch of the signer with which this data serves. Call it only after the replica has
+ * durably logged its reaction to a new signer: if the replica crashes earlier, its next start must treat the
+ * signer as new again.
  */
 export function recordLastSigner(dataDirectory: string, bootEpoch: number): void {
   const path = join(dataDirectory, FILE);

@@ -62,7 +62,10 @@ export class MessageLog {
     }
   }
 
-  /** Makes the records up to the watermarks history. */
+  /**
+   * Turns the records up to the watermarks into history: a restart no longer replays them, and they are kept
+   * only for peers that are behind.
+   */
   retire(watermarks: readonly Watermark[]): void {
     for (const { instance, seq } of watermarks) {
       const drafts = this.#drafts.get(instance);

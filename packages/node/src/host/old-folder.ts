@@ -9,7 +9,10 @@ import { canReadmit } from "../genesis/open-schemes.ts";
 import type { Store } from "../store/store.ts";
 import { readLastSigner, recordLastSigner } from "./last-signer.ts";
 
-/** What the signer of a replica did before this start. An external signer says so in its hello. */
+/**
+ * Whether a replica's signer has run before this start. An external signer reports this when the replica
+ * connects.
+ */
 export type SignerPast = "missing" | "never-started" | "started";
 
 /** Whether a child signer has run before, judged by its journal. Must be called before the signer is started. */
@@ -58,12 +61,19 @@ export function originOf(
   return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
 }
 
-/** The signer with which data without a note has served. Only data beside a child signer can be older than such notes. */
+/**
+ * The boot epoch of the signer with which the data has served, if the data folder does not record it. With a
+ * child signer, the folder may be from a version that recorded none, so the running signer is presumed. With
+ * an external signer, the one in the description is.
+ */
 function presumedSigner({ externalSigner, self }: ReplicaConfiguration, running: number): number {
   return externalSigner === undefined ? running : self.signer.bootEpoch;
 }
 
-/** Ends the time in which {@link originOf} takes the signer for new. To be called after the replica has started. */
+/**
+ * Records the signer in the data folder once the log is durable, so that {@link originOf} no longer takes it
+ * for new. Called after the replica has started.
+ */
 export async function confirmSigner(
   { dataDirectory }: ReplicaConfiguration,
   store: Pick<Store, "barrier" | "whenDurable">,

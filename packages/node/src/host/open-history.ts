@@ -14,7 +14,10 @@ import type { CheckedService } from "./open-replay-check.ts";
 
 type Hooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
 
-/** Whether the replicas of an epoch record the history. An audit computes the state as a tree from the epoch's first slot on. */
+/**
+ * Whether the replicas of an epoch record the history. They do so only if the state is a tree from the
+ * epoch's first slot on, because an audit can compute no other form.
+ */
 export function hasHistory(genesis: Genesis): boolean {
   const parameters = parametersOf(genesis);
   return hasFeature(parameters, "applications") && parameters.treeFrom === 0;
@@ -27,8 +30,9 @@ interface Parts {
 }
 
 /**
- * Adds to the options of one epoch's replica what records the history in the audit log, and what serves it to followers. The store must
- * hold the state from which that replica starts.
+ * Adds two things to the options of one epoch's replica: a recorder that writes the history to the audit log,
+ * and a source that serves the history to followers. The store must hold the state from which that replica
+ * starts.
  */
 export function withHistory(
   { service, onResults }: CheckedService,
@@ -56,7 +60,10 @@ export function withHistory(
   };
 }
 
-/** The history has every command, so a service that hides any event from a client hides the history too. */
+/**
+ * Whether the service lets a client read all events. Only such a client may read the history, which has every
+ * command.
+ */
 function mayReadEverything(service: Service, client: Digest): boolean {
   if (service.mayReadEvents === undefined) return true;
   try {

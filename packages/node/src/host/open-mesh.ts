@@ -10,7 +10,10 @@ import type { ReplicaDriver } from "./replica-driver.ts";
 
 /** The machines of a new epoch enter it at different moments, normally within this time. */
 const GATHER_MILLIS = 3_000;
-/** What a correct machine causes that has not learnt of a change yet, or that has the address of a replaced member. */
+/**
+ * Faults that are not reported while the members change. A correct machine causes them if it has not learnt
+ * of the change yet, or if it has taken over the address of a replaced member.
+ */
 const FAULTS_OF_A_CHANGE: readonly MeshFault[] = [
   "cluster",
   "certificate",
@@ -63,8 +66,9 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
 }
 
 /**
- * A joining machine prefers the addresses of the approved change to those that a member has told it, and leaves out the member whose
- * address it has taken over.
+ * The mesh's entry for a member, as a list of one or none. A machine that joins in epoch 0 uses the address
+ * in the approved change, because the addresses of epoch 0 are not signed. It omits a member whose address
+ * it has taken over.
  */
 function peerOf(replica: GenesisReplica, { configuration, epoch }: EpochMeshOptions): MeshPeer[] {
   const { fingerprint, pem } = replica.certificate;

@@ -8,7 +8,10 @@ import { ReplayCheck } from "./replay-check.ts";
 import { StateChecksums } from "./state-checksums.ts";
 
 const DELAY_MILLIS_MIN = 100;
-/** Checksums of the whole state take at most one hundredth of the time. */
+/**
+ * The pause between two checksums of the whole state, as a multiple of the time that the last one took.
+ * Checksums thus take at most 1 % of the time.
+ */
 const DELAY_PER_COST = 100;
 
 interface Parts {
@@ -17,7 +20,10 @@ interface Parts {
   readonly log: HostLog;
 }
 
-/** The life of one `Replica`. What `onStop` gets must have run before the next epoch's replica is made. */
+/**
+ * The lifetime of one `Replica`. The functions that are registered with `onStop` must have run before the
+ * next epoch's replica is made.
+ */
 interface Life {
   onStop(stop: () => Promise<void>): void;
   fail(error: Error): void;

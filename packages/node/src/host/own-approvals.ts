@@ -20,13 +20,19 @@ const REMEDY =
 
 /** The approvals of a replica's external signer, as its folder had them when the epoch's run began. */
 export class OwnApprovals {
-  /** What an admission carries; undefined unless enough administrators of the epoch have approved. */
+  /**
+   * The approvals in the form that an admission command carries; undefined unless enough administrators of
+   * the epoch have approved.
+   */
   readonly approved: AdmissionApprovals | undefined;
   /** The file with its valid approvals only, or the reason why it is of no use. */
   readonly #found: ApprovalFile | string;
   readonly #bootEpoch: number;
 
-  /** `signer` is the connected one, because `destiny signer use` may have changed the card in the folder since. */
+  /**
+   * `signer` describes the signer that is connected. The card in the folder is not used, because `destiny
+   * signer use` may have replaced it since the connection was made.
+   */
   constructor(configuration: ReplicaConfiguration, signer: SubsystemDescription) {
     const { tier, bootEpoch, identityKey, shareKey } = signer;
     const card = { tier, bootEpoch, identityKey: hexOf(identityKey), shareKey: hexOf(shareKey) };
@@ -36,7 +42,10 @@ export class OwnApprovals {
     this.approved = typeof found === "string" ? undefined : admissionApprovalsOf(found, card);
   }
 
-  /** What the signer lacks while the one of boot epoch `inForce` is in force, as a sentence for operators; null if it lacks nothing. */
+  /**
+   * Why these approvals do not admit this signer while the signer of boot epoch `inForce` is in force, as a
+   * sentence for operators; null if they do, or this signer is in force.
+   */
   lack(inForce: number): string | null {
     const found = this.#found;
     if (inForce === this.#bootEpoch) return null;
@@ -69,7 +78,10 @@ function approvalsIn(configuration: ReplicaConfiguration, card: ApprovedSigner):
   return `${approvalsPath} has ${approvals.length} of the ${threshold} approvals that it needs from the present administrators`;
 }
 
-/** A damaged file must not stop a replica whose signer was admitted long ago. */
+/**
+ * Reads the approvals, or returns why they cannot be read. A damaged file must not stop a replica whose
+ * signer was admitted long ago.
+ */
 function readIfSound(path: string): ApprovalFile | string {
   if (!existsSync(path)) return `${path} is missing`;
   try {

@@ -11,7 +11,10 @@ export class PageReader {
     this.#store = store;
   }
 
-  /** Null if the checkpoint is not here, or has no such pieces. Throws DamagedRecordError. */
+  /**
+   * The pieces of pages that a peer has requested; null if the store lacks the checkpoint or one of the
+   * pieces. Throws `DamagedRecordError`.
+   */
   pieces({ seq, pieces }: StateRequest): Uint8Array[] | null {
     const found: Uint8Array[] = [];
     for (const { index, offset, length } of pieces) {

@@ -5,9 +5,14 @@ import type { HostLog } from "../observability/host-log.ts";
 /** Minimum interval between log lines for one peer and reason. Every occurrence is still counted. */
 const REPORT_MILLIS = 10_000;
 
-/** Counts and logs what peers and clients did wrong in one epoch, under a bounded set of reasons. */
+/**
+ * Counts and logs the misbehaviour of peers and clients in one epoch. The reasons come from a fixed list,
+ * which bounds the number of counters.
+ */
 export class Refusals {
-  /** By `peer reason`. */
+  /**
+   * The number of reports, under the key "<peer> <reason>". The peer is "-" for a client or an unknown peer.
+   */
   readonly counts: Map<string, number> = new Map();
   readonly #log: HostLog;
   readonly #loggedAt = new Map<string, number>();

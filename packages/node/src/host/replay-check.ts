@@ -118,7 +118,10 @@ export function describeAll(operations: readonly Uint8Array[]): string {
   return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
 }
 
-/** Calls of a defined service are JSON, and are shown as text. */
+/**
+ * Describes an operation for a message. The calls of a service made by `defineService` are JSON, so the bytes
+ * are shown as text.
+ */
 export function describeOperation(operation: Uint8Array): string {
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
   return `the ${kind} ${shown(Buffer.from(operation.subarray(1, 4 * SHOWN_MAX)).toString("utf8"))}`;
@@ -131,7 +134,7 @@ export function describeResult(result: Uint8Array): string {
   return outcome.text === undefined ? "now fails" : `now fails with "${shown(outcome.text)}"`;
 }
 
-/** Clients choose this text, so control characters are replaced. */
+/** Shortens a text for a message, and replaces its control characters, because clients choose the text. */
 export function shown(text: string): string {
   const printable = text.slice(0, SHOWN_MAX).replaceAll(/\p{C}/gu, "?");
   return text.length > SHOWN_MAX ? `${printable}…` : printable;

@@ -68,7 +68,10 @@ export interface ReplicaDriverOptions<R extends Driven> {
   /** Makes the replica that is driven. */
   readonly create: (outbox: Outbox) => R;
   readonly store: DriverStore;
-  /** Whether the cluster has the feature of this name. */
+  /**
+   * Whether the cluster's feature level lets the log store a Prepare's certificate in a separate record (see
+   * `MessageLog`).
+   */
   readonly separateCertificates: boolean;
   readonly links: Links;
   readonly verifier: Verifier;
@@ -175,7 +178,9 @@ export class ReplicaDriver<R extends Driven> {
     if (this.#started) this.#step(() => this.replica.announce());
   }
 
-  /** A frame of an authenticated peer. */
+  /**
+   * Takes a frame from an authenticated peer. Frames are dropped before {@link start} and after {@link stop}.
+   */
   onFrame(from: ReplicaId, frame: Uint8Array): void {
     if (this.#started && !this.#stopped) this.#ingress.onFrame(from, frame);
   }
@@ -198,7 +203,7 @@ export class ReplicaDriver<R extends Driven> {
     return request.valid === true;
   }
 
-  /** Has this machine's signed `Ready` for the pending change ordered. */
+  /** Submits this machine's signed `Ready` request for the pending change, so that the cluster orders it. */
   sayReady(request: Request): void {
     this.#step(() => this.replica.sayReady?.(request));
   }

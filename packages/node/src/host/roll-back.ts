@@ -26,7 +26,8 @@ export interface RolledBack {
  * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
  */
 export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
-  // The store must know which of a user's messages it keeps below the watermark.
+  // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
+  // watermark.
   await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, limits } = configuration;
   if (!existsSync(dataPath(dataDirectory)) || !hasSignerRun(configuration)) {

@@ -38,7 +38,10 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
   };
 }
 
-/** A learner executes nothing, so its status names the checkpoint that it holds, and its transfer. */
+/**
+ * The core's status in any role. A learner executes nothing, so for a learner the status is built from the
+ * checkpoint that it holds and from its state transfer.
+ */
 export function coreStatusOf({ driver: { replica }, epoch }: EpochRun): ReplicaStatus {
   if (replica instanceof Replica) return replica.status();
   const { held, transfer } = replica.status();

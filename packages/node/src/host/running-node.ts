@@ -32,7 +32,10 @@ import { statusOf } from "./run-status.ts";
 import { StopList } from "./stop-list.ts";
 import type { Ending, HostOptions, Role, RunningReplica } from "./types.ts";
 
-/** A replica that learns of the end from a peer gets this long to reach the end itself, which saves it a state transfer. */
+/**
+ * How long a replica that learns from a peer that the epoch has ended waits to execute that end itself, which
+ * saves it a state transfer.
+ */
 const OWN_END_MILLIS = 400;
 /** For this long after the end of an epoch, an abandoned handshake is no fault: clients drop their connections when they learn of the end. */
 const QUIET_MILLIS = 5_000;
@@ -45,8 +48,9 @@ const ROLE_EVENTS: Record<Role, string> = {
 };
 
 /**
- * A running machine. It starts one `EpochRun` after the other: when an epoch ends, and when a member has fetched the state. Each start
- * does the same as a start of the process, so a crash at any step is completed by the next start (docs/adr/epochs.md).
+ * A running machine. It starts a new `EpochRun` when an epoch ends, and when a member has fetched the state.
+ * Each such start takes the same steps as a start of the process, so the next start completes whatever a
+ * crash has interrupted (docs/adr/epochs.md).
  */
 export class RunningNode implements RunningReplica {
   readonly failed: Promise<Error>;
@@ -63,9 +67,12 @@ export class RunningNode implements RunningReplica {
   #refusals: Refusals;
   #disk: Disk | undefined;
   #port: { readonly open: ClientPort; readonly key: string } | undefined;
-  /** The run that started last. It answers for the machine until the next one has started. */
+  /** The run that started last. Status and reports come from this run until the next one has started. */
   #current: { readonly run: EpochRun; readonly follower: ChangeFollower } | undefined;
-  /** The steps that change the run, one after the other. Never rejects. */
+  /**
+   * The end of the queue of steps that stop or start a run. The steps execute one after the other. Never
+   * rejects.
+   */
   #steps: Promise<unknown> = Promise.resolve();
   #onRun: (() => Promise<void>) | undefined;
   #quietUntil = 0;
@@ -150,7 +157,7 @@ export class RunningNode implements RunningReplica {
     return replica instanceof Replica && !isStopped ? replica.prove(key) : null;
   }
 
-  /** Safe to call twice, and before everything is up. */
+  /** Stops all parts. Safe to call twice, and before the start has completed. */
   async stop(): Promise<void> {
     this.#isOver = true;
     this.#stopping.abort();
@@ -207,7 +214,10 @@ export class RunningNode implements RunningReplica {
     await this.#restart();
   }
 
-  /** Ends the run, and starts the one that the folder calls for. `pending` is the description that names a joining machine. */
+  /**
+   * Ends the present run, and starts a run in the newest epoch that the folder has. For a joining machine,
+   * `pending` is the description that names the machine.
+   */
   async #restart(pending?: Genesis): Promise<void> {
     const { directory, member } = this.#configuration;
     await this.#finishRun();
@@ -271,7 +281,10 @@ export class RunningNode implements RunningReplica {
     await this.#onRun?.();
   }
 
-  /** The port stays open from one epoch to the next, unless its address or its certificate changes. */
+  /**
+   * Returns the client port. The open port is reused from one epoch to the next, unless its address or its
+   * certificate changes.
+   */
   async #openPort(configuration: ReplicaConfiguration): Promise<ClientPort> {
     const key = JSON.stringify([configuration.listen.client, configuration.self.certificate.fingerprint]);
     if (this.#port?.key === key) return this.#port.open;
@@ -286,7 +299,10 @@ export class RunningNode implements RunningReplica {
     return open;
   }
 
-  /** The change that named this joining machine is cancelled or replaced. */
+  /**
+   * Called when the change that named this joining machine is cancelled or replaced. Restarts with the new
+   * change, if any.
+   */
   #onReplaced(change: DescribedChange | null): Promise<void> {
     this.#options.log("info", "the change that named this machine is no longer pending", {});
     return this.#restart(nextOf(change));

@@ -5,7 +5,10 @@ import type { Entries } from "@destiny/core/state-tree/state-tree";
 
 type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;
 
-/** Checksums of a service's state. They show that a command changes the state in another way although its result is the same. */
+/**
+ * Computes checksums of a service's state. When the log is replayed, they reveal a command that changes the
+ * state differently although its result is the same.
+ */
 export class StateChecksums {
   /** The service for the replica to run. Its writes are observed if its state is a map. */
   readonly service: Service;

@@ -24,7 +24,8 @@ export async function openKeeper(
   const { externalSigner, signerDirectory, signerSocketPath, self, member } = configuration;
   if (externalSigner === undefined) return spawnSigner(signerDirectory, { socketPath: signerSocketPath });
   if (cardOfOwnSigner(configuration).tier === "T3") return undefined;
-  // The lock of a copied folder says nothing about the original.
+  // The lock of this folder does not show whether the replica runs from a copy of the folder, so probe the
+  // replica's address.
   if (await isListening(self)) {
     throw new ConfigurationError(
       `replica ${member} runs at ${self.client.host}:${self.client.port} from another folder, and would lose its connection to the signer`,

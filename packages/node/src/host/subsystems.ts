@@ -14,7 +14,10 @@ import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { type Genesis, instanceCountOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
 
-/** Attestations need no nonce: an admission names the identity that it replaces and is signed by the host. */
+/**
+ * The empty nonce of attestations. They need none against replay, because an admission names the identity
+ * that it replaces and is signed by the host.
+ */
 const NO_NONCE: Uint8Array = new Uint8Array(0);
 
 /** The replicas of a genesis as the core knows them. */
@@ -56,7 +59,9 @@ export function admissionVerifier(
   return async ({ replica, subsystem }) => {
     const { bootEpoch, identityKey, shareKey, shareProof, attestation: signature } = subsystem;
     const tier = TIERS[subsystem.tier];
-    // Released versions know no external tiers, and must come to the same verdict.
+    // The tier must be external exactly if the description marks the signer as external. Versions without
+    // external signers refuse these tiers, so in a cluster without the mark all versions come to the same
+    // verdict.
     const isExternal = genesis.replicas[replica]?.signer.external === true;
     if (isExternal !== (tier === "T2" || tier === "T3")) return false;
     if (tier === undefined || identityKey.length !== 32 || !isSoundPoint(identityKey)) return false;

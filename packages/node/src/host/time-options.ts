@@ -3,14 +3,20 @@ import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../observability/host-log.ts";
 import { shown } from "./replay-check.ts";
 
-/** Failures of scheduled commands that are logged in one second. The next line counts the others. */
+/**
+ * The most failures of scheduled commands that are logged in one second. The next line that is logged says
+ * how many were omitted.
+ */
 const FAILURES_PER_SECOND = 10;
-/** More bytes than a line shows of a command. */
+/** The bytes of a command that are decoded for a log line. This is more than the line shows. */
 const COMMAND_BYTES = 512;
 
 type TimeOptions = Pick<ReplicaOptions, "clock" | "onClocksDisagree" | "onScheduledFailure">;
 
-/** What a replica needs for the agreed time: this machine's clock, and the log for what no client is told. */
+/**
+ * The replica's options for the agreed time: this machine's clock, and callbacks that log what no client is
+ * told, namely disagreeing clocks and failed scheduled commands.
+ */
 export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): TimeOptions {
   let [second, logged, omitted] = [0, 0, 0];
   return {
@@ -21,7 +27,8 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
     },
     onScheduledFailure: ({ at, command }, outcome) => {
-      // The command has run, and nobody reads its result.
+      // A result that is too large is no failure here: the command has run, and nobody reads a scheduled
+      // command's result.
       if (outcome.ok || outcome.code === OutcomeCode.ResultTooLarge) return;
       const now = Math.floor(clock() / 1_000);
       if (now !== second) [second, logged] = [now, 0];

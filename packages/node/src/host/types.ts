@@ -7,14 +7,14 @@ import type { HostLog } from "../observability/host-log.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 
-/** What a replica runs with, beside its configuration. */
+/** The objects that a replica needs from its process, beside its configuration. */
 export interface HostOptions {
   readonly log: HostLog;
   readonly recorder: HostRecorder;
   readonly services: ServiceVersions;
   /** Ends a wait for an external signer. */
   readonly stopping?: AbortSignal | undefined;
-  /** Gives, for each epoch, who is notified of each batch's progress. */
+  /** Returns, for each epoch, the observer that is notified of each batch's progress. */
   readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
 }
 
@@ -26,13 +26,16 @@ export type Ending = "removed" | "unnamed";
 
 /** A running replica. */
 export interface RunningReplica {
-  /** Of the newest epoch of which the machine is, was or will be a member. */
+  /** The configuration in the newest epoch of which the machine is, was or will be a member. */
   readonly configuration: ReplicaConfiguration;
   readonly role: Role;
   readonly epochs: EpochSource;
   /** Resolves when the machine has nothing more to do, and must be stopped. */
   readonly ended: Promise<Ending>;
-  /** Calls the one listener now, and whenever the epoch or the role has changed. Resolves with the function that ends the calls. */
+  /**
+   * Calls the listener now, and whenever the epoch or the role has changed. There can be only one listener.
+   * Resolves with a function that ends the calls.
+   */
   watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>>;
   status(): NodeStatus;
   /** The ports that the replica listens on, including any that the operating system chose. */

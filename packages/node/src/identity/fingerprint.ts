@@ -1,7 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-/** SHA-256 of a certificate's DER bytes, as 64 lower-case hexadecimal digits: what a replica is pinned by. */
+/**
+ * SHA-256 of a certificate's DER bytes, as 64 lower-case hexadecimal digits. Peers and clients recognise a
+ * replica by this value.
+ */
 export type Fingerprint = string;
 
 /** Whether a string has the form of a {@link Fingerprint}. */

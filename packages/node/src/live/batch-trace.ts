@@ -6,7 +6,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { BatchTimes } from "./live-report.ts";
 import { wallClock } from "./wall-clock.ts";
 
-/** Batches that are remembered: some seconds under full load, in well under a megabyte. */
+/** The number of batches whose times are kept: some seconds under full load, in well under a megabyte. */
 const BATCHES_MAX = 2_048;
 /** Maximum number of latencies kept between calls of `takeLatencies`. */
 const LATENCIES_MAX = 4_096;
@@ -29,7 +29,7 @@ export interface BatchTraceOptions {
 export class BatchTrace implements BatchObserver {
   readonly #options: BatchTraceOptions;
   readonly #now: () => number;
-  /** By slot and instance. */
+  /** The times of the latest batches, under the key `slot * INSTANCES + instance`. */
   readonly #traces = new BoundedMap<number, Trace>(BATCHES_MAX);
   /** Ring buffer of the traces of executed batches. */
   readonly #executed: Trace[] = [];

@@ -66,7 +66,8 @@ export interface Known {
  * `destiny status` and the live page all use.
  */
 export function clusterView(all: Known): ClusterView {
-  // Positions mean something within one epoch only.
+  // Only the statuses of one epoch are combined, because they name replicas by position, and positions differ
+  // between epochs.
   const members = all.statuses.filter((status) => !isGuest(status));
   const [newest] = members
     .filter((each) => epochNumberOf(each) > 0)
@@ -173,7 +174,10 @@ function has(status: StatusReport, kind: Obstacle["kind"]): boolean {
   return obstaclesOf(status).some((obstacle) => obstacle.kind === kind);
 }
 
-/** A replica that was not asked counts as differing if a disagreement stops another replica and their digests differ. */
+/**
+ * The state of a replica that has given no status: "state differs" if another replica is stopped by a
+ * disagreement and names this one as differing; otherwise null.
+ */
 function stateByDigest(id: ReplicaId, statuses: readonly StatusReport[]): State | null {
   const differs = statuses.some(
     (status) => has(status, "disagreement") && status.progress?.differingPeers.includes(id),
@@ -224,7 +228,10 @@ function disagreementOf(statuses: readonly StatusReport[]): string | null {
   );
 }
 
-/** A replica does not vote while it is away, is cut off from the others, awaits admission, or lacks the state. */
+/**
+ * A sentence that says that too few replicas can vote; null if there is a quorum. A replica cannot vote while
+ * it is away, is cut off from the others, awaits admission, or lacks the state.
+ */
 function missingQuorumOf({ replicas, cluster: { n, quorum } }: Sight): string | null {
   const present = replicas.filter(({ condition }) => condition !== "away");
   const voting = present.filter(
@@ -239,7 +246,10 @@ function missingQuorumOf({ replicas, cluster: { n, quorum } }: Sight): string | 
   return `No quorum: ${voting.length} of ${n} replicas work, and it takes ${quorum}. Commands wait until ${missing} more ${missing === 1 ? "is" : "are"} back. Nothing is lost.`;
 }
 
-/** A stalled replica shows that the cluster stands still only if no other replica is known to be further. */
+/**
+ * A sentence that says that the cluster stands still; null if it does not. A stalled replica shows that only
+ * if no other replica is known to be further.
+ */
 function stallOf(statuses: readonly StatusReport[]): string | null {
   const furthest = Math.max(...statuses.map(({ executed }) => executed));
   const stalled = statuses.find(
@@ -250,7 +260,7 @@ function stallOf(statuses: readonly StatusReport[]): string | null {
   return `Commands wait at replica ${ownMemberOf(stalled)}, and nothing has executed for ${time}. Read the logs of the replicas.`;
 }
 
-/** How commands go on in a cluster that has a quorum. */
+/** The remark on whether commands execute, for a cluster that has a quorum. */
 function progressOf(sight: Sight): Remark {
   const { replicas, cluster } = sight;
   const { n, f, quorum } = cluster;
@@ -336,7 +346,7 @@ function notice(text: string): Remark {
   return { level: "notice", text };
 }
 
-/** Such as "Replica 2", "Replicas 0 and 3", "Replicas 0, 3 and 4". */
+/** Names replicas in a sentence: "Replica 2", "Replicas 0 and 3", "Replicas 0, 3 and 4". */
 function namesOf(ids: readonly number[]): string {
   const sorted = [...ids].sort((a, b) => a - b);
   const last = sorted.pop();

@@ -11,7 +11,8 @@ export function divergences(statuses: readonly (StatusReport | null)[]): string[
   for (const status of statuses) {
     if (status === null || status.checkpoint.digest === null) continue;
     const { seq, digest } = status.checkpoint;
-    // The last checkpoint of an epoch and the first of the next have one slot, and different digests.
+    // Compare within an epoch only: the last checkpoint of an epoch and the first of the next have the same
+    // slot and different digests.
     const place = `${epochNumberOf(status)} ${seq}`;
     const other = first.get(place);
     if (other === undefined) first.set(place, status);

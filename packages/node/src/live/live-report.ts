@@ -7,10 +7,10 @@ import type { StatusReport } from "../observability/status-report.ts";
  * clock. Null for a stage that the replica did not observe.
  */
 export interface BatchTimes {
-  /** Its place in the global order: the slot, and the entry within it. */
+  /** The batch's place in the global order: this slot, and `entry` within the slot. */
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** The member number of the replica that proposed it. */
+  /** The member number of the replica that proposed the batch. */
   readonly coordinator: ReplicaId;
   readonly commands: number;
   readonly proposed: number | null;
@@ -37,7 +37,7 @@ export interface Sample {
 /** One replica as the live page shows it. */
 export interface ReplicaLive {
   readonly status: StatusReport;
-  /** The last minutes, the oldest first. */
+  /** One sample for each second of the last minutes, the oldest first. */
   readonly samples: readonly Sample[];
   /** The batches executed last, the newest first. */
   readonly batches: readonly BatchTimes[];

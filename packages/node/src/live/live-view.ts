@@ -6,13 +6,13 @@ import type { GatewayTimes, LiveReport, Sample, SlotReport } from "./live-report
 import { wallClock } from "./wall-clock.ts";
 
 const SAMPLE_MILLIS = 1_000;
-/** Three minutes. */
+/** The number of samples that are kept: three minutes. */
 const SAMPLES_MAX = 180;
 /** Batches that a report lists. */
 const LISTED_BATCHES = 32;
 /** A report is cached for this long, regardless of how many pages request it. */
 const REPORT_MILLIS = 250;
-/** Commands of the gateway whose times are remembered. */
+/** The number of the gateway's latest commands whose times are kept. */
 const COMMANDS_MAX = 256;
 
 /** The part of a replica's status that is sampled. */
@@ -29,7 +29,9 @@ export class LiveView {
   #trace: BatchTrace;
   readonly #now: () => number;
   readonly #samples: Sample[] = [];
-  /** By peer: how many frames had come, and when the last of them did. */
+  /**
+   * By peer: the number of frames received from it so far, and the time at which that number last changed.
+   */
   readonly #heard = new Map<ReplicaId, { readonly frames: number; readonly at: number }>();
   readonly #startedAt: number;
   #timer: NodeJS.Timeout | undefined;
@@ -42,13 +44,16 @@ export class LiveView {
     this.#startedAt = now();
   }
 
-  /** Takes the trace of a new epoch, whose instances count their slots from 0 again. Returns the trace. */
+  /**
+   * Switches to the batch trace of a new epoch, whose instances count their slots from 0 again. Returns the
+   * trace.
+   */
   follow(trace: BatchTrace): BatchTrace {
     this.#trace = trace;
     return trace;
   }
 
-  /** Looks at the replica every second from now on. */
+  /** Takes a sample of the replica every second from now on. */
   start(source: () => LiveSource): void {
     this.#timer = setInterval(() => this.sample(source()), SAMPLE_MILLIS);
     this.#timer.unref();

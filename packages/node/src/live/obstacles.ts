@@ -3,9 +3,15 @@ import type { StatusReport } from "../observability/status-report.ts";
 
 /** Peers send something every second. A peer that has sent nothing for this long counts as away. */
 export const SILENT_SECONDS = 3;
-/** A checkpoint normally becomes stable within milliseconds. */
+/**
+ * A checkpoint that is not stable after this long counts as unconfirmed. Normally it becomes stable within
+ * milliseconds.
+ */
 const UNCONFIRMED_SECONDS = 3;
-/** Longer than a view change takes. */
+/**
+ * A replica counts as stalled if commands wait and nothing executes for this long, which is longer than a
+ * view change takes.
+ */
 const STALLED_SECONDS = 10;
 /** Assumed for replicas before version 0.3.0, whose status does not contain the period. */
 const DEFAULT_CHECKPOINT_PERIOD = 64;
@@ -27,7 +33,7 @@ const FETCHING: Obstacle = {
 
 /** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
 export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
-  // A machine that does not execute has no other figures to judge.
+  // A machine that fetches the state executes nothing, so the other checks do not apply.
   if (status.role === "fetching") return [transfer(status) ?? FETCHING];
   return [disagreement, noQuorum, transfer, admission, stall, lag].flatMap((check) => check(status) ?? []);
 }
@@ -38,7 +44,10 @@ function reachablePeers({ peers }: StatusReport): readonly ReplicaId[] {
     .map(({ replica }) => replica);
 }
 
-/** A faulty peer can send any digest, so differing digests count only while too few other replicas are left to confirm a checkpoint. */
+/**
+ * The obstacle that the replicas' states differ. A faulty peer can send any digest, so differing digests
+ * count only while too few other replicas are left to confirm a checkpoint.
+ */
 function disagreement(status: StatusReport): Obstacle | null {
   const { progress, quorum, stable } = status;
   if (progress === undefined || progress.unconfirmedSeconds < UNCONFIRMED_SECONDS) return null;
@@ -78,7 +87,10 @@ function stall({ progress }: StatusReport): Obstacle | null {
   return { kind: "stalled", state: "stalled", reason };
 }
 
-/** A small lag is normal: peers report slots that are still on their way here. */
+/**
+ * The obstacle that the replica is behind. Less than a checkpoint period is normal, because peers report
+ * slots that are still on their way here.
+ */
 function lag({ lag: slots, checkpointPeriod = DEFAULT_CHECKPOINT_PERIOD }: StatusReport): Obstacle | null {
   if (slots === null) {
     const reason = "it hears too few peers to know how far they are";

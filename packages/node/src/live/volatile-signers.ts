@@ -1,7 +1,10 @@
 import type { StatusReport } from "../observability/status-report.ts";
 import { ownMemberOf } from "./epoch-of-status.ts";
 
-/** A warning about the signers that say that they keep their keys in memory only; null if no signer says so. */
+/**
+ * A warning about the signers that report tier T3, and so lose their keys with their power; null if there are
+ * none.
+ */
 export function powerWarningOf(statuses: readonly StatusReport[], f: number): string | null {
   const members = statuses.filter(({ trust }) => trust === "T3").map(ownMemberOf);
   const last = members.sort((a, b) => a - b).pop();

@@ -15,7 +15,7 @@ export interface DialerOptions {
   /** Whether the peer is expected at any moment, so that the delay between attempts does not grow. */
   readonly isExpected: () => boolean;
   readonly onSecure: (socket: TLSSocket) => void;
-  /** An attempt failed; the fault is undefined if nobody answered. */
+  /** Called when an attempt has failed. The fault is undefined if nobody answered. */
   readonly onFailure: (error: Error, fault: MeshFault | undefined) => void;
 }
 
@@ -37,7 +37,7 @@ export class Dialer {
     this.#backoff = new Backoff(options.limits.redialMinMillis, options.limits.redialMaxMillis);
   }
 
-  /** The first attempt, at once. */
+  /** Makes the first attempt at once. */
   start(): void {
     this.#dial();
   }
@@ -69,7 +69,8 @@ export class Dialer {
       secured: (socket) => {
         this.#deadline?.stop();
         this.#securedMillis = performance.now();
-        // A peer that comes back closes its first links again when it has fetched the state.
+        // Reset the backoff for a peer that was unreachable: after a restart it may close this link again
+        // once it has fetched the state, and should be redialled quickly.
         if (this.#wasAway) this.#backoff.reset();
         this.#wasAway = false;
         onSecure(socket);

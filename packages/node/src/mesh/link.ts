@@ -57,7 +57,10 @@ export class Link {
   #framesInFlight = 0;
   /** When the last write began, by `runningMillis()`. */
   #progressMillis = 0;
-  /** Whether anything was written, and read, since the last heartbeat was due. */
+  /**
+   * Whether anything was written to the socket, and whether anything was read from it, in this heartbeat
+   * interval.
+   */
   #hasSpoken = false;
   #hasHeard = false;
   #silentHeartbeats = 0;

@@ -14,7 +14,7 @@ import type { MeshFault, MeshGuest, MeshLimits, MeshOptions, PeerStatistics } fr
 import { newPeer, type Peer } from "./peer.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
 
-/** Bytes of frames that may wait for one peer's first link. */
+/** The most bytes of frames that are kept for one peer whose first link is not up yet. */
 const EARLY_BYTES_MAX = 4 * 1_048_576;
 const DRAIN_POLL_MILLIS = 2;
 
@@ -45,7 +45,10 @@ export class Mesh {
   #listener: Listener | undefined;
   #watch: NodeJS.Timeout | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
-  /** Runs while peers are expected at any moment. */
+  /**
+   * The timer of the first period after opening (`gatherMillis`), in which peers are expected to connect at
+   * any moment; undefined afterwards.
+   */
   #gathering: NodeJS.Timeout | undefined;
   #closed = false;
 
@@ -188,7 +191,7 @@ export class Mesh {
     }
   }
 
-  /** Undefined for a guest that has gone since its message arrived. */
+  /** The peer or guest with this id; undefined for a guest that was removed since its message arrived. */
   #peer(id: ReplicaId): Peer | undefined {
     invariant(id !== this.#options.self, "frames go to other replicas of the cluster");
     return this.#peers.get(id) ?? this.#guests.get(id);

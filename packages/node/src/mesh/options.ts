@@ -13,7 +13,10 @@ export interface MeshPeer {
   readonly certPem: string;
 }
 
-/** A machine that is no member, and may link to this one. A guest dials, and gets no broadcasts. */
+/**
+ * A machine that is no member but may connect to this one, because it joins or has just left. The guest
+ * always dials, and gets no broadcasts.
+ */
 export type MeshGuest = Pick<MeshPeer, "id" | "fingerprint">;
 
 /** Resource limits and timeouts of a mesh. */
@@ -86,7 +89,10 @@ export interface MeshOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly certPem: string;
   readonly keyPem: string;
-  /** What the hello names: the cluster's identity, or in a later epoch a digest of the identity and the epoch. */
+  /**
+   * The digest that both ends must name in their hello: the cluster's identity, or in a later epoch a digest
+   * of the identity and the epoch.
+   */
   readonly cluster: Digest;
   /**
    * For this long after the mesh opens, peers are expected at any moment: the mesh redials without backoff, and keeps frames for a peer

@@ -42,7 +42,7 @@ export class SendQueue {
     return this.#frames.length - this.#first;
   }
 
-  /** False, and nothing is queued, if the frame would lift the queue above its bound. */
+  /** Queues a frame. Returns false, and queues nothing, if the frame would take the queue above its limit. */
   push(frame: Uint8Array): boolean {
     const bytes = HEADER_BYTES + frame.length;
     const cost = this.#bytes + bytes + (this.length + 1) * FRAME_COST_BYTES;

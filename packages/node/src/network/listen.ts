@@ -1,7 +1,10 @@
 import type { Server } from "node:net";
 import type { HostPort } from "../genesis/genesis.ts";
 
-/** All addresses of a machine, of both families. */
+/**
+ * The wildcard host: a server that listens here accepts connections at all IPv4 and IPv6 addresses of the
+ * machine.
+ */
 export const ANY_HOST = "::";
 const ANY_IPV4 = "0.0.0.0";
 /** The error codes with which a system without IPv6 refuses to listen on {@link ANY_HOST}. */

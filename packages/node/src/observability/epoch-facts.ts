@@ -33,7 +33,10 @@ export function epochReportOf(genesis: Genesis): EpochReport {
   };
 }
 
-/** The status with the slots of the global order counted from the genesis, as clients see them. Instances keep the slots of the epoch. */
+/**
+ * Converts the slots of the global order in a status so that they count from the genesis, as clients see
+ * them. The slots of instances still count from the epoch's start.
+ */
 export function fromGenesis(core: ReplicaStatus): ReplicaStatus {
   const { executed, stable, checkpoint, peers, transfer, epoch } = core;
   const before = epoch.slotsBefore;

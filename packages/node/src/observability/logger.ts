@@ -62,7 +62,7 @@ export function partLog(logger: Logger, part: string): Logger {
   return logger.child({ part });
 }
 
-/** The log of the host or of the service, in the form that they take. */
+/** Returns the logger for the host or for the service as a `HostLog` function. */
 export function hostLog(log: Log, part: "host" | "service" = "host"): HostLog {
   const logger = partLog(log.logger, part);
   return (level, event, fields) => logger[level](fields, event);

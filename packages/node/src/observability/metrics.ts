@@ -50,7 +50,10 @@ export function createMetrics(options: MetricsOptions): Metrics {
   };
 }
 
-/** The library names three gauges `…_total`, which Prometheus reserves for counters. Declared as untyped, they can keep their names. */
+/**
+ * Adds prom-client's metrics of the process. The library names three gauges `…_total`, a suffix that
+ * Prometheus reserves for counters. They are declared as untyped, so that they can keep their names.
+ */
 function addProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({ register: registry });
   for (const metric of registry.getMetricsAsArray()) {

@@ -25,25 +25,28 @@ export interface NodeStatus {
   readonly f: number;
   /** Number of replicas that a decision takes. */
   readonly quorum: number;
-  /** How well the trusted subsystem is separated from its host, by its own word. */
+  /** How well the trusted subsystem is separated from its host, as the subsystem itself reports. */
   readonly tier: TrustTier;
   /** The boot epoch of the trusted subsystem (hybster.md 10.1). */
   readonly bootEpoch: number;
   /** Whether this replica's signer is external. */
   readonly externalSigner: boolean;
-  /** By position. */
+  /** The signer that is in force for each member, by position. */
   readonly signers: readonly SignerInForce[];
-  /** What this replica's new external signer lacks to be admitted, as a sentence for operators; null if it lacks no approval. */
+  /**
+   * Why this replica's new external signer cannot be admitted yet, as a sentence for operators; null if no
+   * approval is missing.
+   */
   readonly awaitedApproval: string | null;
   readonly uptimeSeconds: number;
-  /** Its slots of the global order count from the genesis. */
+  /** The core's status. Its slots of the global order count from the genesis. */
   readonly core: ReplicaStatus;
-  /** The other members, without guests. */
+  /** The links to the other members. Guests are not listed. */
   readonly peers: readonly PeerStatistics[];
   readonly clients: ClientServerStatistics;
   readonly store: StoreStatistics;
   /** Number of effects that wait for the disk. */
   readonly held: number;
-  /** Refused input of peers, by `peer reason`. */
+  /** Counts of refused input from peers, under the key "<peer> <reason>". */
   readonly misbehaviour: ReadonlyMap<string, number>;
 }

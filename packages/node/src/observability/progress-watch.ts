@@ -6,7 +6,7 @@ import type { ProgressReport } from "./status-report.ts";
 /** The part of a replica's status that shows whether the replica makes progress. */
 export interface ProgressSource {
   readonly core: Pick<ReplicaStatus, "executed" | "stable" | "checkpoint" | "queuedBytes">;
-  /** Counts of refused input, by `peer reason`. */
+  /** Counts of refused input from peers, under the key "<peer> <reason>". */
   readonly misbehaviour: ReadonlyMap<string, number>;
 }
 
@@ -20,7 +20,7 @@ export class ProgressWatch {
   /** By peer: how many of its checkpoint digests had differed from ours when a checkpoint last became stable. */
   #mismatchesBefore: ReadonlyMap<ReplicaId, number> = new Map();
 
-  /** `now` gives milliseconds. */
+  /** `now` returns the time in milliseconds. */
   constructor(now: () => number) {
     this.#now = now;
   }

@@ -170,7 +170,8 @@ export class Samples {
       this.#taker(single(HOST, (source) => source)),
       this.#taker({
         readings: INSTANCE,
-        // Prometheus uses `instance` for the scraped target and renames ours. That label stays for released dashboards.
+        // Prometheus uses the label `instance` for the scraped target and renames ours, so
+        // `protocol_instance` has the same value. `instance` stays for existing dashboards.
         labelNames: ["instance", "protocol_instance"],
         labels: ({ instance }) =>
           Object.fromEntries([
@@ -206,7 +207,7 @@ export class Samples {
   #taker<T>({ readings, labelNames, labels, states }: Family<T>): (source: MetricsSource) => void {
     const setters = readings.map((reading) => ({ read: reading[2], ...this.#setter(reading, labelNames) }));
     return (source) => {
-      // Peers and instances of an earlier epoch must not stay.
+      // Reset first, so that the labels of an earlier epoch's peers and instances disappear.
       for (const { reset } of setters) reset();
       for (const state of states(source)) {
         const where = labels(state);

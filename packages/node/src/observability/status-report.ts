@@ -69,7 +69,7 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly f: number;
   /** Number of replicas that a decision needs. */
   readonly quorum: number;
-  /** The isolation tier of the trusted signer, by its own word. */
+  /** The isolation tier of the trusted signer, as the signer itself reports. */
   readonly trust: TrustTier;
   /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
@@ -77,7 +77,7 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly externalSigner?: boolean;
   /** The signer in force for each position. */
   readonly signers?: readonly SignerInForce[];
-  /** What this replica's new external signer lacks to be admitted; null if it lacks no approval. */
+  /** Why this replica's new external signer cannot be admitted yet; null if no approval is missing. */
   readonly awaitedApproval?: string | null;
   /** How many signers were admitted again in this epoch, as far as this replica has executed. */
   readonly configuration: number;
@@ -119,7 +119,7 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly refused: Readonly<Record<string, number>>;
   /** Slots from one checkpoint to the next. Absent before version 0.3.0. */
   readonly checkpointPeriod?: number;
-  /** Absent before version 0.3.0. */
+  /** For how long execution and checkpoints have stood still. Absent before version 0.3.0. */
   readonly progress?: ProgressReport;
   /** The agreed time, and what waits for it. Absent before version 0.3.0. */
   readonly time?: TimeStatus;

@@ -23,7 +23,8 @@ export async function loadAuditedServices(
   file: string | undefined,
   log: (line: string) => void,
 ): Promise<AuditedServices> {
-  // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
+  // Install the guards against non-determinism before the module is loaded, because the module may keep a
+  // reference to `Date.now` or compute a local date.
   if (file !== undefined) guardProcess(parametersOf(first));
   const program =
     file === undefined ? STORE_PROGRAM : await Promise.race([interceptReplicaProgram(), loadService(file)]);

@@ -7,7 +7,10 @@ import type { ServiceVersions } from "../epochs/service-versions.ts";
 import type { ServiceFacts } from "../gateway/service-facts.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 
-/** Gives the facts about the service in force for a gateway with the key `caller`. Each service describes itself at the first call. */
+/**
+ * Returns a function that describes the service of the current epoch to a gateway whose key is `caller`. The
+ * description is computed when it is first needed, once for each service.
+ */
 export function factsInForce(
   services: ServiceVersions,
   genesis: Genesis,
@@ -25,7 +28,9 @@ export function factsInForce(
   };
 }
 
-/** Gives the facts about one service. The service describes itself at the first call. */
+/**
+ * Returns a function that describes one service. The description is computed at the first call, and cached.
+ */
 export function factsOnDemand(
   service: Pick<Service, "id" | "describe">,
   caller: Digest,

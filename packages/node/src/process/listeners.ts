@@ -5,7 +5,7 @@ import { statusRoute } from "../gateway/routes.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
 import { type Log, partLog } from "../observability/logger.ts";
 
-/** From the first byte of an HTTP request to its last. */
+/** The longest time from the first byte of an HTTP request to its last. */
 const REQUEST_TIMEOUT_MILLIS = 30_000;
 
 /** What a machine's HTTP listeners need of its configuration. */
@@ -59,7 +59,10 @@ export class MovingListener {
     this.#field = field;
   }
 
-  /** Opens the listener, anew if its address or its names have changed. Returns its port; undefined if the machine has none. */
+  /**
+   * Opens the listener, or reopens it if its address or its host names have changed. Returns its port;
+   * undefined if the machine has no such listener.
+   */
   async follow(
     settings: ListenerSettings,
     open: () => Promise<HttpGateway | undefined>,

@@ -33,7 +33,8 @@ async function serviceOf(program: string): Promise<ServiceVersion> {
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
   const { config } = parseArgs({ args, options: OPTIONS, strict: false }).values;
-  // Before the module is loaded, because it may keep a reference to `Date.now` or compute a local date.
+  // Install the guards against non-determinism before the module is loaded, because the module may keep a
+  // reference to `Date.now` or compute a local date.
   if (typeof config === "string")
     guardProcess(parametersOf(present(readEpochs(resolve(config)).at(-1), "the genesis")));
   return loadService(program);

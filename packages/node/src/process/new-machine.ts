@@ -25,7 +25,10 @@ export interface NewFolder {
   readonly keys: MachineKeys;
 }
 
-/** Null for the folder of a present or former member. Throws {@link ConfigurationError}. */
+/**
+ * Reads the folder of a new machine; null if the folder is that of a present or former member. Throws {@link
+ * ConfigurationError}.
+ */
 export function readNewFolder(directory: string): NewFolder | null {
   const settings = readSettings(join(directory, FILES.settings));
   if (settings.id !== undefined || configurationIn(directory, readEpochs(directory)) !== null) return null;
@@ -110,7 +113,10 @@ class NewMachine implements Serving {
     );
   }
 
-  /** Stops what runs, and takes the next step. */
+  /**
+   * Queues a step. Before the step runs, the waiting machine or the replica that runs at that time is
+   * stopped.
+   */
   #then(step: () => Promise<void>): void {
     const next = async (): Promise<void> => {
       if (this.#isStopped) return;

@@ -32,7 +32,10 @@ export interface GatewayParts {
   readonly log: Log;
 }
 
-/** What the gateway has for one gateway key. */
+/**
+ * The client and the routes' context for one gateway key. The gateway gets a new key when the member's keys
+ * are rotated.
+ */
 interface Submitter {
   readonly key: string;
   readonly client: Client;
@@ -55,13 +58,17 @@ export class OwnGateway {
     this.#parts = parts;
   }
 
-  /** To be called after each start of a run. A joining machine has no gateway yet, because the cluster may not admit its key. */
+  /**
+   * Connects the gateway's client and opens its listener for the replica's present epoch. Called after each
+   * start of a run. A joining machine gets no gateway yet, because the cluster may not admit its key.
+   */
   async follow(): Promise<void> {
     const { replica, own } = this.#parts;
     const { configuration, role } = replica;
     if (configuration.listen.http === null || role === "joining") return;
     if (this.#present?.key !== configuration.self.gatewayKey) await this.#connect();
-    // The replica has verified the handovers, so the client need not wait for its own links to tell it.
+    // Tell the client the newest epoch. The replica has verified the handovers, so the client need not learn
+    // them over its own links.
     this.#present?.follower.newerOf(describeEpochs(configuration.epochs));
     own.listens("http", await this.#listener.follow(configuration, () => this.#listen()));
   }
@@ -89,7 +96,8 @@ export class OwnGateway {
     });
     this.#clients.add(client);
     const former = this.#present?.client;
-    // The commands that the former key has signed may still be answered.
+    // Close the former key's client only after the deadline of a request, because its commands may still be
+    // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
     const backend = backendOf(this.#parts, client, new ClientRelays(cluster, pool));
     const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
@@ -147,7 +155,8 @@ function backendOf(parts: GatewayParts, client: Client, relays: ClientRelays): G
 function locally(address: ReplicaAddress, { configuration, ports }: RunningReplica): ReplicaAddress {
   const { self, listen } = configuration;
   const isOwn = address.fingerprint === self.certificate.fingerprint;
-  // A client may learn of this replica's move before the replica does.
+  // Keep an address that differs from the replica's configured one: the client may learn of this replica's
+  // move before the replica does.
   if (!isOwn || address.clientHost !== self.client.host || address.clientPort !== self.client.port)
     return address;
   const { host } = listen.client;

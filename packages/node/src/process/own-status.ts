@@ -44,7 +44,7 @@ export class OwnStatus implements StatusBackend {
     this.#ports = { ...this.#ports, [listener]: port };
   }
 
-  /** Where a replica that runs listens. */
+  /** The addresses at which a running replica listens, with the ports that are really bound. */
   addressesOf({ ports, configuration: { listen } }: RunningReplica): NodeAddresses {
     const { http, status } = this.#ports;
     return {

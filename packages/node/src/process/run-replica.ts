@@ -57,7 +57,7 @@ export const DESCRIBE_SERVICE = "describe-service";
 export const FOUNDING_ON_STDIN = "founding-on-stdin";
 /** Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running cluster. */
 export const CONTINUES_STATE = "continues-state";
-/** A replay of the log may differ from the recorded results. */
+/** Flag that lets a replay of the log give other results than the recorded ones. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 const OPTIONS = {
   config: { type: "string" },
@@ -155,7 +155,10 @@ function completeSteps(directory: string): void {
   if (last !== null && isLongGone(last)) removeMachine(last);
 }
 
-/** The status is 0, so that a supervisor does not start the machine again. */
+/**
+ * Tells the operator that the machine was removed from the cluster. The exit status is 0, so that a
+ * supervisor does not start the machine again.
+ */
 function tellOfRemoval(directory: string, { stderr, reason }: Surroundings): ExitCode {
   const text = removalOf(directory) ?? "";
   reason?.(text);

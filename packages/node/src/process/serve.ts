@@ -29,9 +29,12 @@ export interface Serving {
   readonly ended?: RunningReplica["ended"];
 }
 
-/** What ties a replica to its process. */
+/** The links between a replica and the life of its process. */
 export interface ProcessTies {
-  /** The process that this one must not outlive, even inside a function that does not return. */
+  /**
+   * The id of a process that this process must not outlive, even while a function of the service does not
+   * return.
+   */
   readonly parent?: number | null;
   /** Ends a wait for an external signer. */
   readonly stopping?: AbortSignal | undefined;

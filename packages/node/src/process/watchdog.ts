@@ -23,7 +23,7 @@ function tick(): void {
   watched = running;
   const seconds = ticks / TICKS_PER_SECOND;
   if (seconds < STUCK_SECONDS) return;
-  // The main thread cannot notice that its standard input has ended.
+  // End with the parent. The main thread is blocked, so it cannot notice that its standard input has ended.
   if (parent !== null && process.ppid !== parent) process.kill(process.pid, "SIGKILL");
   if ((seconds - STUCK_SECONDS) % REPEAT_SECONDS === 0) void report(seconds);
 }
@@ -44,7 +44,11 @@ async function report(seconds: number): Promise<void> {
   }
 }
 
-/** The inspector interrupts running JavaScript, and opens no port for a session within the process. Undefined without an answer. */
+/**
+ * Asks the main thread which call is stuck. The inspector can interrupt running JavaScript, and a session
+ * within the process opens no port. Returns null if the call has returned, and undefined if the main thread
+ * does not answer.
+ */
 async function askMainThread(): Promise<StuckCall | null | undefined> {
   const { Session } = await import("node:inspector");
   const session = new Session();

@@ -11,7 +11,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Logger } from "pino";
 import { releaseStopSignals } from "./stop-requests.ts";
 
-/** What the watchdog's thread is started with. */
+/** The data that the watchdog's thread is started with. */
 export interface WatchdogData {
   readonly replica: ReplicaId;
   /** One element: the number of the call that runs, or 0 between calls. */
@@ -34,7 +34,7 @@ export interface StuckCall {
   readonly caller: string | null;
 }
 
-/** What a service is watched with. */
+/** Options of {@link WatchedService}. */
 export interface WatchOptions extends Pick<WatchdogData, "replica" | "parent"> {
   readonly logger: Logger;
 }
@@ -72,7 +72,7 @@ export class WatchedService {
     this.#worker.on("error", (err) => logger.warn({ err }, "the service is no longer watched")).unref();
   }
 
-  /** The service to be executed in place of the given one. */
+  /** Wraps a service so that the watchdog's thread sees when its calls begin and end. */
   watch(service: Service): Service {
     return {
       ...withState(service, service.state),
@@ -81,7 +81,7 @@ export class WatchedService {
     };
   }
 
-  /** The commands of this entry execute next. */
+  /** Called before the commands of an entry execute. Notes the entry, for the report of a stuck call. */
   onExecuting(delivery: Delivery): void {
     this.#delivery = delivery;
     this.#slot[0] = delivery.seq;
@@ -129,13 +129,19 @@ export class WatchedService {
   }
 }
 
-/** A call of a defined service is a list that begins with the function's name. */
+/**
+ * The name of the function that an operation calls, if the service was made by `defineService`: such an
+ * operation is a JSON list that begins with the name. Otherwise null.
+ */
 function functionNameOf(body: Uint8Array): string | null {
   const call = unlessMalformed(() => decodeJson(body));
   return Array.isArray(call) && typeof call[0] === "string" ? call[0].slice(0, NAME_LENGTH_MAX) : null;
 }
 
-/** A thread needs the compiled file, also when tests run this module from its source. */
+/**
+ * The file of the watchdog's thread. A thread needs compiled JavaScript, also when tests run this module from
+ * its source.
+ */
 function watchdogFile(): URL {
   const path = import.meta.url.endsWith(".ts") ? "../../dist/process/watchdog.js" : "./watchdog.js";
   return new URL(path, import.meta.url);

@@ -34,7 +34,10 @@ export function placeIn(files: readonly string[], stack: string): string | undef
   return undefined;
 }
 
-/** The same ordering. Its errors name the user's file, and the watchdog sees its calls. */
+/**
+ * Wraps a user's ordering protocol so that its errors name the place in the user's `files`, and the watchdog
+ * sees its calls.
+ */
 export function blaming(ordering: OrderingProtocol, files: readonly string[]): OrderingProtocol {
   blameCodecs(ordering.messages, files);
   const create: OrderingProtocol["create"] = (context) => {
@@ -59,10 +62,14 @@ export function blame(thrown: unknown, files: readonly string[]): Error {
   return error;
 }
 
-/** A peer chooses the bytes that `read` gets, so whatever a user's `read` throws counts as malformed bytes. */
+/**
+ * Wraps the codecs of a user's messages like the protocol's methods. A peer chooses the bytes that `read`
+ * gets, so any error that a user's `read` throws becomes a `DecodeError`.
+ */
 function blameCodecs(messages: MessageTable, files: readonly string[]): void {
   for (const [kind, entry] of Object.entries(messages)) {
-    // The checker recognises plain votes by their `read`.
+    // The codec of plain votes is not wrapped, because the checker recognises votes by the identity of their
+    // `read` function.
     if (entry === undefined || Number(kind) < OWN_MESSAGE_KINDS.first || entry.read === VOTE.read) continue;
     const read = watched(entry.read.bind(entry), files);
     Reflect.set(entry, "write", watched(entry.write.bind(entry), files));

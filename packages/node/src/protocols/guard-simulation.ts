@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { Worker } from "node:worker_threads";
 import { placeIn, RUNNING_CALL } from "./blame.ts";
 
-/** What the watchdog's thread is given. */
+/** The data that the watchdog's thread is started with. */
 export interface LoopWatch {
   readonly call: Int32Array;
   readonly seconds: number;
@@ -15,7 +15,10 @@ export interface LoopWatch {
 
 type AnyFunction = (...args: unknown[]) => unknown;
 
-/** One call of a protocol takes microseconds. */
+/**
+ * How long one call of a protocol may run before it counts as an endless loop. A normal call takes
+ * microseconds.
+ */
 const CALL_SECONDS_MAX = 10;
 const HOOK = "destiny.protocol.stuck";
 const STANDARD_ERROR = 2;
@@ -43,7 +46,7 @@ export function guardSimulation(files: readonly string[]): void {
   refuse(globalThis, "", ["setTimeout", "setInterval", "setImmediate", "queueMicrotask"], CLOCK);
   globalThis.Date = new Proxy(Date, { construct: constructDate });
   syncBuiltinESMExports();
-  // A debugger may hold a call for as long as its user likes.
+  // No watchdog runs under a debugger, where a breakpoint can hold a call for any time.
   if (inspectorUrl() === undefined) watchLoops();
 }
 

@@ -6,8 +6,9 @@ const LAB = new URL(
 ).href;
 
 /**
- * For `module.register`: `destiny/lab` is always that of the running program. A protocol's file therefore needs no `node_modules`
- * beside it, and never gets the message classes of a second copy, which `instanceof` would not recognise.
+ * A hook for `module.register` that resolves `destiny/lab` to the copy in the running program. A protocol's
+ * file therefore needs no `node_modules` beside it, and never gets the message classes of a second copy,
+ * which `instanceof` would not recognise.
  *
  * @public Node calls this function.
  */

@@ -16,7 +16,11 @@ export async function loadForSimulation(file: string, compose?: Composition): Pr
   return protocol;
 }
 
-/** Loads in a forked process what its parent has loaded, or ends the process with the reason. @public */
+/**
+ * Loads in a forked process the protocol that its parent has loaded, or ends the process with the reason.
+ *
+ * @public
+ */
 export async function loadLikeParent({ file, compose, digest }: ProtocolSource): Promise<void> {
   try {
     guardSimulation(protocolFilesOf(file));

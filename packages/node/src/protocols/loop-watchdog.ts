@@ -18,9 +18,12 @@ setInterval(() => {
   if (ticks === seconds) reportAndEnd();
 }, 1_000);
 
-/** The inspector interrupts running JavaScript, and opens no port for a session within the process. */
+/**
+ * Makes the main thread print where it loops, and then kills the process. The inspector can interrupt running
+ * JavaScript, and a session within the process opens no port.
+ */
 function reportAndEnd(): void {
-  // The main thread handles no signal while it loops.
+  // SIGKILL is needed, because the main thread handles no signal while it loops.
   const end = (): void => void process.kill(process.pid, "SIGKILL");
   const session = new Session();
   session.connectToMainThread();

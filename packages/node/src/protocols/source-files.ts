@@ -16,7 +16,10 @@ export function sourceFilesOf(file: string): readonly string[] {
   return [...files];
 }
 
-/** SHA-256 over the texts of files, in hexadecimal. Their place, a byte order mark and the kind of line ends do not count. */
+/**
+ * SHA-256 over the texts of files, in hexadecimal. The files' paths, a byte order mark and the kind of line
+ * ends do not affect the digest.
+ */
 export function digestOfFiles(files: readonly string[]): string {
   const texts = files.map((file) =>
     readFileSync(file, "utf8")

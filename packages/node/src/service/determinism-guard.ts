@@ -25,7 +25,7 @@ const NODE_RANDOM = ["randomBytes", "randomFill", "randomFillSync", "randomInt",
 const NODE_KEYS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
 
 let isInstalled = false;
-/** Functions that put back what the guard has replaced. */
+/** Functions that each restore one built-in that the guard has replaced. */
 const restorers: (() => void)[] = [];
 
 /**
@@ -40,14 +40,15 @@ export function installDeterminismGuard(): void {
   guardRandomness();
   guardTimers();
   guardLocale();
-  // `structuredClone` refuses proxies, and the state consists of proxies.
+  // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
+  // plain copies first.
   replace(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
     original.call(self, withoutProxies(value, new Map()), ...rest),
   );
   syncBuiltinESMExports();
 }
 
-/** Puts back the built-in functions. */
+/** Restores the built-in functions that {@link installDeterminismGuard} has replaced. */
 export function removeDeterminismGuard(): void {
   for (const restore of restorers.splice(0).reverse()) restore();
   syncBuiltinESMExports();
@@ -95,13 +96,16 @@ function guardClock(): void {
     return Reflect.construct(NativeDate, given, new.target === GuardedDate ? NativeDate : new.target);
   }
   Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
-  // The fake Date of a test runner inherits members such as `UTC`.
+  // Keep the prototype too: the fake Date of a test runner inherits static members such as `UTC`.
   Object.setPrototypeOf(GuardedDate, Object.getPrototypeOf(NativeDate));
   assign(NativeDate.prototype, "constructor", GuardedDate);
   assign(globalThis, "Date", GuardedDate);
 }
 
-/** Throws in `initial`, which every replica runs at another time. */
+/**
+ * The agreed time and random numbers of the running command or query. Throws in a service's `initial`, which
+ * has none, because every replica runs it at another time.
+ */
 function agreed(name: string): AgreedValues {
   const values = agreedValues();
   if (values === undefined) throw new Error(`${name}() cannot be used here: ${NOT_AGREED}`);
@@ -124,7 +128,8 @@ function guardLocale(): void {
   refuse(String.prototype, "", ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"], LOCALE);
   refuse(Date.prototype, "", ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"], LOCALE);
   for (const type of [Number, BigInt, Array]) refuse(type.prototype, "", ["toLocaleString"], LOCALE);
-  // These texts end with the name of the time zone in the machine's language.
+  // The results of these methods end with the name of the time zone in the machine's language, which is
+  // replaced by a fixed name.
   for (const name of ["toString", "toTimeString"]) {
     replace(Date.prototype, name, (original, self) =>
       String(original.call(self)).replace(/\(.*\)$/, "(Coordinated Universal Time)"),
@@ -145,7 +150,8 @@ function guardIntlMethods(prototype: object): void {
     if (name !== "constructor" && get === undefined) replace(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;
     restorers.push(() => Object.defineProperty(prototype, name, { get }));
-    // These two getters return bound functions, which a module may keep.
+    // The getters `compare` and `format` return bound functions, which a module may keep. So the returned
+    // functions are guarded.
     Object.defineProperty(prototype, name, {
       get(this: unknown) {
         return guarded(get.call(this) as AnyFunction, substitute);
@@ -184,7 +190,8 @@ function guarded(original: AnyFunction, substitute: Substitute): AnyFunction {
       ? substitute(original, this, args)
       : original.apply(this, args);
   }
-  // Keeps the name, and members such as `process.hrtime.bigint` and the one that `util.promisify` reads.
+  // Copy the original's properties: its name, members such as `process.hrtime.bigint`, and the symbol that
+  // `util.promisify` reads.
   return Object.defineProperties(replacement, Object.getOwnPropertyDescriptors(original));
 }
 

@@ -65,7 +65,10 @@ export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog
   return guardService(service, { ...parametersOf(genesis), founding, continues: start !== undefined }, log);
 }
 
-/** A command may read its entries from the disk, and the replica's store needs the clock and timers for that. */
+/**
+ * Wraps a service's state so that its accesses to the replica's store run outside the guard. A command may
+ * read its entries from the disk, and the store needs the real clock and timers for that.
+ */
 function withUnguardedStore(state: PagedState): PagedState {
   const { moveInto, copyInto } = state;
   if (moveInto === undefined) return state;

@@ -11,7 +11,10 @@ const TRIAL_MILLIS_MAX = 1_000;
 /** Characters of an error's text that a report shows. */
 const TEXT_MAX = 500;
 
-/** Converts a service's data for a later version, under the guard of a command. Returns why the conversion has failed and changed nothing, or null. */
+/**
+ * Converts a service's data for a later version, under the same guard as a command. Returns null on success.
+ * Otherwise returns the reason, and the data is unchanged.
+ */
 export function runConversion(running: Convertible, version: string): string | null {
   let commit: () => void;
   try {
@@ -34,7 +37,8 @@ export function tryConversion(
   );
   const deadline = performance.now() + millis;
   let isReading = false;
-  // The forced end skips all `finally` blocks, so no read of the replica's store may begin shortly before.
+  // The timeout that forces the end skips all `finally` blocks, and must not interrupt a read of the
+  // replica's store. So reads are refused from half of that timeout on.
   const read: StoreRead = (run) => {
     if (inScope("replica", () => performance.now()) > deadline) throw tooSlow;
     isReading = true;
@@ -53,13 +57,17 @@ export function tryConversion(
   return null;
 }
 
-/** A cluster below feature level 3 has no guard installed. A conversion has no agreed time and no random numbers. */
+/**
+ * Runs a conversion under the determinism guard, without agreed time or random numbers. The guard is
+ * installed for the call if necessary, because a cluster below feature level 3 runs without it.
+ */
 function guarded<Result>(run: () => Result): Result {
   return withDeterminismGuard(() => runGuarded(undefined, run));
 }
 
 function failureOf(error: unknown, version: string): string {
-  // A local fault must not decide the fate of a change.
+  // Damage to this replica's disk stops the replica. It must not count as a failed conversion, which would
+  // cancel the change here and not at the other replicas.
   if (error instanceof DamagedStateError) throw error;
   return `the conversion of the data to version ${version} failed: ${textOf(error)}`;
 }

@@ -3,8 +3,10 @@ import type { PagedState } from "@destiny/core/service/service";
 import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
 
 /**
- * The state of a service that cannot be made again, for one replica after another. The service moves into one map, once. The next
- * replica's tree then takes the place of that map's content, which to the service is like a state transfer.
+ * Wraps the state of a service that exists only once in the process, so that the `Replica` of each epoch can
+ * use it. The service can be given its map of entries (`moveInto`) only once, so it gets a forwarding map.
+ * For each later `Replica`, that map is pointed at the new replica's tree, which to the service looks like a
+ * state transfer.
  */
 export function lastingState(state: PagedState): PagedState {
   const switched = new SwitchedEntries();
@@ -39,7 +41,10 @@ export function lastingState(state: PagedState): PagedState {
 class SwitchedEntries implements Entries {
   tree: TreeView | undefined;
   #target!: Entries;
-  /** The generations of all earlier targets, so that a generation is never repeated. */
+  /**
+   * The offset that is added to the present target's generation, so that generations keep growing when the
+   * target changes.
+   */
   #generationsBefore = 0;
 
   switchTo(target: Entries): this {

@@ -36,7 +36,10 @@ export function surviveLateErrors(hostLog: HostLog): void {
   });
 }
 
-/** A service's `process.nextTick` cannot be refused like a timer, because `console.log` uses it. So its callbacks' errors are caught. */
+/**
+ * Wraps `process.nextTick` so that errors in a service's callbacks are logged and do not end the process. The
+ * function cannot be refused like a timer, because `console.log` uses it.
+ */
 function catchErrorsOfTicks(): void {
   const { nextTick } = process;
   process.nextTick = (callback, ...args) => {
@@ -51,7 +54,10 @@ function catchErrorsOfTicks(): void {
   };
 }
 
-/** These hooks slow every promise of the process, so they are installed only once the service has created a promise. */
+/**
+ * Installs the hooks that tell when a continuation of a service's promise is running. They slow every promise
+ * of the process, so they are installed only once the service has created a promise.
+ */
 function followContinuations(): void {
   if (followsContinuations) return;
   followsContinuations = true;

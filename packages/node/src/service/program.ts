@@ -2,7 +2,10 @@ import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import type { Service, ServiceId } from "@destiny/core/service/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 
-/** What a program gives to a replica: a definition, of which the replica makes a service for each epoch, or one service for all epochs. */
+/**
+ * The service as a user's program gives it to a replica: either a definition, from which the replica creates
+ * a new service for each epoch, or one service instance for all epochs.
+ */
 export type Program = ServiceVersion | Service;
 
 /** The built-in key-value store. */
@@ -17,7 +20,7 @@ export function isDefinition(value: unknown): value is ServiceVersion {
   );
 }
 
-/** Whether a program is one service, which cannot be made again. */
+/** Whether a program is a service instance, as opposed to a definition that can create new services. */
 export function isInstance(program: Program): program is Service {
   return "state" in program;
 }

@@ -54,7 +54,9 @@ export type ApprovedSigner = Pick<SignerCard, "bootEpoch" | "identityKey" | "sha
   readonly tier: TrustTier;
 };
 
-/** The approvals as an admission carries them. */
+/**
+ * The approvals in the form that the core's admission command has. That command replaces a replica's signer.
+ */
 export function admissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): AdmissionApprovals {
   const [identityKey, shareKey] = [Buffer.from(card.identityKey, "hex"), Buffer.from(card.shareKey, "hex")];
   const subsystem = { bootEpoch: card.bootEpoch, tier: TIERS.indexOf(card.tier), identityKey, shareKey };

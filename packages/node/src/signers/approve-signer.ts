@@ -26,7 +26,10 @@ export interface ReplacementRequest extends EvidenceFiles {
   readonly seeds: readonly Uint8Array[];
 }
 
-/** Checks a new signer and signs its approval. `seat` is the member with the newest signer that is known. Throws {@link ConfigurationError}. */
+/**
+ * Checks a new signer and signs its approval. The returned `seat` is the member's entry in the description,
+ * with the newest signer that is known. Throws {@link ConfigurationError}.
+ */
 export async function approveSigner(
   known: KnownSigners,
   request: ReplacementRequest,

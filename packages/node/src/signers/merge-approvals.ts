@@ -23,7 +23,10 @@ export interface ExpectedReplacement {
   readonly predecessors: readonly number[];
 }
 
-/** The approvals of all files in one. Throws {@link ConfigurationError} that names a foreign approval, or says how many are missing. */
+/**
+ * Merges the approvals of all files into one file. Throws {@link ConfigurationError} if a file approves
+ * something else than `expected`, or if too few administrators have approved.
+ */
 export function mergeApprovals(
   expected: ExpectedReplacement,
   files: readonly NamedApprovals[],

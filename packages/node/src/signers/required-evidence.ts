@@ -23,7 +23,7 @@ export async function requiredEvidenceOf(card: SignerCard, files: EvidenceFiles)
     );
   }
   if (evidencePath !== undefined && policyPath !== undefined) {
-    // Commands without evidence do without the certificate library.
+    // Imported on demand, so that commands without evidence do not load the certificate library.
     const { verifyEvidence } = await import("./snp/verify-evidence.ts");
     return verifyEvidence({ card, evidencePath, policyPath, certificatePaths, now: new Date() });
   }

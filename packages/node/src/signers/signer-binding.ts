@@ -7,7 +7,10 @@ import type { MemberCard } from "../epochs/folder/member-card.ts";
 import { clusterOf, type HostPort, instanceCountOf } from "../genesis/genesis.ts";
 import { checkReplacement, type KnownSigners, namesSigner, newestOf, presentSeats } from "./known-signers.ts";
 
-/** What a signer is bound to, once and for good. */
+/**
+ * The cluster and the host that a signer is bound to. A signer is bound once, and the binding cannot be
+ * changed.
+ */
 export interface SignerBinding {
   /** The cluster's identity, in hex. */
   readonly cluster: string;

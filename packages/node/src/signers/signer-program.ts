@@ -13,7 +13,10 @@ const PROGRAMS: Readonly<Record<SignerCard["scheme"], string>> = {
   multisig: "crypto/dist/trusted/external-main.js",
 };
 
-/** Runs in the signer's process. The pipe to standard input closes however the parent ends, also by SIGKILL. */
+/**
+ * Code that is preloaded into the signer's process, and ends that process when its standard input closes. The
+ * pipe closes however the parent ends, even by SIGKILL.
+ */
 const END_WITH_PARENT = 'process.stdin.on("close",()=>process.kill(process.pid)).resume().unref()';
 
 /** A shell's exit status for a program that a signal has ended is this plus the signal's number. */
@@ -35,7 +38,8 @@ export async function runSignerProgram(
   const child = spawn(process.execPath, [preload, program, ...args], { stdio: ["pipe", output, "inherit"] });
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const name of STOP_SIGNALS) process.on(name, forward);
-  // This process runs as the signer's user. Without a listener, the signal opens Node's debugger to every user of the machine.
+  // Ignore SIGUSR1. Without a listener, that signal opens Node's debugger to every user of the machine, and
+  // this process runs as the signer's user.
   process.on("SIGUSR1", () => {});
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals];

@@ -19,7 +19,7 @@ export interface UsedSigner {
   readonly cardPath: string;
   /** The replica's number; null if the card belongs to keys that are not in force yet. */
   readonly member: number | null;
-  /** Null if the signer needs no admission. */
+  /** The merged approvals that were stored beside the card; null if the signer needs no admission. */
   readonly approvals: ApprovalFile | null;
 }
 
@@ -48,7 +48,8 @@ export function useSigner(
   const approvalsPath = join(directory, APPROVALS_FILE);
   if (namesSigner(seat, card)) {
     const cardPath = writeCard(directory, card);
-    // A replica that is behind has yet to learn that this signer was admitted, and needs its approvals until then.
+    // Keep the approvals if they are for this signer: a replica that is behind needs them until it has
+    // executed the signer's admission.
     if (ifSound(approvalsPath, readApprovalFile)?.bootEpoch !== card.bootEpoch)
       rmSync(approvalsPath, { force: true });
     return { cardPath, member: seat.member, approvals: null };
@@ -73,7 +74,10 @@ export function useSigner(
   return { cardPath: writeCard(directory, card), member: seat.member, approvals };
 }
 
-/** The boot epochs that a folder knows. Which of these signers the cluster has admitted last is in the replicated state. */
+/**
+ * The boot epochs of all signers that the replica's folder mentions. Only the replicated state says which of
+ * them the cluster has admitted last.
+ */
 function earlierSigners(directory: string, { signer }: Seat, kept: ApprovalFile | null): number[] {
   const card = ifSound(join(directory, SIGNER_CARD_FILE), readSignerCard);
   const epochs = [signer.bootEpoch, kept?.replaces, kept?.bootEpoch, card?.bootEpoch];
@@ -91,7 +95,10 @@ function writeCard(folder: string, card: SignerCard): string {
   return path;
 }
 
-/** Null for a file that is missing or damaged, which must not prevent its own repair. */
+/**
+ * Reads a file with `read`. Returns null if the file is missing or damaged, so that the caller can replace
+ * it.
+ */
 function ifSound<T>(path: string, read: (path: string) => T): T | null {
   try {
     return existsSync(path) ? read(path) : null;

@@ -30,7 +30,7 @@ export function finishCompaction(dir: string): void {
     rmSync(draftDirectory(dir), { recursive: true, force: true });
     const complete = completeDirectory(dir);
     if (!existsSync(complete)) return;
-    // The deciding rename must be durable before any file is replaced.
+    // The rename of the draft folder, which is the commit point, must be durable before any file is replaced.
     syncDirectory(dir);
     for (const pathIn of [nodesPath, dataPath]) {
       if (existsSync(pathIn(complete))) renameSync(pathIn(complete), pathIn(dir));

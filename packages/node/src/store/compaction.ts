@@ -69,7 +69,8 @@ async function writeDraft(options: CompactionOptions): Promise<void> {
   let file: NodeFile | undefined;
   try {
     opening.checkIdentity(database, dir, opening.identityOf(cluster, replica));
-    // Units that only the keeper has refer to the records as they are now, so they are applied first.
+    // After a crash, the keeper (the signer's journal) may have writes that the file lacks. Apply them before
+    // copying, because they refer to the records as they are now.
     await (await KeptTail.recall(await keeper?.()))?.takeOver(database, dir);
     file = opening.openNodes(dir);
     const nodes = readOnlyNodes(database, file);

@@ -187,7 +187,10 @@ export function epochIn(database: SealedDatabase): number {
   return database.readJson<Identity>(METADATA_KEYS.identity)?.epoch ?? 0;
 }
 
-/** The changes that give a store a later epoch, and with it the format that earlier versions refuse. */
+/**
+ * The changes that move a store to a later epoch. They also raise its format, so that versions without epochs
+ * refuse the store.
+ */
 export function epochChanges(identity: Identity, epoch: number): Change[] {
   const next: Identity = { ...identity, format: EPOCH_FORMAT, epoch };
   return [
@@ -226,7 +229,10 @@ export function restore(database: SealedDatabase, dir: string, retention: Retent
   return account;
 }
 
-/** Keys of an instance's records of a span, of all kinds but those to skip. */
+/**
+ * Yields the keys of an instance's log records in a span of sequence numbers, of all kinds for which
+ * `isSkipped` is false.
+ */
 export function* keysOfSpan(
   database: SealedDatabase,
   span: Span & { readonly epoch: number },

@@ -1,7 +1,7 @@
 import type { LogKey } from "./file/layout.ts";
 
 /**
- * The disk refused a write or a sync, or answers no more. Fatal: the replica must stop, its log is not
+ * The disk has refused a write or a sync, or no longer answers. The replica must stop, because its log is not
  * durable.
  */
 export class StoreFailure extends Error {

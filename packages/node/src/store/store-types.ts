@@ -3,12 +3,12 @@ import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { LogKey } from "./file/layout.ts";
 import type { StoreFailure } from "./store-errors.ts";
 
-/** What opening a store takes. */
+/** Options of `Store.open`. */
 export interface StoreOptions {
   /** The store's own directory; created if it does not exist. */
   readonly dir: string;
   readonly cluster: Digest;
-  /** The member number, which does not change with the position. */
+  /** The replica's member number. Unlike its position, this number stays the same in all epochs. */
   readonly replica: ReplicaId;
   /** Disk space that retired records may take before the oldest are deleted. */
   readonly historyBytesMax: number;
@@ -32,12 +32,12 @@ export interface StoredRecord {
   readonly value: Uint8Array;
 }
 
-/** What a store has and does, for metrics. */
+/** The sizes and counters of a store, for metrics. */
 export interface StoreStatistics {
   readonly liveRecords: number;
   readonly historyBytes: number;
   readonly pendingBytes: number;
   readonly fileBytes: number;
-  /** Groups made durable since the store was opened: transactions, each with its sync. */
+  /** The number of group commits since the store was opened. Each is one transaction with one sync. */
   readonly groups: number;
 }

@@ -143,9 +143,10 @@ export class Store {
   }
 
   /**
-   * Waits for all queued writes. For a later epoch it then drops, in one transaction, the log and all checkpoints but the newest, which
-   * becomes that of slot 0. With the current epoch it drops nothing. In both cases {@link nodes} is afterwards as after an opening.
-   * Nothing may be written meanwhile. Rejects with {@link StoreFailure}.
+   * Moves the store to an epoch, after waiting for all queued writes. For a later epoch, one transaction
+   * drops the log and all checkpoints but the newest, which becomes the checkpoint of slot 0. For the current
+   * epoch nothing is dropped. In both cases {@link nodes} is then in the same state as after opening the
+   * store. The caller must write nothing meanwhile. Rejects with {@link StoreFailure}.
    */
   async beginEpoch(epoch: number): Promise<void> {
     invariant(epoch >= this.#epoch, "a store never returns to an earlier epoch");
@@ -221,13 +222,16 @@ export class Store {
     this.#write(checkpoint.first === true || this.#writing.length > most);
   }
 
-  /** A checkpoint waits for the audit log, because a restart records only the slots after the checkpoint again. */
+  /**
+   * Yields the units that save a checkpoint, once the audit log is durable up to slot `recorded`. The
+   * checkpoint must wait, because a restart records only the slots after the checkpoint again.
+   */
   *#saving(checkpoint: NewCheckpoint, recorded: SequenceNumber): Generator<Unit | null, Unit | null> {
     while (this.#audit?.isDurable(recorded, this.#isUrgent) === false) yield null;
     return yield* this.#checkpoints.save(checkpoint, () => !this.#isUrgent);
   }
 
-  /** The audit log, for a replica that starts from the newest checkpoint, whose slot counts from `slotsBefore`. Closed with the store. */
+  /** Opens the audit log at the newest checkpoint. `slotsBefore` counts the slots of earlier epochs. */
   openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
     const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);
     const failed = (reason: unknown): void => this.#commit.fail(reason);
@@ -261,9 +265,9 @@ export class Store {
   }
 
   /**
-   * A copy of a page of the newest checkpoint or of one that is kept; undefined when that is not here, or not
+   * A copy of a page of the checkpoint of slot `seq`; undefined if that checkpoint is not kept, or not
    * durable yet.
-   * @throws DamagedRecordError when it is not what was saved
+   * @throws DamagedRecordError when the page's checksum does not match
    */
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     return this.#checkpoints.page(seq, index);
@@ -283,8 +287,8 @@ export class Store {
   }
 
   /**
-   * Durable records of one instance and kind, live or history, from `fromSeq` to `toSeq` with both: as many
-   * as fit in `bytesMax`, and the first in any case.
+   * The durable records of one instance and kind, live or history, from `fromSeq` to `toSeq` inclusive.
+   * Returns as many as fit in `bytesMax`, but at least one if there is one.
    * @throws DamagedRecordError at a record whose checksum does not match
    */
   range(
@@ -306,15 +310,15 @@ export class Store {
   }
 
   /**
-   * A checkpoint became stable: of each instance named, the records up to its sequence number become history.
-   * When history takes more than `historyBytesMax`, the records retired first are deleted.
+   * Called when a checkpoint has become stable: turns each named instance's records up to its watermark into
+   * history. When the history takes more than `historyBytesMax`, its oldest records are deleted.
    */
   retire(watermarks: readonly Watermark[]): void {
     this.#writing.push(this.#retirement(watermarks));
     this.#write();
   }
 
-  /** Runs only after the earlier checkpoints are written, because until then a restart needs the records. */
+  /** Retires records. Queued behind earlier checkpoints: a restart needs the records until then. */
   *#retirement(watermarks: readonly Watermark[]): Generator<null, Unit | null> {
     const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(this.#key(key)));
     if (retired === null) return null;

@@ -19,7 +19,7 @@ export interface Machine {
 export interface Answer extends EpochEvidence {
   /** Null unless the machine has answered under its certificate. */
   readonly report: MachineReport | null;
-  /** Whether the machine runs a version of Destiny that has no epochs. */
+  /** Whether the machine runs a version of Destiny from before epochs were introduced. */
   readonly isOldEngine: boolean;
 }
 
@@ -36,7 +36,8 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
     const { identity, handovers, report } = await fetchEpochs(machine.client, { ...options, fingerprint });
     return { identity, handovers, report, isOldEngine: false };
   } catch (error) {
-    // Another machine at this address may know the handover that has replaced the expected one.
+    // If the machine at this address has another certificate, ask it anyway: it may have the handover that
+    // replaced the expected certificate.
     const other =
       error instanceof OtherCertificateError
         ? await fetchEpochs(machine.client, options).catch(() => null)
@@ -50,7 +51,7 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
   }
 }
 
-/** Appends the handovers that hold to the chain, and returns all handovers of the chain. */
+/** Appends the valid handovers in the answers to the chain, and returns all handovers of the chain. */
 export async function extendChain(chain: EpochChain, answers: readonly Answer[]): Promise<Handover[]> {
   for (const answer of answers) {
     await chain.extend(answer).catch((error: unknown) => {
@@ -60,7 +61,10 @@ export async function extendChain(chain: EpochChain, answers: readonly Answer[])
   return chain.handovers.map((bytes) => decodeHandover(bytes, digestOf));
 }
 
-/** One report of each group of at least `count` reports that agree in `what`. The largest group comes first. */
+/**
+ * Groups the reports by the value that `what` returns for them, and returns one report of each group that has
+ * at least `count` reports. The largest group comes first.
+ */
 export function agreeing(
   reports: readonly MachineReport[],
   count: number,

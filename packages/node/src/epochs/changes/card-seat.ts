@@ -4,7 +4,10 @@ import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { fingerprintOfCard, type MemberCard } from "../folder/member-card.ts";
 import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";
 
-/** The seat of a new member. Throws {@link ConfigurationError} if the card is for another cluster, or one of these epochs has one of its keys. */
+/**
+ * The entry in a description (the seat) for a new member with this card. Throws {@link ConfigurationError} if
+ * the card is for another cluster, or if a key of the card was already used in one of the `epochs`.
+ */
 export function seatOfCard(card: MemberCard, member: number, epochs: readonly Genesis[]): Seat {
   const { cluster } = card;
   if (cluster === null) {

@@ -13,7 +13,10 @@ import type { Survey } from "./survey.ts";
 import { askBoth, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
 
 const SUBMIT_MILLIS = 60_000;
-/** After a submission has failed, the members' reports get so long to show that the change was accepted, or what came before it. */
+/**
+ * How long to keep watching the members' reports after a submission has failed. The reports may show that the
+ * change was accepted anyway, or give a better reason for the failure.
+ */
 const EXPLANATION_MILLIS = 3_000;
 
 /** Options of {@link carryOut}. */
@@ -51,7 +54,8 @@ export async function carryOut(
     isAccepted = true;
     options.onProgress?.(progress);
   };
-  // The members' reports decide, not the reply: the epoch may end before the reply is proven.
+  // Success is judged by the members' reports, not by the reply to the submission: the epoch may end before
+  // the reply gets its certificate.
   const submitted = (
     seed === null ? Promise.resolve() : submit(survey.current, proposal, seed, signal)
   ).catch(async (error: unknown) => {

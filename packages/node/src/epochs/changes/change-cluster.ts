@@ -40,7 +40,11 @@ export async function changeCluster(
   return carryOut(survey, fullyApproved(survey, proposal, options), options);
 }
 
-/** Cancels the pending change of a folder's cluster, if there is one. Rejects like {@link changeCluster}. @public */
+/**
+ * Cancels the pending change of a folder's cluster, if there is one. Rejects like {@link changeCluster}.
+ *
+ * @public
+ */
 export async function cancelChange(directory: string, options: ChangeOptions = {}): Promise<void> {
   const survey = await surveyCluster(join(directory, CLUSTER_FILES.client), options.signal);
   if (survey.pending !== null)

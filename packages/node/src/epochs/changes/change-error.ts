@@ -3,7 +3,7 @@ export class ChangeError extends Error {
   override readonly name = "ChangeError";
 }
 
-/** "replica 1", or "replicas 1, 2". */
+/** Names members in a message: "replica 1", or "replicas 1, 2". */
 export function nameReplicas(members: readonly number[]): string {
   return `${members.length === 1 ? "replica" : "replicas"} ${members.join(", ")}`;
 }

@@ -23,7 +23,7 @@ const shape = z.strictObject({
   approvals: z.array(z.strictObject({ key, signature: hexOf(SIGNATURE_BYTES) })).max(ADMINISTRATORS_MAX),
 });
 
-/** Reads a `change.json`, whose content nobody has vouched for. Throws {@link ConfigurationError}. */
+/** Reads a `change.json` and checks its shape, but not its approvals. Throws {@link ConfigurationError}. */
 export function readChangeFile(path: string): Proposal {
   const { format: _, ...proposal } = readJsonFile(path, shape, REMEDY);
   return proposal;

@@ -69,7 +69,10 @@ export function submitterSeed(
   );
 }
 
-/** Replaces a `client.json` of an earlier epoch than the last of these. Throws {@link ConfigurationError}. */
+/**
+ * Rewrites `client.json` if it describes an earlier epoch than the last of `epochs`. Throws {@link
+ * ConfigurationError}.
+ */
 export function updateClientFile(path: string, epochs: readonly Genesis[]): void {
   const { epoch = 0 } = isThere(path) ? readClusterFile(path, "restore it") : {};
   if (epoch >= epochs.length - 1) return;
@@ -80,7 +83,7 @@ export function updateClientFile(path: string, epochs: readonly Genesis[]): void
   }
 }
 
-/** A folder that this user may not enter has no file for this user. */
+/** Whether the folder has the file. Also false if this user has no permission to enter the folder. */
 function hasFile(folder: string, name: string): boolean {
   return existsSync(join(folder, name));
 }

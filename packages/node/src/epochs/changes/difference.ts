@@ -135,7 +135,11 @@ function settingLines(current: Genesis, next: Genesis): string[] {
   ];
 }
 
-/** The other fields, by their names for operators. The gateways' rights follow the members, so `rights` has them as they should be. */
+/**
+ * The fields of a description other than members and administrators, under the names that operators see.
+ * Admission and access rules are taken from `rights`, so that a gateway key that only follows its member is
+ * not shown as a difference.
+ */
 function settingsOf(genesis: Genesis, rights: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
   const { featureLevel, treeFrom: _, ...parameters } = parametersOf(genesis);

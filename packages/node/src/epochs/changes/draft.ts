@@ -17,7 +17,10 @@ import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
 import { type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
 import { needsUpgrade, upgraded } from "./upgraded.ts";
 
-/** The room in an operation for all that a change has beside the description: a key and an approval for each member or administrator. */
+/**
+ * The bytes that an encoded change is allowed for each member and each administrator, beside the description:
+ * a key and a signature.
+ */
 const BYTES_PER_KEY = 128;
 
 /** What the next description is drafted from. */
@@ -92,7 +95,11 @@ function withoutSeat(genesis: Genesis, seats: readonly Seat[], position: number)
   );
 }
 
-/** Only a dealer can give a new member a share of a threshold key. For replies, the members that stay take their standby keys. */
+/**
+ * The seats of the next epoch, without shares of threshold keys. Only a dealer could give a new member such a
+ * share. So if replies have a threshold key, each member that stays switches to its standby key, a
+ * multi-signature key that it has reported. If commits have a threshold key, the change is refused.
+ */
 function withoutThresholdKeys(
   { standbyKeys }: Basis,
   { schemes }: Genesis,
@@ -116,12 +123,18 @@ function withoutThresholdKeys(
   });
 }
 
-/** The number of the next member that is added. No number is given twice, so that logs and stores name one member by each. */
+/**
+ * The number for the next member that is added. No number is given twice, so a number in a log or a store
+ * always means the same member.
+ */
 export function unusedNumber(epochs: readonly Genesis[]): number {
   return 1 + Math.max(...epochs.map(({ replicas }) => Math.max(...replicas.map(memberOf))));
 }
 
-/** The default window of a D-instance depends on the number of members. A window that an operator has chosen stays. */
+/**
+ * The parameters for a cluster that will have `n` members. The default window of a D-instance depends on n,
+ * so a default window is computed again. A window that an operator has chosen stays.
+ */
 function parametersFor(genesis: Genesis, n: number): Genesis["parameters"] {
   const parameters = parametersOf(genesis);
   const usual = defaultParameters(genesis.replicas.length);

@@ -19,7 +19,10 @@ export type Intent =
   | { readonly type: "remove"; readonly member: number }
   | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
-  /** With neither field, the feature level rises to the newest. */
+  /**
+   * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
+   * newest.
+   */
   | {
       readonly type: "upgrade";
       readonly service?: ServiceId | undefined;
@@ -31,7 +34,10 @@ export function addressesOf({ mesh, client, http, status }: MemberAddresses): Me
   return { mesh, client, http, status };
 }
 
-/** Whether the newest of these epochs already is as the intent wants, for example because an interrupted command has had its effect. */
+/**
+ * Whether the `current` epoch already has the change that `intent` asks for, for example because an
+ * interrupted command has had its effect.
+ */
 export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: Intent): boolean {
   const find = ({ replicas }: Genesis) =>
     replicas.find((replica) => "member" in intent && memberOf(replica) === intent.member);

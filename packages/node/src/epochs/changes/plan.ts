@@ -12,7 +12,7 @@ import { checkKeptSigners, checkNewSigners, type SignerChoices } from "./signer-
 import type { Survey } from "./survey.ts";
 import { needsUpgrade } from "./upgraded.ts";
 
-/** What an operator allows on purpose. */
+/** The operator's explicit permissions for changes that are otherwise refused as risky. */
 export interface Choices extends SignerChoices {
   /** The member numbers of next members that need not be ready. */
   readonly without?: readonly number[] | undefined;
@@ -23,8 +23,9 @@ export interface Choices extends SignerChoices {
 }
 
 /**
- * The proposal for a drafted description: the pending one if that is the same, and otherwise a new one without approvals. Throws if the
- * change needs a choice that the operator has not made.
+ * The proposal for the drafted description `next`: the pending proposal if it has the same description, and
+ * otherwise a new one without approvals. Throws if the change needs a permission that `choices` does not
+ * give.
  */
 export function propose(survey: Survey, next: Genesis, choices: Choices): Proposal {
   const { cluster, current, serial, pending } = survey;
@@ -118,7 +119,10 @@ export function checkReachable(next: Genesis, reports: readonly (MachineReport |
   );
 }
 
-/** Where a description names no service, a new machine cannot tell by itself that it was started with another program. */
+/**
+ * Throws {@link ChangeError} unless all reports name the same service. Needed if the description names no
+ * service, because a new machine then cannot tell by itself that it was started with the wrong program.
+ */
 function checkOneService(reports: readonly MachineReport[]): void {
   const names = new Set(reports.map(({ services }) => JSON.stringify(services[0]?.name ?? "without an id")));
   if (names.size <= 1) return;

@@ -5,11 +5,11 @@ export interface Obstacle {
   readonly member: number;
   /** `silent`: the machine does not answer. `fetching`: no operator has to act. `readmitted`: the change must be drafted again. */
   readonly kind: "silent" | "fetching" | "readmitted" | "unready";
-  /** A sentence. Part of it may come from the machine. */
+  /** The reason as a sentence for the operator. Part of the text may come from the member's own report. */
   readonly text: string;
 }
 
-/** How far a change is. */
+/** The steps of a change, as they are reported to the operator. */
 export type ChangeProgress =
   | { readonly type: "drafted"; readonly difference: readonly string[] }
   | {

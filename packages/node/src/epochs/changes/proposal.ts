@@ -61,8 +61,8 @@ export function publicKeyOf(seed: Uint8Array): string {
 }
 
 /**
- * The proposal with the approvals of these seeds, and without approvals that do not hold. Throws {@link ConfigurationError} for a seed
- * that is no administrator's in the present epoch.
+ * The proposal with a new approval by each of these seeds, and without the approvals whose key or signature
+ * is invalid. Throws {@link ConfigurationError} for a seed that is no administrator's in the present epoch.
  */
 export function approve(proposal: Proposal, current: Genesis, seeds: readonly Uint8Array[]): Proposal {
   const ed25519 = openEd25519();

@@ -13,7 +13,7 @@ import {
 } from "../../signers/known-signers.ts";
 import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";
 
-/** What an administrator vouches for, of the signers that a change brings in. */
+/** An administrator's explicit confirmation of the signers that a change brings in. */
 export interface SignerChoices {
   /** The card of the external signer that the change brings in, taken from the signer's machine. */
   readonly signerCard?: SignerCard | undefined;
@@ -67,8 +67,9 @@ function checkVouchedFor(seat: Seat, card: SignerCard | undefined): void {
 }
 
 /**
- * Throws {@link ConfigurationError} if a description leads around the approval of external signers: by another signer or another mark
- * for a member that keeps its host key, or by an administrator whose key a replica holds or has held.
+ * Throws {@link ConfigurationError} if the description `next` would bypass the rule that administrators
+ * approve external signers. That is the case if a member keeps its host key but gets another signer or
+ * another `external` flag, or if an administrator's key is or was a key of a replica.
  */
 export function checkKeptSigners(known: KnownSigners, next: Genesis): void {
   const before = presentSeats(known);

@@ -23,7 +23,10 @@ import { ChangeError, nameReplicas } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
 import { type Proposal, proposalOf } from "./proposal.ts";
 
-/** Members disagree for a moment while a change executes or an epoch begins. */
+/**
+ * How often the members are asked before the survey gives up. Their reports differ for a moment while a
+ * change executes or an epoch begins.
+ */
 const ATTEMPTS = 8;
 const PAUSE_MILLIS = 500;
 const REMEDY = "name the folder of a cluster with --dir, or its client.json with --connect";
@@ -79,7 +82,10 @@ export async function surveyCluster(
   }
 }
 
-/** Asks members, and refuses to go on while one of them would execute a change as a malformed command and so diverge. */
+/**
+ * Asks all these members for their reports. Throws {@link ChangeError} if one runs a version without epochs:
+ * that member would execute a change as a malformed command, and its state would diverge.
+ */
 async function askAll(
   machines: readonly Member[],
   after: number,
@@ -126,7 +132,11 @@ function fetchedGenesis(known: ClusterDescription, answers: readonly Answer[]): 
   return genesis.format === 1 ? parseGenesis(decodeJson(identity)) : genesis;
 }
 
-/** The keys of an ended epoch must not lead anywhere else than to the epoch that the operator already trusts. */
+/**
+ * Throws {@link ChangeError} unless the fetched handovers lead to the epoch that `client.json` describes,
+ * with the same keys. The operator trusts that file, and stolen keys of an ended epoch could sign handovers
+ * that lead elsewhere.
+ */
 function checkLeadsTo(known: ClusterDescription, chain: EpochChain, first: readonly Answer[]): void {
   if (first.every(({ identity }) => identity === undefined)) throw nobodyAnswers();
   const keysOf = (description: ClusterDescription | undefined): string =>
@@ -166,7 +176,7 @@ function nameOf({ services }: MachineReport): string | undefined {
   return services[0]?.name;
 }
 
-/** Null unless f + 1 members agree. */
+/** The survey that the answers give; null unless f + 1 members report the same. */
 function agreedSurvey(
   found: Pick<Survey, "clientFile" | "epochs"> & { readonly hasAddresses: boolean },
   answers: readonly Answer[],
@@ -179,7 +189,8 @@ function agreedSurvey(
     each.pending?.change,
     each.signers,
   ]).sort((one, other) => other.serial - one.serial);
-  // Operators edit the addresses of epoch 0 in the replicas' own files, so the members know better than a copy of the genesis.
+  // Operators may edit the addresses of epoch 0 in the replicas' own files, so the addresses that the members
+  // report take precedence over those in a local copy of the genesis.
   const [located] =
     described.epoch === undefined ? agreeing(voters, oneCorrect, (each) => each.addresses) : [];
   const hasAddresses = located !== undefined || found.hasAddresses || described.epoch !== undefined;

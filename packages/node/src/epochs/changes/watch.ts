@@ -13,10 +13,10 @@ import type { ChangeProgress, Obstacle } from "./progress.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 
 const PAUSE_MILLIS = { first: 100, last: 1_000 } as const;
-/** For how long members are awaited in an epoch that is stable without them. */
+/** How long to wait for the remaining members once the new epoch has a stable checkpoint. */
 const STRAGGLER_MILLIS = 5_000;
 
-/** How a caller follows and ends a wait. */
+/** A callback for the progress of a change, and a signal that ends the wait. */
 export interface WatchOptions {
   readonly onProgress?: ((progress: ChangeProgress) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -119,7 +119,11 @@ export async function askBoth(
   };
 }
 
-/** What a round of reports says of a proposal whose epoch has not ended. Throws like {@link awaitEnd}. */
+/**
+ * What one round of reports says about a proposal whose epoch has not ended: its progress, "unseen" if no
+ * member reports it as pending yet, or "cancelled" if it is a cancellation that has had its effect. Throws
+ * like {@link awaitEnd}.
+ */
 export function judge(
   current: Genesis,
   { serial, next, required, digest }: Proposal & { readonly digest: string },

@@ -21,7 +21,7 @@ import { CARD_FILE, type MemberCard } from "./member-card.ts";
 export interface KnownCluster {
   /** The configuration of epoch 0. */
   readonly genesis: Genesis;
-  /** Verified handovers, encoded. The one at index i ends epoch i. */
+  /** The verified handovers, encoded. The handover at index i ends epoch i. */
   readonly handovers: readonly Uint8Array[];
 }
 
@@ -39,16 +39,16 @@ export interface MachinePlan extends MachinePlace, Pick<ClusterPlan, "program"> 
   readonly cluster: KnownCluster;
 }
 
-/** Keys that were drawn. */
+/** The result of generating a machine's keys: the card with the public keys, and its file. */
 export interface DrawnKeys {
   readonly card: MemberCard;
-  /** Where the card is. */
+  /** The path of the card's file. */
   readonly cardPath: string;
 }
 
 /**
- * Makes the folder of a machine that is no member yet. It is a replica's folder whose `replica.json` has no `id`, with the card beside it.
- * Throws {@link ConfigurationError}, and leaves nothing then.
+ * Makes the folder of a machine that is no member yet. It is a replica's folder whose `replica.json` has no
+ * `id`, with the card beside it. Throws {@link ConfigurationError}, and then leaves no files.
  */
 export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
   const directory = resolve(plan.directory);

@@ -32,7 +32,7 @@ interface ShareKey {
   readonly member: MultisigMember;
 }
 
-/** What keys are drawn for. */
+/** The input for generating the keys of one machine. */
 export interface KeyOrder {
   readonly purpose: Pick<MemberCard, "cluster" | "protocol" | "administrator">;
   /** The cluster's name in the TLS certificate. */
@@ -111,7 +111,8 @@ async function drawShareKeys(
   const { kinds, signer } = order;
   let backend: BlsBackend | undefined;
   const bls = (): BlsBackend => (backend ??= openBls(() => undefined));
-  // A threshold key gives way to a multi-signature when the members change.
+  // For a scheme with a threshold key, a multi-signature key is drawn: the scheme becomes a multi-signature
+  // when the members change.
   const draw = (kind: Kind): ShareKey => {
     if (kind !== "list") return generateMultisigKey(bls(), randomBytes);
     const { secret, publicKey } = drawPair();
@@ -128,7 +129,10 @@ async function drawShareKeys(
   }
 }
 
-/** A founder's signer has no cluster yet, so its keys lie where no replica looks for a signer. */
+/**
+ * Writes the folder of a child signer with new keys. A founder's signer has no cluster yet, so its folder
+ * gets another name, under which no replica starts a signer.
+ */
 function writeChildSigner(folder: string, { purpose, kinds }: KeyOrder, commit: ShareKey): SignerEntry {
   const identity = drawPair();
   const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);

@@ -15,7 +15,10 @@ const PATIENCE_MILLIS = 10_000;
 
 /** What one machine says about the cluster. */
 interface Answer extends KnownCluster {
-  /** Whether the genesis has the cluster's identity as its digest. One with a hand-written `identity` has not. */
+  /**
+   * Whether the digest of the genesis equals the cluster's identity. False for a genesis that states its
+   * `identity` in a field.
+   */
   readonly isProven: boolean;
   /** Whether the machine has the certificate that `client.json` names. */
   readonly isPinned: boolean;
@@ -68,7 +71,8 @@ async function answerOf(
   let isPinned = true;
   const page = await fetchEpochs({ host, port }, { after: 0, fingerprint, signal }).catch(async (error) => {
     if (!(error instanceof OtherCertificateError)) throw error;
-    // A member may have got new keys since. The handover that says so proves itself.
+    // The member may have got a new certificate since `client.json` was written. Ask without requiring one:
+    // handovers are verified by their signatures.
     isPinned = false;
     const unpinned = await fetchEpochs({ host, port }, { after: 0, signal });
     if (unpinned.handovers.length === 0) throw error;

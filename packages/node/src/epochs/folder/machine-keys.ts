@@ -16,7 +16,7 @@ import { promoteNextSigner } from "./next-signer.ts";
 
 /** The folder, in a replica's folder, of the keys that `rotate` brings into force. */
 export const NEXT_FOLDER = "next";
-/** The name of that folder while it is written, and while it is deleted. */
+/** The temporary name of `next/` while that folder is written, and while it is deleted. */
 const NEXT_DRAFT = "next.draft";
 
 /** The keys that `destiny keys` has drawn into one folder. */
@@ -46,8 +46,9 @@ export function readNextKeys(directory: string): MachineKeys | null {
 }
 
 /**
- * Puts the keys and the signer in `next/` in the place of the present ones, which are deleted. The signer must not run. After a crash the
- * present keys may be a mixture, so a start must call this first whenever an epoch in force names the keys of {@link readNextKeys}.
+ * Replaces the replica's present keys and signer with those in `next/`, and deletes the old ones. The signer
+ * must not run. A crash in between can leave a mixture of old and new keys. So a replica that starts must
+ * call this function first whenever an epoch in force names the keys in `next/`.
  */
 export function promoteNextKeys(directory: string): void {
   const [next, draft] = [join(directory, NEXT_FOLDER), join(directory, NEXT_DRAFT)];
@@ -69,8 +70,9 @@ export function promoteNextKeys(directory: string): void {
 }
 
 /**
- * Makes `next/` atomically, with what `write` puts into the folder that it is given. Throws {@link ConfigurationError} if the signer could
- * not be moved from there into its place.
+ * Makes `next/` atomically: `write` fills a temporary folder, which is then renamed. Throws {@link
+ * ConfigurationError} if the signer's folder is on another file system, because the new signer could not be
+ * moved there later.
  */
 export async function writeNextFolder<T>(
   directory: string,

@@ -40,7 +40,10 @@ export function nextSignerOf(directory: string): SignerKeys {
   return { bootEpoch: signer.bootEpoch, identityKey, shareKey };
 }
 
-/** Damaged next keys must not stop a replica whose present keys work. `destiny keys` names the damage. */
+/**
+ * The keys in `next/`; null if there are none or their files are damaged. Such damage must not stop a replica
+ * whose present keys work, and `destiny keys` reports it.
+ */
 function soundNextKeys(directory: string): MachineKeys | null {
   try {
     return readNextKeys(directory);

@@ -22,7 +22,8 @@ export function promoteNextSigner(directory: string, next: string, childFolder: 
   }
   if (nextText !== undefined) {
     replaceFile(card, nextText);
-    // A folder with a card is an external signer's own.
+    // Delete the former child signer, unless its folder has a signer's card: then the folder belongs to an
+    // external signer.
     if (!existsSync(join(childFolder, SIGNER_CARD_FILE)))
       rmSync(childFolder, { recursive: true, force: true });
   } else if (existsSync(join(next, FILES.signer))) {
@@ -33,7 +34,7 @@ export function promoteNextSigner(directory: string, next: string, childFolder: 
   for (const folder of [dirname(childFolder), next]) if (existsSync(folder)) syncDirectory(folder);
 }
 
-/** The setting `signerAddress` names the signer that has ended. */
+/** Removes the setting `signerAddress`, which is the address of the signer that is being replaced. */
 function forgetSignerAddress(path: string): void {
   const { signerAddress, ...others } = readSettings(path);
   if (signerAddress !== undefined) replaceFile(path, `${JSON.stringify(others, null, 2)}\n`);

@@ -20,7 +20,10 @@ interface Former {
   readonly epochs: readonly Genesis[];
 }
 
-/** Whether the machine left before the previous epoch, so that nobody needs its state. */
+/**
+ * Whether the machine's last epoch is older than the previous epoch. No member needs to fetch the state from
+ * such a machine.
+ */
 export function isLongGone({ genesis, epochs }: Former): boolean {
   return (genesis.epoch ?? 0) < epochs.length - 2;
 }

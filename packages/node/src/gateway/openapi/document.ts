@@ -12,7 +12,7 @@ export function openApiDocument(service: ServiceFacts): Part {
   return {
     openapi: "3.1.0",
     info: { title: service.name, version: service.version, description },
-    // Relative to the document, which a proxy may serve under a prefix.
+    // The server's URL is relative to the document, because a proxy may serve the gateway under a prefix.
     servers: [{ url: "." }],
     security: [],
     paths,

@@ -13,7 +13,7 @@ import {
   TEXT,
 } from "./parts.ts";
 
-/** The calls and the events of a service of one's own. */
+/** The OpenAPI paths and schemas for the calls and events of a user's service. */
 export function servicePaths({ functions, events, hasApplications }: ServiceFacts): Described {
   const schemas: Record<string, Part> = {};
   const add = (name: string, schema: JsonSchema | undefined): Part => {
@@ -57,7 +57,10 @@ function callOperation({ name, kind, arguments: given }: FunctionDescription, sc
   return operation(name, `The ${kind} ${name}`, responses, { requestBody });
 }
 
-/** A schema's references to its own parts are relative to its root, which in the document is at `root`. */
+/**
+ * Rewrites the `$ref` links of a schema to its own parts. They are relative to the schema's root, which in
+ * the OpenAPI document is at `root`.
+ */
 function rebased(value: unknown, root: string): unknown {
   if (Array.isArray(value)) return value.map((item) => rebased(item, root));
   if (typeof value !== "object" || value === null) return value;

@@ -22,7 +22,10 @@ export interface Asked<Result> {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Has a request of the store executed. While the store builds its index, the request is repeated as a command, which adds to the index. */
+/**
+ * Submits a request to the key-value store, and returns its result. If the store answers that it is still
+ * building its index, the request is repeated as a command, because each such command extends the index.
+ */
 export async function askStore<Type extends StoreResult["type"]>(
   request: StoreRequest,
   type: Type,
@@ -39,7 +42,7 @@ export async function askStore<Type extends StoreResult["type"]>(
   }
 }
 
-/** Has a transaction executed. Parts that are not given are empty, and the store keeps revisions. */
+/** Submits a transaction. Parts that are not given are empty, and `withRevisions` is true unless given. */
 export function transact(
   parts: Partial<TransactionRequest>,
   context: RouteContext,
@@ -48,7 +51,7 @@ export function transact(
   return askStore({ ...empty, ...parts }, "transaction", context);
 }
 
-/** Has one step executed, and gives its result with the store's revision. */
+/** Submits a transaction with this one step, and returns the step's result with the store's revision. */
 export async function runStep<One extends Step>(
   step: One,
   context: RouteContext,
@@ -57,7 +60,10 @@ export async function runStep<One extends Step>(
   return { result: ofType(result.results[0], step.type as One["type"]), revision: result.revision, headers };
 }
 
-/** A verified result has the type that its request asks for. */
+/**
+ * Narrows a result to the expected type. Another type would be a bug, because replicas have certified the
+ * result for a request of that type, so it throws.
+ */
 export function ofType<Result extends { readonly type: string }, Type extends Result["type"]>(
   result: Result | undefined,
   type: Type,

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Comparison } from "@destiny/core/service/key-value/requests";
 import { HttpError } from "../http-error.ts";
 
-/** Entity tags in one header. A write may take an operation for each. */
+/** The most entity tags in one header. A conditional write may need one operation for each tag. */
 const TAGS_MAX = 8;
 const TAG = /^(W\/)?("[^"]*")$/;
 const OWN_TAG = /^"[0-9a-f]{64}"$/;
@@ -17,19 +17,28 @@ export interface Preconditions {
   readonly noneMatch: Tags | undefined;
 }
 
-/** The entity tag of a value is its SHA-256, so a store needs no revisions for it, and all gateways give the same tag. */
+/**
+ * The entity tag of a value, which is its SHA-256. The tag thus needs no revisions in the store, and all
+ * gateways give the same tag.
+ */
 export function entityTagOf(value: Uint8Array): string {
   return `"${createHash("sha256").update(value).digest("hex")}"`;
 }
 
-/** Null if the request has neither header. Throws an {@link HttpError}. */
+/**
+ * Parses `If-Match` and `If-None-Match`; null if the request has neither. Throws an {@link HttpError} if one
+ * is malformed.
+ */
 export function preconditionsOf(headers: IncomingHttpHeaders): Preconditions | null {
   const { "if-match": match, "if-none-match": noneMatch } = headers;
   if (match === undefined && noneMatch === undefined) return null;
   return { match: tagsOf("If-Match", match), noneMatch: tagsOf("If-None-Match", noneMatch) };
 }
 
-/** Leaves out the tags that no value has. `If-Match` compares strongly, so a weak tag matches nothing there (RFC 9110, 13.1.1). */
+/**
+ * Parses one header, and drops the tags that cannot match any value: those that are no SHA-256, and weak tags
+ * in `If-Match`, which compares strongly (RFC 9110, 13.1.1).
+ */
 function tagsOf(name: "If-Match" | "If-None-Match", header: string | undefined): Tags | undefined {
   if (header === undefined || header === "*") return header;
   const tags = header.split(",").map((each) => TAG.exec(each.trim()));
@@ -48,7 +57,10 @@ export function names(tags: Tags | undefined, tag: string): boolean {
   return tags === "*" || tags?.includes(tag) === true;
 }
 
-/** The preconditions hold if all comparisons of one of these lists hold. A transaction takes one list. */
+/**
+ * Translates preconditions into alternative lists of comparisons. The preconditions hold if all comparisons
+ * of any one list hold. A transaction can test only one list, so the caller tries them in turn.
+ */
 export function alternativesOf(key: string, { match, noneMatch }: Preconditions): Comparison[][] {
   const exists = (operand: 0 | 1): Comparison[] => [{ key, target: "exists", operator: "=", operand }];
   const digest = (operator: "=" | "!=", tag: string): Comparison => {

@@ -21,7 +21,7 @@ import { entryJson } from "./store-json.ts";
 
 /** `GET`, `PUT` and `DELETE` of `/kv/KEY`. Without a condition or a parameter, they are the store's plain operations. */
 export function keyRoute(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
-  // The question mark probably belongs to the key.
+  // Refuse a URL that ends with "?": the question mark was probably meant as part of the key.
   if (request.url?.endsWith("?")) refuseQuery(request);
   switch (request.method) {
     case "GET":
@@ -84,13 +84,16 @@ async function remove(request: IncomingMessage, key: string, context: RouteConte
   return { status: 204, headers, body: "" };
 }
 
-/** Gives whether the key existed. */
+/** Executes an unconditional write. The result says whether the key existed. */
 async function writePlain(operation: Uint8Array, context: RouteContext): Promise<Asked<boolean>> {
   const { result, headers } = await execute(OperationKind.Command, operation, context);
   return { result: decodeExisted(result), headers };
 }
 
-/** Gives whether the key existed. Each try compares and writes at once, so a write happens only while its condition holds. */
+/**
+ * Executes a write if its conditions hold, and throws status 412 otherwise. The result says whether the key
+ * existed. Each alternative is tried in a transaction that compares and writes atomically.
+ */
 async function writeIf(
   step: Step & { readonly type: "put" | "delete"; readonly key: string },
   conditions: Preconditions | null,

@@ -37,11 +37,12 @@ export async function lockRoute(
   }
 
   const { signal, end } = context.backend.streams.reserve(request);
-  // The other half of the deadline is for the operations after the wait.
+  // Wait for at most half of the deadline. The other half is for the operations after the wait.
   const late = setTimeout(end, context.deadlineMillis / 2);
   try {
     const remaining = sharingDeadline(context);
-    // A repeated request finds its key, and so keeps its turn.
+    // Put the key only if it does not have this lease yet, so that a repeated request keeps its place in the
+    // queue.
     const compare = [{ key, target: "lease", operator: "!=", operand: lease }] as const;
     await transact(
       { compare, success: [{ type: "put", key, value: new Uint8Array(0), lease }] },
@@ -79,7 +80,10 @@ async function awaitTurn(
   }
 }
 
-/** The keys that hold or wait for a lock, in their turn, and the revision of the first page. */
+/**
+ * The keys that hold or wait for a lock, the holder first, and the store's revision when the first page of
+ * them was read.
+ */
 async function queueOf(
   name: string,
   remaining: () => RouteContext,

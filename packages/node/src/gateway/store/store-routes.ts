@@ -26,7 +26,8 @@ export function takesEntityTags({ url = "" }: IncomingMessage, context: RouteCon
 /** Answers a request for which {@link isStorePath} holds. */
 export function storeRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
   const { kind, name } = context.backend.service();
-  // A service of bytes may wrap the store, and then understands its operations.
+  // Only a service made by `defineService` is refused. Any other service may wrap the store, and then
+  // understands its operations.
   if (kind === "functions") {
     const message = `This cluster runs the service ${name}, not the key-value store. Use POST /call/NAME: GET / lists the names.`;
     throw new HttpError(400, "bad-operation", message);

@@ -11,7 +11,7 @@ import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http-error.ts";
 
-/** Keys of a page, unless the request gives a limit. */
+/** The number of keys in one page of a range, unless the request gives a limit. */
 const PAGE_KEYS = 100;
 const TARGETS = [
   "value",

@@ -22,7 +22,8 @@ export async function watchRoute(request: IncomingMessage, context: RouteContext
     throw new HttpError(400, "bad-cursor", "A watch begins after a revision or a cursor, which is a number.");
   }
 
-  // This read gives the present revision, and makes the store emit its changes. It also needs the right to read the watched keys.
+  // A transaction that only compares serves three purposes: it returns the present revision, it makes the
+  // store emit its changes, and it fails unless the gateway may read the watched keys.
   const compare = [{ key: key ?? prefix ?? "", target: "exists", operator: "=", operand: 1 }] as const;
   const { revision } = (await transact({ compare }, context)).result;
   const after = cursor === undefined ? revision : Number(cursor);

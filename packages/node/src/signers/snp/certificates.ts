@@ -8,7 +8,9 @@ const CERTIFICATES_MAX = 16;
 const FILE_BYTES_MAX = 262_144;
 const REMEDY = "give AMD's certificates as PEM or DER";
 const PEM = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-/** A SEQUENCE with a length of two bytes, as every certificate of AMD is in DER. */
+/**
+ * The first two bytes of each AMD certificate in DER: the tag SEQUENCE, and the mark of a two-byte length.
+ */
 const DER_START = Buffer.from([0x30, 0x82]);
 
 // The table is that of the "SEV-ES Guest-Hypervisor Communication Block Standardization" (document 56421), section 4.1.8.1. An entry is a

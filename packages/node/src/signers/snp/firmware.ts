@@ -26,7 +26,10 @@ interface Layout {
   readonly offsets: Firmware;
 }
 
-/** By the number in the VCEK: 0 for Milan and Genoa, 1 for Turin. */
+/**
+ * The layouts by the layout number in the VCEK (the chip's certificate): 0 for Milan and Genoa processors, 1
+ * for Turin.
+ */
 const LAYOUTS: readonly Layout[] = [
   { chipIdBytes: 64, offsets: { bootloader: 0, tee: 1, snp: 6, microcode: 7 } },
   { chipIdBytes: 8, offsets: { fmc: 0, bootloader: 1, tee: 2, snp: 3, microcode: 7 } },
@@ -58,7 +61,8 @@ export function verifyFirmware(report: Report, vcek: X509Certificate, minimum: F
 function checkChip(chipId: Buffer, certified: Buffer | undefined, { chipIdBytes }: Layout): void {
   if (isZero(chipId))
     throw new EvidenceRefused("the report names no chip: ask the machine's owner not to mask the chip's id");
-  // AMD writes the id bare. The specification also allows an OCTET STRING, which has two more bytes.
+  // AMD writes the chip's id as raw bytes. The specification also allows an OCTET STRING, which has two more
+  // bytes.
   const id = certified?.length === chipIdBytes + 2 ? certified.subarray(2) : certified;
   if (id?.equals(chipId.subarray(0, chipIdBytes)) !== true)
     throw new EvidenceRefused("the VCEK was issued for another chip than the report names");

@@ -14,7 +14,10 @@ export interface Firmware {
   readonly fmc?: number | undefined;
 }
 
-/** AMD has a root for each generation of processors, and each generation numbers its firmware by itself. */
+/**
+ * A root certificate that the policy trusts, with the oldest firmware that is accepted under it. AMD has one
+ * root for each generation of processors, and firmware versions are comparable only within a generation.
+ */
 export interface TrustedRoot {
   /** SHA-256 of the root certificate (ARK) in DER, in lower-case hex. */
   readonly sha256: string;
@@ -30,7 +33,10 @@ export interface Policy {
   readonly vmpl: number;
 }
 
-/** Hex in either case, and with colons between the bytes as OpenSSL prints fingerprints. */
+/**
+ * The shape of a digest in hex. Accepts upper and lower case, and colons between the bytes as OpenSSL prints
+ * fingerprints.
+ */
 function digest(bytes: number, what: string): z.ZodType<string> {
   const says = `must be ${what}, as ${2 * bytes} hex digits`;
   return z

@@ -59,7 +59,10 @@ export function examineEvidence(check: EvidenceCheck): VerifiedReport & { readon
   }
 }
 
-/** A damaged table does not count against certificates from files. */
+/**
+ * The certificates from files, followed by those in the hypervisor's table. A damaged table is ignored if
+ * files have given certificates.
+ */
 function withThoseOfTable(given: readonly X509Certificate[], table: Buffer): readonly X509Certificate[] {
   try {
     return [...given, ...certificatesOfTable(table)];

@@ -14,7 +14,7 @@ export interface Expectations {
   readonly now: Date;
 }
 
-/** What an accepted report says. */
+/** The facts in a hardware report that has passed verification. */
 export interface VerifiedReport {
   readonly measurement: string;
   /** SHA-256 of the root certificate. */

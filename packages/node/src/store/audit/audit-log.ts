@@ -7,13 +7,19 @@ import { withAdvice } from "../opening-errors.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { newSegment, type Segment, type SegmentIndex, scanSegment, segmentsIn } from "./segments.ts";
 
-/** A segment of this size is closed after its last slot. A reader of an old slot makes the replica scan one segment. */
+/**
+ * The size at which a segment (one file of the log) is closed, after the slot that reaches this size. The
+ * limit bounds the work of serving an old slot, for which the replica scans one segment.
+ */
 const SEGMENT_BYTES_MAX = 8_388_608;
-/** A small log has at least so many segments, so that deleting one deletes a small part. */
+/**
+ * If the log's size limit is small, segments are made smaller so that at least this many fit. Deleting one
+ * then removes only a small part of the log.
+ */
 const SEGMENTS_MIN = 8;
-/** So many waiting bytes start a write between two checkpoints. */
+/** The number of buffered bytes at which a write starts without waiting for the next checkpoint. */
 const WRITE_BYTES = 1_048_576;
-/** With more waiting bytes, execution waits for the disk. */
+/** The most buffered bytes. Beyond this limit, execution blocks while they are written. */
 const WAITING_BYTES_MAX = 67_108_864;
 const CACHED_INDEXES = 16;
 
@@ -23,7 +29,7 @@ export interface AuditLogOptions {
   readonly bytesMax: number;
   /** The slot of the checkpoint from which the replica starts. Records of later slots are deleted, because these slots execute again. */
   readonly restored: SequenceNumber;
-  /** Called when `isDurable` holds for a further checkpoint. */
+  /** Called when more slots have become durable, so that a checkpoint that waits for them can be saved. */
   readonly stored: () => void;
   /** Called when the disk has refused a write. The replica must stop. */
   readonly failed: (reason: unknown) => void;
@@ -46,9 +52,9 @@ export class AuditLog {
   readonly #options: AuditLogOptions;
   readonly #segments: Segment[];
   readonly #indexes = new BoundedMap<Segment, SegmentIndex>(CACHED_INDEXES);
-  /** The segments that are not both complete and durable, oldest first. */
+  /** The writers of the segments that are still open or not yet durable, oldest first. */
   readonly #writers: SegmentWriter[] = [];
-  /** The last of them, unless the next slot begins a new segment. */
+  /** The writer that takes the next slot; null if the next slot begins a new segment. */
   #current: SegmentWriter | null = null;
   #hasNewNames = false;
   #end: SequenceNumber;
@@ -93,7 +99,10 @@ export class AuditLog {
     return this.#wanted;
   }
 
-  /** Whether the records up to a slot that `sync` has returned are durable. With `isUrgent`, waits for the disk. */
+  /**
+   * Whether the records up to `slot`, which `sync` has returned, are durable. With `isUrgent`, blocks until
+   * they are.
+   */
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
     if (this.#durable < slot && isUrgent) {
       this.#guard(() => {

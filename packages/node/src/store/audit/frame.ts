@@ -38,7 +38,8 @@ export function bodyAt(bytes: Buffer, offset: number): Buffer | "short" | "damag
   const body = bytes.subarray(start, frameEnd(bytes, offset));
   const length = bytes.readUInt32LE(offset);
   const [fields, batch] = [body.subarray(0, length), body.subarray(length)];
-  // No frame is without fields. Zeroes, which a power failure can leave, would pass for such frames.
+  // Every frame has fields. Without this check, the zeroes that a power failure can leave would pass for
+  // valid empty frames.
   if (length === 0 || crc32(fields, batch.length) !== bytes.readUInt32LE(offset + 8)) return "damaged";
   const isIntact =
     batch.length === 0 || digestOf(batch) === fields.subarray(-DIGEST_BYTES).toString("latin1");

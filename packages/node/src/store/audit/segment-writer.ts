@@ -36,13 +36,13 @@ export class SegmentWriter {
     this.index.ends.push(this.segment.bytes);
   }
 
-  /** Writes what waits, on another thread. Calls must not overlap. */
+  /** Writes the buffered bytes on a thread of Node's pool. Calls must not overlap. */
   async write(): Promise<void> {
     if (this.waitingBytes === 0) return;
     const [parts, start, end] = [[...this.#waiting], this.#written, this.segment.bytes];
     const { bytesWritten } = await writeParts(this.#fd, parts, start);
     if (this.#written !== start) return;
-    // A full disk shortens a write without an error. The next write throws the error.
+    // A full disk shortens a write without an error. Writing again, synchronously, throws the error.
     if (start + bytesWritten < end) return this.writeNow();
     this.#waiting.splice(0, parts.length);
     this.#written = end;

@@ -5,7 +5,9 @@ import { bodyAt, FRAME_HEAD_BYTES } from "./frame.ts";
 
 /** The body of every record begins with the record's slot. */
 export const SLOT_BYTES = 6;
-/** The byte after the slot in the record of a checkpoint, which is the last record of its slot. */
+/**
+ * The kind (the byte after the slot) of a checkpoint's record. That record is always the last of its slot.
+ */
 export const CHECKPOINT_KIND = 3;
 
 const SEGMENT_NAME = /^audit-(\d+)\.log$/;
@@ -19,7 +21,7 @@ export interface Segment {
 
 /** Where the slots are in a segment. Slots without records are not listed. */
 export interface SegmentIndex {
-  /** Ascending. */
+  /** The slots that have records, in ascending order. */
   readonly slots: SequenceNumber[];
   /** For each slot, the offset after its last record. */
   readonly ends: number[];
@@ -42,9 +44,10 @@ export function segmentsIn(dir: string): Segment[] {
 }
 
 /**
- * Reads a segment up to slot `last`, and verifies the checksums. `damagedAt` is the offset of the first record that is torn or damaged.
- * The index then omits the slot before that record, because the record may belong to that slot. `mayBeCut` says that nothing
- * shows the last slot of the index to be complete.
+ * Reads a segment up to slot `last`, and verifies the checksums. `damagedAt` is the offset of the first
+ * record that is torn or damaged. The index then omits the slot before that record, because the record may
+ * belong to that slot. `mayBeCut` is true if the last slot of the index may lack records, because it neither
+ * ends with a checkpoint nor is the slot `last`.
  */
 export function scanSegment(
   { path }: Segment,

@@ -6,7 +6,10 @@ export interface InspectedAuditLog {
   readonly bytes: number;
   /** The runs of slots without a hole, oldest first. */
   readonly runs: readonly { readonly first: SequenceNumber; readonly last: SequenceNumber }[];
-  /** A sentence for each damaged file. The replica runs all the same, and followers get these slots from other replicas. */
+  /**
+   * A sentence for each damaged file. Such damage does not stop the replica: followers get these slots from
+   * other replicas.
+   */
   readonly damage: readonly string[];
 }
 

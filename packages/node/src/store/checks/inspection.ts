@@ -33,7 +33,7 @@ export interface Inspection {
   readonly replica: ReplicaId;
   /** The epoch of the log and the checkpoint. Their slots count from its beginning. */
   readonly epoch: number;
-  /** In key order; history too. */
+  /** The log's records by instance and kind, in key order. Retired records are included. */
   readonly records: readonly InspectedRecords[];
   readonly checkpoint: {
     readonly seq: SequenceNumber;
@@ -49,7 +49,10 @@ export interface Inspection {
   readonly damage: readonly string[];
 }
 
-/** Gives the number of slots before an epoch. The audit log counts them, and checkpoints do not. */
+/**
+ * Gives the number of slots before an epoch. The audit log counts slots from the genesis, and checkpoints
+ * count them from the epoch's start.
+ */
 type SlotsBefore = (epoch: number) => SequenceNumber;
 
 /**

@@ -1,4 +1,4 @@
-/** LMDB's two headers. */
+/** The number of pages at the start of LMDB's file that hold its two headers. */
 const HEADER_PAGES = 2;
 
 /**

@@ -36,7 +36,7 @@ const ROOT_PAGE_OFFSET = 136;
 const LAST_PAGE_OFFSET = 144;
 const TRANSACTION_OFFSET = 152;
 const HEADER_BYTES = 168;
-/** Every page names the transaction that wrote it. */
+/** The offset, in every page, of the number of the transaction that wrote the page. */
 const PAGE_TRANSACTION_OFFSET = 8;
 const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 const PAGE_BYTES_MIN = 256;
@@ -49,7 +49,10 @@ const GROWTH_BYTES = 16 * 1024 * 1024;
  * written and cost more time than it saves.
  */
 const LARGE_BYTES = 256 * 1024;
-/** Growth starts when less than this is left, so that no commit has to wait for it. */
+/**
+ * The file is grown in advance when less than this many bytes are free, so that no commit has to wait for the
+ * growth.
+ */
 const HEADROOM_BYTES = 8 * 1024 * 1024;
 const truncate = promisify(ftruncate);
 /** Pages that a commit may add beside its values: the branches of the tree and the list of free pages. */
@@ -168,7 +171,10 @@ export class DataFile {
     closeSync(this.#fd);
   }
 
-  /** The headers are not compared with each other: commits under way may replace both between the two reads. */
+  /**
+   * The highest page number that one of LMDB's two headers names. The headers are not compared with each
+   * other: commits under way may replace both between the two reads.
+   */
   #lastCommittedPage(): number {
     return Math.max(...[0, this.#pageBytes].map((at) => readHeader(this.#fd, at, this.#path).lastPage));
   }

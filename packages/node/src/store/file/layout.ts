@@ -27,7 +27,10 @@ const LOG = 1;
 const PAGE = 2;
 const NODE = 3;
 const PLACES = 4;
-/** The logs of later epochs. Each has keys of its own, so that the previous log can be deleted while the next one is written. */
+/**
+ * The first byte of the keys in the logs of later epochs. Each epoch has its own key range, so that the
+ * previous log can be deleted while the next one is written.
+ */
 const EPOCH_LOG = 5;
 /** Bytes of instance, kind and sequence number, with which the key of a log record ends. */
 const LOG_KEY_BYTES = 9;
@@ -36,9 +39,7 @@ const LOG_KEY_BYTES = 9;
 export const METADATA_KEYS: {
   /** Format, cluster, replica and epoch. */
   readonly identity: Buffer;
-  /**
-   * How many other keys there are, and the sum of their checksums: rewritten with every group.
-   */
+  /** The number of all other keys, and the sum of their checksums. Rewritten by every group commit. */
   readonly account: Buffer;
   /** The highest retired sequence number of each instance. */
   readonly watermarks: Buffer;
@@ -54,7 +55,10 @@ export const METADATA_KEYS: {
   checkpointMeta: Buffer.of(METADATA, 5),
 };
 
-/** Key of one retirement in the history, by the order of retirement. */
+/**
+ * The key of the record of one retirement, which is an advance of the watermarks that turns log records into
+ * history. Retirements are numbered in order.
+ */
 export function retirementKey(number: number): Buffer {
   const key = Buffer.alloc(8);
   key.writeUInt8(METADATA, 0);
@@ -165,7 +169,7 @@ interface KeyRange {
   readonly end: Buffer;
 }
 
-/** First key of a family and the first key after it. */
+/** The key range of each family of records: its first key, and the first key after it. */
 export const RANGES: {
   /**
    * The keys that the account covers. Tree nodes are excluded, because their parents' digests verify them.

@@ -6,13 +6,16 @@ import { DamagedRecordError } from "../store-errors.ts";
 import type { LogKey } from "./layout.ts";
 import { parseLogKey, seal } from "./layout.ts";
 
-/** One change of a group: a value to put, or null to remove what is there. */
+/** One change in a transaction: a value to put under the key, or null to remove the key. */
 export interface Operation {
   readonly key: Buffer;
   readonly value: Uint8Array | null;
 }
 
-/** Keys read at once by a scan: no snapshot stays open while the caller works on them. */
+/**
+ * The number of keys that a scan reads at once. They are read into an array, so that no LMDB snapshot stays
+ * open while the caller works on them.
+ */
 const SCAN_KEYS = 256;
 
 const syncData = promisify(fdatasync);
@@ -89,7 +92,10 @@ export class SealedDatabase {
     return this.#database.getBinary(key)?.length ?? 0;
   }
 
-  /** Keys from `start` to before `end`, in order. What is committed meanwhile may or may not be seen. */
+  /**
+   * The keys from `start` to before `end`, in order. Keys that are committed during the scan may or may not
+   * appear.
+   */
   *keys(start: Buffer, end: Buffer): Generator<Buffer> {
     let from = start;
     while (true) {

@@ -22,7 +22,10 @@ export class Eviction {
     this.#earlier = this.#earlierKeys();
   }
 
-  /** The next batch of deletions, or null if there is none. The file must have the previous batch, and all retirements. */
+  /**
+   * The next batch of deletions, or null if there is none. Call only when the previous batch and all
+   * retirements have been written to the file.
+   */
   next(): Unit | null {
     const earlier = batchOf(this.#earlier);
     if (earlier.length > 0) return unitOf(earlier);
@@ -36,7 +39,7 @@ export class Eviction {
     return unitOf(changes);
   }
 
-  /** The deletions of all retirements that remain, for the end of the epoch. */
+  /** The changes that delete the records of all remaining retirements. Called when the epoch ends. */
   end(): Change[] {
     const pieces = [...(this.#current === null ? [] : [this.#current.piece]), ...this.#retention.history];
     return pieces.map(({ number }) => ({ key: retirementKey(number), value: null }));

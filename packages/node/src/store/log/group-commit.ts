@@ -70,7 +70,7 @@ export class GroupCommit {
   /** Number of watchdog checks since the pending commit started. */
   #checks = 0;
   #failure: StoreFailure | null = null;
-  /** Are called once, when the current group ends or the disk fails. */
+  /** Callbacks that are called once, when the current group has been written or the disk fails. */
   readonly #ended: (() => void)[] = [];
 
   constructor(

@@ -9,7 +9,10 @@ import { openingError } from "../opening-errors.ts";
 import type { KeptRun } from "./group-commit.ts";
 import { accountAfter, decodeUnit, type Progress, type StoredAccount, type Unit } from "./unit.ts";
 
-/** The keeper remembers that the replica wrote more than the store's file has. */
+/**
+ * The store's file is an old copy: the keeper (the signer's journal) shows that the replica has written more
+ * than the file has.
+ */
 export class OldStore extends ConfigurationError {}
 
 /**
@@ -25,7 +28,7 @@ export class KeptTail {
     this.#records = records;
   }
 
-  /** Null without a keeper. */
+  /** Reads the store's records from the keeper. Returns null if there is no keeper. */
   static async recall(keeper: RecordKeeper | undefined): Promise<KeptTail | null> {
     return keeper === undefined ? null : new KeptTail(keeper, await keeper.recall());
   }

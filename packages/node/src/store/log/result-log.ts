@@ -94,7 +94,10 @@ export class ResultLog {
     }
   }
 
-  /** Each process starts a segment of its own: the last one may end in a torn record. */
+  /**
+   * Starts a new segment. A process never appends to a segment of an earlier process, because that segment
+   * may end in a torn record.
+   */
   #startSegment(): { readonly segment: Segment; readonly fd: number; bytes: number } {
     const segment = { path: join(this.#dir, `results-${this.#nextNumber}.log`), lastSeq: 0 };
     const fd = openSync(segment.path, "w", 0o600);

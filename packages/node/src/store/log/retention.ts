@@ -10,7 +10,10 @@ export interface Watermark {
   readonly seq: SequenceNumber;
 }
 
-/** One or more neighbouring retirements, deleted as one. */
+/**
+ * A piece of history: the records that one or more consecutive advances of the watermarks have retired. A
+ * piece is deleted as a whole.
+ */
 export interface Retirement {
   /** Orders the retirements, and forms their key on the disk. */
   readonly number: number;
@@ -28,14 +31,15 @@ export interface Span {
 
 /** History is deleted in pieces of about `historyBytesMax / PIECES` bytes. */
 const PIECES = 64;
-/** Above this, LMDB gives a value pages of its own. */
+/** The largest record that LMDB stores within a leaf page. A larger value gets pages of its own. */
 const INLINE_BYTES_MAX = 1_900;
 const PAGE_BYTES = 4_096;
 const RECORD_OVERHEAD_BYTES = 32;
 
 /**
- * Which log records are live, which are history, and when history is too large. Kinds named in `keptKinds`
- * are never history: their sequence number is no slot.
+ * Tracks which log records are live, which are history (retired by a stable checkpoint, and kept only for
+ * peers), and when the history is too large. Records of the kinds in `keptKinds` never become history,
+ * because their sequence number is not a slot.
  */
 export class Retention {
   readonly #historyBytesMax: number;
@@ -150,8 +154,8 @@ export class Retention {
   }
 
   /**
-   * Where the records of an evicted piece lie: from after the last evicted one of its instance to its
-   * watermark.
+   * The spans of log records to delete for a piece of history: for each instance, from after the last evicted
+   * record up to the piece's watermark.
    */
   evict(piece: Retirement): Span[] {
     return piece.watermarks.map(({ instance, seq }) => {
@@ -181,7 +185,10 @@ export class Retention {
     return bytes;
   }
 
-  /** Small retirements join the newest piece, so that there are never many. */
+  /**
+   * Returns the piece of history for a retirement. A small retirement is merged into the newest piece, which
+   * bounds the number of pieces.
+   */
   #pieceFor(advanced: readonly Watermark[], bytes: number): Retirement {
     const newest = this.#history.at(-1);
     if (newest === undefined || newest.bytes + bytes > this.#historyBytesMax / PIECES) {

@@ -64,7 +64,7 @@ export function accountAfter(account: Account, units: readonly Account[]): Accou
 
 const REMOVED = 0xffff_ffff;
 
-/** A unit in bytes. */
+/** Encodes a unit for the keeper (the signer's journal). */
 export function encodeUnit({ operations, keys, checksum, bytes }: Unit): Uint8Array {
   const out = Writer.pooled(bytes + 32 * operations.length + 16);
   out

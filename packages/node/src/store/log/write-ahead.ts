@@ -4,8 +4,9 @@ import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { encodeUnit, type Unit } from "./unit.ts";
 
 /**
- * Larger writes bypass the keeper and wait for the store's file. The keeper's path copies the bytes three
- * times and writes them twice, which for such sizes costs more than the file's second flush.
+ * The most bytes that are sent to the keeper (the signer's journal) at once. Larger writes wait for the
+ * store's file: the keeper's path copies the bytes three times and writes them twice, which for such sizes
+ * costs more than the file's second flush.
  */
 const KEPT_BYTES_MAX = 128 * 1024;
 /** Maximum bytes that the keeper holds ahead of the store's file. Beyond it, writes wait for the file. */

@@ -14,7 +14,7 @@ const PIECE_BYTES = 524_288;
 /** What identifies a checkpoint. */
 interface CheckpointHeader {
   readonly seq: SequenceNumber;
-  /** Of each D-instance, the last slot that the checkpoint covers. */
+  /** For each D-instance, the last slot that the checkpoint covers. */
   readonly cut: readonly SequenceNumber[];
   /** Number of pages in the whole state. */
   readonly pageCount: number;
@@ -23,11 +23,15 @@ interface CheckpointHeader {
 }
 
 /**
- * A header as it is stored. Pages and garbage are filed under numbers that grow across epochs, so that a new epoch rewrites neither:
- * `seq` is such a number, and the checkpoint's slot is `seq` − `offset`.
+ * A header as it is stored. Slots restart in each epoch, but pages and dropped nodes are filed under numbers
+ * that keep growing, so that a new epoch need not rewrite them. Here `seq` is such a number, and the
+ * checkpoint's slot is `seq` − `offset`.
  */
 interface StoredHeader extends CheckpointHeader {
-  /** The same in all headers. Absent in epoch 0. */
+  /**
+   * The stored number that corresponds to slot 0 of this epoch. The same in all headers, and absent in epoch
+   * 0.
+   */
   readonly offset?: number | undefined;
 }
 
@@ -41,7 +45,7 @@ export interface NewCheckpoint extends CheckpointHeader {
   readonly pages: Iterable<{ readonly index: number; readonly bytes: Uint8Array }>;
   /** Describes the nodes of the checkpoint's tree, if the state is a tree. The nodes were written earlier. */
   readonly nodes?: SavedNodes;
-  /** Earlier checkpoints that stay readable beside it; none if absent. */
+  /** The slots of earlier checkpoints that must stay readable beside the new one; none if absent. */
   readonly kept?: readonly SequenceNumber[];
   /** Whether the checkpoint must become durable before any later write. */
   readonly first?: boolean;
@@ -67,11 +71,11 @@ export interface StoredCheckpoint extends CheckpointHeader {
 
 /** The checkpoints that a compaction keeps. */
 export interface NeededCheckpoints {
-  /** The records that describe them. */
+  /** The database records that describe these checkpoints. */
   readonly records: readonly Change[];
-  /** The keys of their pages. */
+  /** The keys of these checkpoints' pages. */
   readonly pages: readonly Buffer[];
-  /** The numbers of their nodes, ascending. */
+  /** The numbers of these checkpoints' tree nodes, ascending. */
   readonly nodes: Float64Array;
 }
 
@@ -105,15 +109,15 @@ export class Checkpoints {
     }
   }
 
-  /** Tells the table of nodes which of them no checkpoint has. */
+  /** Tells the node table which stored nodes belong to no checkpoint, so that they can be deleted. */
   listLeftNodes(): void {
     const end = Math.max(1, ...this.#headers.map(({ nodesEnd = 1 }) => nodesEnd));
     this.#nodes.startFrom(end, this.#garbage.loose);
   }
 
   /**
-   * Makes the newest checkpoint that of slot 0, and drops the others. Returns the changes, and the nodes that may be deleted once the
-   * changes are stored.
+   * Begins a new epoch: makes the newest checkpoint that of slot 0, and drops the others. Returns the
+   * changes, and the nodes that may be deleted once the changes are stored.
    */
   relabel(): { readonly changes: readonly Change[]; readonly free: readonly number[] } {
     this.#headers = this.#headers.slice(-1).map((header) => ({ ...header, cut: [], offset: header.seq }));
@@ -126,7 +130,10 @@ export class Checkpoints {
     return { changes, free };
   }
 
-  /** Makes later checkpoints keep the one after this slot, until the returned function is called. */
+  /**
+   * Keeps the checkpoint of this slot when later checkpoints are saved, until the returned function is
+   * called.
+   */
   pin(slot: SequenceNumber): () => void {
     const pin = { slot };
     this.#pins.add(pin);
@@ -211,7 +218,7 @@ export class Checkpoints {
     return { ...this.#stored(header), meta, older };
   }
 
-  /** A page of a checkpoint that is kept and durable; else undefined. */
+  /** A page of the checkpoint of slot `seq`; undefined unless that checkpoint is kept and durable. */
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     const header = this.#headers.find((kept) => slotOf(kept) === seq);
     return header === undefined ? undefined : this.#read(header, index);

@@ -1,7 +1,7 @@
 /** Free blocks are reused only while they make up more than 1/8 of the file; otherwise the file grows. */
 const FREE_SHARE = 8;
 const BLOCKS_MIN = 1_024;
-/** Runs of free blocks that are looked at before the file grows. */
+/** The most runs of free blocks that a search examines before the file grows. */
 const TRIES_MAX = 64;
 
 /** Allocates the blocks of a file, with a reference count for each block. */

@@ -42,7 +42,7 @@ export interface NodeTableOptions {
   /** Called after each piece of nodes has become durable. */
   readonly stored: () => void;
   readonly failed: (reason: unknown) => void;
-  /** For tests. */
+  /** Replaces `HELD_BYTES_MAX`. Only tests set this. */
   readonly heldBytesMax?: number;
 }
 

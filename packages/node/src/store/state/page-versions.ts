@@ -23,7 +23,10 @@ export class PageVersions {
     this.#doubtful.add(index);
   }
 
-  /** The version of a page that is a checkpoint's own; undefined if it was never saved. */
+  /**
+   * The version of a page that belongs to a checkpoint: the newest one saved at or before it. Undefined if
+   * the page was never saved.
+   */
   find({ seq, pageCount }: PageTable, index: number): SequenceNumber | undefined {
     if (index >= pageCount) return undefined;
     return this.#versions.get(index)?.findLast((version) => version <= seq);
