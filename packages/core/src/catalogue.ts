@@ -28,9 +28,12 @@ export interface Protocol {
   readonly replies: ReplyStyle;
   /** Whether the protocol has a fast path, which needs certificates of all but c replicas (sbft.md 1). */
   readonly fastPath?: true;
-  /** For the simulator's prices: the protocol's paper puts a MAC on every message, also on those that are signed here. */
+  /**
+   * Whether the simulator charges for a MAC on every message, even a signed one, as the protocol's paper
+   * prescribes.
+   */
   readonly macs?: true;
-  /** The file of a user's protocol. */
+  /** The file from which a user's protocol was loaded; absent for other protocols. */
   readonly source?: ProtocolSource;
 }
 

@@ -37,7 +37,10 @@ export function kindsWhere(applies: (entry: MessageEntry) => boolean): readonly 
   });
 }
 
-/** Adds messages to the table, before any replica that sends them is created. Their kinds must be free or have these entries. */
+/**
+ * Adds messages to the table. Call it before creating any replica that sends them. Each kind must be unused,
+ * or already have the same entry.
+ */
 export function addMessages(table: MessageTable): void {
   const merged = mergeTables(entries, table);
   const last = Math.max(...Object.keys(merged).map(Number));

@@ -13,21 +13,24 @@ export interface Parameters {
   readonly orderWindow: number;
   /** Checkpoint period, in slots of the global order: `K`. At most half of `orderWindow`. */
   readonly checkpointPeriod: number;
-  /** Entries in one O-value: `B_O`. */
+  /** The maximum number of entries in one value of the O-instance (`B_O` of dqbft.md). */
   readonly orderEntriesMax: number;
   /**
-   * References to one D-instance in one O-value: `b`. Bounds what one slot may execute (dqbft.md H21). At most
-   * half of `disseminationWindow`, plus one.
+   * The maximum number of references to one D-instance in one value of the O-instance (`b` of dqbft.md H21).
+   * It bounds the work of executing one slot. At most half of `disseminationWindow`, plus one.
    */
   readonly referencesPerInstanceMax: number;
-  /** Assignments that a correct O-primary puts into one O-value: `a`. */
+  /**
+   * The maximum number of client reassignments that a correct O-primary puts into one value (`a` of
+   * dqbft.md).
+   */
   readonly assignmentsMax: number;
   /**
-   * Maximum number of slots of one D-instance that a correct O-primary lets be ordered before they are
-   * disseminated at the O-primary: `qOpt`.
+   * The maximum number of slots of one D-instance that a correct O-primary orders before it knows that they
+   * are committed in that D-instance (`qOpt` of dqbft.md).
    */
   readonly optimisticMax: number;
-  /** Whether the O-primary orders on headers, or waits until dissemination is proven (DQBFT 3.2.1). */
+  /** Whether the O-primary orders a batch when it is proposed, or only when it is committed (DQBFT 3.2.1). */
   readonly ordering: "optimistic" | "pessimistic";
   /** Maximum time for which the O-primary collects references while earlier proposals are in flight. */
   readonly orderBatchDelay: Micros;
@@ -40,27 +43,39 @@ export interface Parameters {
   /** Interval between the Status messages that report a replica's progress to its peers: `Ts`. */
   readonly statusPeriod: Micros;
   /**
-   * How long each stage of another replica's work may take before it is suspected: `T_D`, `T_C`, `T_O`, `T_OC` and `T_fill` of
-   * dqbft.md 8. Doubles with every view change of the instance.
+   * How long each stage of another replica's work may take before that replica is suspected (`T_D`, `T_C`,
+   * `T_O`, `T_OC` and `T_fill` of dqbft.md 8). The delay doubles with every view change of the instance.
    */
   readonly suspicionDelay: Micros;
   /** Time that a view change may take before the next view is tried. Doubles when a view change fails. */
   readonly viewChangeDelay: Micros;
-  /** How long the O-primary may still use headers of a view that we know has ended: `grace`. */
+  /**
+   * How long the O-primary may still refer to proposals of a D-instance's view after this replica knows that
+   * the view has ended (`grace` of dqbft.md).
+   */
   readonly graceDelay: Micros;
-  /** Slots of probation after a first view change: `P0`. */
+  /**
+   * After a D-instance's first view change, this many slots are ordered only when committed (`P0` of
+   * dqbft.md).
+   */
   readonly probationSlots: number;
   /** Maximum number of times that the length of probation doubles. */
   readonly probationCap: number;
-  /** Least time between two reinstatements of one replica: `R0`. Doubles. */
+  /**
+   * The minimum time between two returns of a D-instance to its home replica (`R0` of dqbft.md). It doubles
+   * each time.
+   */
   readonly reinstatementDelay: Micros;
   /** Maximum number of pending requests, and of cached replies, per client at a replica. */
   readonly pipeline: number;
-  /** Bytes of requests that may wait at a replica. */
+  /** The maximum total size of the client requests that wait at a replica. */
   readonly intakeBytesMax: number;
   /** Capacity of the client table in a cluster that accepts any client. */
   readonly clientsMax: number;
-  /** Replicas beside the faulty ones that may be slow without ending the fast path, where there is one: `c` of sbft.md 1. */
+  /**
+   * For protocols with a fast path: how many replicas may be slow without ending that path (`c` of sbft.md
+   * 1).
+   */
   readonly slowReplicas: number;
   /**
    * First slot of the global order whose checkpoint uses the state tree, where the cost of a checkpoint
@@ -71,7 +86,10 @@ export interface Parameters {
   readonly eventsKept?: number | undefined;
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
-  /** How far apart the f + 1 clock readings may be that give an agreed time; 1 s if absent. The time is at most so far behind. */
+  /**
+   * The maximum distance between the f + 1 clock readings that give an agreed time; 1 s if absent. The agreed
+   * time lags by at most this much.
+   */
   readonly clockTolerance?: Micros | undefined;
   /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
   readonly featureLevel?: number | undefined;
@@ -82,7 +100,7 @@ export interface Parameters {
   readonly replies?: "proven" | "plain" | undefined;
 }
 
-/** How a cluster with this protocol and these parameters answers its clients. */
+/** The style of replies in a cluster with this protocol and these parameters. */
 export function repliesOf(
   protocol: { readonly replies: "proven" | "plain" },
   parameters: Pick<Parameters, "replies">,
@@ -90,17 +108,23 @@ export function repliesOf(
   return parameters.replies ?? protocol.replies;
 }
 
-/** The retention of events where the parameters name none: about six days at ten events of 200 bytes a second. State digests depend on it. */
+/**
+ * The default retention of events: about six days at ten events of 200 bytes per second. State digests depend
+ * on these values, so they must not change.
+ */
 export const DEFAULT_RETENTION = { eventsKept: 5_000_000, eventBytesKept: 1_073_741_824 } as const;
 
-/** The tolerance for clock readings where the parameters name none. Results depend on it. */
+/** The default of `clockTolerance`. Results depend on this value, so it must not change. */
 export const CLOCK_TOLERANCE: Micros = 1_000_000;
 
 /** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
 const WINDOW_BYTES_MAX = 536_870_912;
 /** Number of recent values of each counter for which a trusted subsystem can issue a certificate again. */
 const REISSUED_MAX = 512;
-/** Items of evidence that fit into one proposal. */
+/**
+ * The upper bound of `orderEntriesMax`: each entry needs an item of evidence, and a proposal holds no more
+ * items.
+ */
 const ENTRIES_MAX = 1024;
 const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
@@ -141,7 +165,7 @@ export function defaultParameters(n: number, overrides: Partial<Parameters> = {}
   return parameters;
 }
 
-/** The constraints of dqbft.md 5 and 11. */
+/** Asserts the constraints between the parameters that dqbft.md 5 and 11 state. */
 export function checkParameters(parameters: Parameters): void {
   const { disseminationWindow, orderWindow, checkpointPeriod, orderEntriesMax, referencesPerInstanceMax } =
     parameters;

@@ -10,7 +10,10 @@ export function loadAddon<Addon>(): Addon | Error {
   }
 }
 
-/** Whether the addon loads on this machine. Without it signatures are verified about four times slower, and BLS twenty times. */
+/**
+ * Whether the addon loads on this machine. Without it, Ed25519 verification is about 4 times slower, and BLS
+ * 20 times.
+ */
 export function hasAddon(): boolean {
   isLoadable ??= !(loadAddon() instanceof Error);
   return isLoadable;
@@ -18,7 +21,7 @@ export function hasAddon(): boolean {
 
 let isLoadable: boolean | undefined;
 
-/** The program that compiles the addon. */
+/** The path of the script that compiles the addon. */
 export function addonBuilder(): string {
   return fileURLToPath(new URL("../native/build.mjs", import.meta.url));
 }

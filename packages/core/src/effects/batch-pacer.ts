@@ -9,7 +9,10 @@ export interface Waiting {
   readonly full: boolean;
   /** Whether no earlier proposal is still in flight. */
   readonly idle: boolean;
-  /** Whether the proposer is blocked for another reason. The timer then restarts after each delay. */
+  /**
+   * Whether the proposer must not propose now for another reason, such as a slow disk. The timer then keeps
+   * restarting.
+   */
   readonly held?: boolean;
 }
 

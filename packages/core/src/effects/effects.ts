@@ -41,7 +41,10 @@ export type Effect =
   | { readonly type: "retire"; readonly watermarks: readonly Watermark[] }
   /** Gives the driver the roster's keys, so that it can verify messages of the roster's configurations. */
   | { readonly type: "configure"; readonly roster: Roster }
-  /** Like a message, the news waits until earlier records are durable. */
+  /**
+   * Tells the driver of a step in a change of epoch. Like a message, this effect waits until earlier records
+   * are durable.
+   */
   | { readonly type: "epoch"; readonly news: EpochNews }
   | { readonly type: "report"; readonly peer: ReplicaId; readonly reason: Misbehaviour };
 
@@ -72,14 +75,20 @@ export interface Share {
 
 /** The result of a `certify` or `combine` job. */
 export type JobResult =
-  /** Our own share, and for a trusted claim the individual certificate; for a succession the counter's old value. */
+  /**
+   * This replica's share. A trusted claim also yields the individual certificate, and a succession claim the
+   * counter's previous value.
+   */
   | {
       readonly type: "certified";
       readonly share: Uint8Array;
       readonly certificate: Uint8Array;
       readonly old?: CounterValue;
     }
-  /** Our trusted subsystem refused: its counter is ahead of our log (hybster.md 10.2). */
+  /**
+   * This replica's trusted subsystem refused to sign, because its counter is ahead of the log (hybster.md
+   * 10.2).
+   */
   | { readonly type: "refused" }
   /** The aggregate, or null if too few shares were valid, and the senders of invalid shares. */
   | {

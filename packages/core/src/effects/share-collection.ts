@@ -30,7 +30,7 @@ export class ShareCollection {
   /** The senders of all shares. Null until there are more than {@link FEW} shares. */
   #senders: Set<ReplicaId> | null = null;
   #culprits: Set<ReplicaId> | null = null;
-  /** A combine job is under way. */
+  /** Whether a job that combines these shares is running. */
   combining = false;
 
   /** Adds a share and returns true, unless the sender has already sent a share. */

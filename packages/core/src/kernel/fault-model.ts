@@ -4,15 +4,20 @@
  */
 export class FaultModel {
   readonly kind: "byzantine" | "hybrid";
-  /** Replicas in the cluster. */
+  /** The number of replicas in the cluster. */
   readonly n: number;
-  /** Replicas that may behave arbitrarily. */
+  /** The maximum number of replicas that may behave arbitrarily. */
   readonly f: number;
-  /** Votes that decide a slot: any two quorums share enough replicas for the kind of fault. */
+  /**
+   * The number of votes that decide a slot. Any two quorums overlap enough to rule out conflicting decisions.
+   */
   readonly quorum: number;
   /** The smallest number of votes that must include a vote of a correct replica: f + 1. */
   readonly oneCorrect: number;
-  /** Replicas that may be slow without ending the fast path, where there is one: `c` of sbft.md 1. */
+  /**
+   * For protocols with a fast path: how many replicas may be slow without ending that path (`c` of sbft.md
+   * 1).
+   */
   readonly c: number;
 
   private constructor(model: Pick<FaultModel, "kind" | "n" | "f" | "c" | "quorum">) {
@@ -95,8 +100,9 @@ export class FaultModel {
   }
 
   /**
-   * n > 2f. Trusted counters rule out equivocation, so sharing one replica is enough: f + 1 if n = 2f + 1. For even n
-   * a quorum of f + 1 would be unsafe: at n = 4 two disjoint pairs could each decide (hybster.md, head).
+   * The hybrid model: n > 2f. Trusted counters rule out equivocation, so two quorums need to share only one
+   * replica. A quorum is a majority, which is f + 1 if n = 2f + 1. For even n, f + 1 would be unsafe: at n =
+   * 4, two disjoint pairs could each decide (see the beginning of hybster.md).
    */
   static hybrid(n: number): FaultModel {
     const f = Math.floor((n - 1) / 2);

@@ -13,7 +13,9 @@ export const NEWEST_FEATURE_LEVEL = 3;
 const FIRST_LEVEL = {
   /** The reply to a failed command contains the text of the error. */
   failureTexts: 2,
-  /** Every replica sends `Milestones`, so a replica that has started waits for those of its peers. */
+  /**
+   * Every replica sends `Milestones`, so a restarted replica waits for its peers' milestones before it signs.
+   */
   milestones: 2,
   /** A full client table evicts the clients with the lowest timestamps instead of refusing new clients. */
   clientEviction: 3,

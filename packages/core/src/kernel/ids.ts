@@ -4,7 +4,7 @@ export type ReplicaId = number;
 export type View = number;
 /** Position in an instance's log, from 1; 0 is the empty log. Below 2^48, as on the wire. */
 export type SequenceNumber = number;
-/** Which inner instance a message belongs to; {@link ROOT} is the replica around them. */
+/** Identifies an agreement instance within a replica. {@link ROOT} addresses the replica itself. */
 export type InstanceId = number;
 /** Names a timer within its instance. */
 export type TimerId = number;
@@ -21,9 +21,11 @@ export type Digest = string;
 
 /** The instance id that addresses the replica itself instead of one of its agreement instances. */
 export const ROOT: InstanceId = 0xffff;
-/** Most replicas that a cluster can have: instance ids and entry fields are 16 bits wide. */
+/** The maximum number of replicas in a cluster. Instance ids and entry indexes must fit into 16 bits. */
 export const REPLICAS_MAX = 1024;
-/** Largest view and sequence number: 48 bits on the wire, so that no flapping instance can exhaust them. */
+/**
+ * The highest view and sequence number. With 48 bits, even constant view changes cannot exhaust the views.
+ */
 export const COUNTER_MAX: number = 2 ** 48 - 1;
 /** Length of a digest, in bytes and in characters. */
 export const DIGEST_BYTES = 32;
@@ -33,5 +35,8 @@ export function peersOf(self: ReplicaId, n: number): readonly ReplicaId[] {
   return Array.from({ length: n }, (_, id) => id).filter((id) => id !== self);
 }
 
-/** The highest timestamp that a client takes from its clock, in the year 2100. The 2^44 timestamps above are a reserve. */
+/**
+ * The highest timestamp that a client takes from its clock, in the year 2100. The 2^44 timestamps above are
+ * reserved for clients that count on from their latest timestamp.
+ */
 export const CLOCK_TIMESTAMP_MAX: number = COUNTER_MAX - 2 ** 44;

@@ -10,7 +10,7 @@ export class Shape {
   readonly #where: string;
   readonly #fields: ReadonlyMap<string, unknown>;
 
-  /** `where` is how errors name the value. */
+  /** `where` is the name by which error messages refer to the object. */
   constructor(where: string, json: unknown) {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
       throw new ShapeError(`${where} must be a JSON object`);

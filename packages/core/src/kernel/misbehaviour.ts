@@ -10,7 +10,10 @@ export const Misbehaviour = {
   NotForUs: "not-for-us",
   TooManyPulls: "too-many-pulls",
   TooManyRelays: "too-many-relays",
-  /** Our own trusted subsystem refused: its counter is ahead of our log, and we do not vote any more in that instance. */
+  /**
+   * Reported about this replica itself: its trusted subsystem refused to sign, because a counter is ahead of
+   * the log. The replica stops voting in that instance.
+   */
   CounterAhead: "counter-ahead",
   /**
    * Reported about this replica itself: peers remember actions of this replica that its own data lacks. The

@@ -1,6 +1,9 @@
 import type { ReplicaId } from "./ids.ts";
 
-/** Bits in a word: as many as fit into a small integer of every JavaScript engine. */
+/**
+ * The number of bits used in each word. 30 bits fit into the unboxed small integers of every JavaScript
+ * engine.
+ */
 const BITS = 30;
 
 /**

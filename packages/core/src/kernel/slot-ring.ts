@@ -15,8 +15,9 @@ export function proposalWindowOf(window: number): number {
 }
 
 /**
- * The live slots of one log, `(low, low + window]`, made on first use. The ring starts small and grows to the window, so
- * that an idle instance costs little (architecture: one process may hold tens of thousands of instances).
+ * The slots of one log between its watermarks, `(low, low + window]`, each created on first use. The ring
+ * starts small and grows to the window, because one simulator process may hold tens of thousands of idle
+ * instances.
  */
 export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   readonly window: number;

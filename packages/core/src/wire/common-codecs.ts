@@ -5,7 +5,7 @@ import { DecodeError, type Reader } from "./reader.ts";
 import { type Hash, Value } from "./value.ts";
 import type { Writer } from "./writer.ts";
 
-// Codecs of the shapes that most protocols send: a proposal, a vote for it, a certificate of a quorum's votes.
+// The codec of a proposal. Most protocols share it, and the codecs of votes and certificates below.
 
 export const PROPOSAL: MessageCodec = {
   write(message, out) {

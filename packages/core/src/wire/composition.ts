@@ -95,7 +95,7 @@ export class Reinstate implements Message {
   }
 }
 
-/** What a replica signs to reinstate another. */
+/** The claim that a replica signs to vote for returning `instance` to its home replica in `view`. */
 export function reinstateClaim({ instance, view }: Pick<Reinstate, "instance" | "view">): StatementClaim {
   const message = new Writer(10).u16(REINSTATE_TAG).u16(instance).u48(view).finish();
   return { type: "statement", instance: ROOT, message };

@@ -35,7 +35,7 @@ export const u32: PlainField<number> = {
   read: (input) => input.u32(),
 };
 
-/** Views, sequence numbers and timestamps. */
+/** An integer of 48 bits, as used for views, sequence numbers and timestamps. */
 export const u48: PlainField<number> = {
   write: (value, out) => void out.u48(value),
   read: (input) => input.u48(),
@@ -62,13 +62,13 @@ export function bytes(lengthMax: number): Field<Uint8Array> {
 export const share: Field<Uint8Array> = bytes(LIMITS.shareBytesMax);
 export const certificate: Field<Uint8Array> = bytes(LIMITS.certificateBytesMax);
 
-/** The digest is not sent: the receiver computes it. */
+/** A proposed value. Only its bytes are sent, and the receiver computes the digest. */
 export const value: Field<Value> = {
   write: ({ bytes }, out) => void out.bytes(bytes),
   read: (input, hash) => Value.of(input.bytes(LIMITS.valueBytesMax), hash),
 };
 
-/** Something that may be absent. */
+/** A field that may be null, encoded as a flag and then the value if there is one. */
 export function nullable<T>(field: Field<T>): Field<T | null> {
   return {
     write(value, out) {
@@ -109,7 +109,7 @@ export function oneOf<T>(all: readonly T[]): Field<T> {
   };
 }
 
-/** One number for each instance or replica. */
+/** A list with one 48-bit number for each instance or replica. */
 export const numbers: PlainField<readonly number[]> = list(u48, REPLICAS_MAX + 1, 6);
 
 /** An object encoded as these fields, which `make` constructs from the decoded fields. */

@@ -5,8 +5,8 @@ import { type Message, MessageKind } from "./messages.ts";
 import { Request } from "./request.ts";
 
 /**
- * A client's request, forwarded by the replica that received it to the coordinator that must propose it
- * (dqbft.md 8, help first).
+ * A client's request, forwarded by the replica that received it to the coordinator that must propose it. A
+ * replica forwards a request before it suspects the coordinator of ignoring it (dqbft.md 8).
  */
 export class Forward implements Message {
   readonly kind: MessageKind = MessageKind.Forward;

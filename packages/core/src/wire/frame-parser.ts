@@ -2,7 +2,10 @@ import { Writer } from "./writer.ts";
 
 /** Bytes of a frame's header: its length as an unsigned 32-bit little-endian integer. */
 export const HEADER_BYTES = 4;
-/** Twice the size of a full batch, so that ordinary frames are copied once. */
+/**
+ * The largest initial buffer for a frame. It is twice the size of a full batch, so that ordinary frames never
+ * make it grow.
+ */
 const FIRST_BUFFER_BYTES = 1_048_576;
 
 /**
@@ -13,7 +16,7 @@ const FIRST_BUFFER_BYTES = 1_048_576;
  * as bytes arrive, so that a peer cannot take much memory by announcing a large frame.
  */
 export class FrameParser {
-  /** Largest frame accepted from now on. It may be raised from within `onFrame`, as a handshake does. */
+  /** The maximum length of a frame. `onFrame` may raise it, for example after a handshake. */
   frameBytesMax: number;
   readonly #onFrame: (frame: Uint8Array) => void;
   readonly #header: Uint8Array = new Uint8Array(HEADER_BYTES);

@@ -10,7 +10,10 @@ import { Reader } from "./reader.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** The proof that an epoch has ended, and how the next one begins (docs/adr/epochs.md). */
+/**
+ * The proof that an epoch has ended, with the state and the description that begin the next
+ * (docs/adr/epochs.md).
+ */
 export interface Handover {
   /** The last slot of the ended epoch, counted from the genesis. */
   readonly slot: SequenceNumber;
@@ -18,7 +21,7 @@ export interface Handover {
   readonly state: Digest;
   /** The change that has ended the epoch, with the number and the description of the next epoch. */
   readonly approved: ApprovedChange;
-  /** f + 1 shares of scheme `pi` of the ended epoch. */
+  /** The certificate, combined from the shares of f + 1 members of the ended epoch. */
   readonly aggregate: Uint8Array;
 }
 
@@ -33,7 +36,7 @@ export function encodeHandover(handover: Handover): Uint8Array {
   return encoded(HANDOVER, handover);
 }
 
-/** Throws `DecodeError`. */
+/** Decodes a handover without verifying it. Throws `DecodeError`. */
 export function decodeHandover(bytes: Uint8Array, hash: Hash): Handover {
   const input = new Reader(bytes);
   const handover = HANDOVER.read(input, hash);
@@ -50,7 +53,10 @@ export function handoverClaim(
   return { type: "handover", subject };
 }
 
-/** The signatures of a handover. The certificate must be verified with the keys of the epoch that the handover ends. */
+/**
+ * The checks of a handover's certificate and approvals. The certificate must be verified with the keys of the
+ * epoch that the handover ends.
+ */
 export function handoverChecks(handover: Handover, hash: Hash): readonly Check[] {
   const { approved, aggregate } = handover;
   return [
@@ -59,22 +65,28 @@ export function handoverChecks(handover: Handover, hash: Hash): readonly Check[]
   ];
 }
 
-/** What the core knows of an epoch, beside the number of its members and its parameters. */
+/** The facts about an epoch that the core needs in addition to the number of members and the parameters. */
 export interface Epoch {
   /** 0 for the epoch that the genesis describes. */
   readonly number: number;
-  /** The slots before this epoch. Orderings and checkpoints count from 0 in each epoch; clients and services see the sum. */
+  /**
+   * The number of slots in all earlier epochs. Orderings and checkpoints count slots from the start of each
+   * epoch; clients and services see that count plus this number.
+   */
   readonly slotsBefore: SequenceNumber;
   readonly administrators: Administrators;
 }
 
-/** Whether a handover whose {@link handoverChecks} have held ends this epoch. */
+/** Whether a handover ends this epoch. The driver must have verified the {@link handoverChecks} first. */
 export function endsEpoch({ slot, approved }: Handover, epoch: Epoch, hash: Hash): boolean {
   const isNext = approved.change.epoch === epoch.number + 1 && slot > epoch.slotsBefore;
   return isNext && isApproved(approved, epoch.administrators, hash);
 }
 
-/** A member's share of the handover. The member also logs the share, so that the share leaves after the final state is durable. */
+/**
+ * A member's share of the handover. The member also writes this message to its log, which delays sending it
+ * until the final state is durable.
+ */
 export class HandoverShare implements Message {
   readonly kind: MessageKind = MessageKind.HandoverShare;
   /** The subject of the {@link handoverClaim}. */

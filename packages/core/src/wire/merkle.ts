@@ -6,7 +6,7 @@ import { Writer } from "./writer.ts";
 /** Tags for domain separation: a leaf cannot be confused with an inner node or with another kind of leaf. */
 export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, TreeBranch: 5 } as const;
 
-/** Deepest tree: 2^32 leaves. */
+/** The maximum length of a Merkle path, which suffices for 2^32 leaves. */
 export const PATH_MAX = 32;
 
 /** Scratch buffer for the bytes of an inner node, reused for every hash. */

@@ -18,11 +18,11 @@ export interface MessageCodec {
 
 /** The role of a message in its protocol. The checker's oracles and Byzantine replicas act on these roles. */
 export type MessageRole =
-  /** Puts a value into a slot. */
+  /** The message proposes a value for a slot. */
   | "proposal"
   /** One replica's support for a proposal. */
   | "vote"
-  /** Proves that enough replicas support something. */
+  /** The message proves that enough replicas have voted for or signed something. */
   | "proof"
   /** A replica leaves a view, or supplies information that a view change needs. */
   | "view-change"
@@ -58,9 +58,12 @@ export interface MessageEntry extends MessageCodec {
    * All messages of this kind have the same size within one simulation, so the simulator computes it once.
    */
   readonly fixedSize?: true;
-  /** The name of a kind that costs as much to send and receive, for profiles that do not name this one. */
+  /** The name of another kind of message. A cost profile that lacks this kind uses the other kind's costs. */
   readonly costsLike?: string;
-  /** The answer costs far more than the request, so replicas limit the rate at which a peer may send it. */
+  /**
+   * Replicas limit the rate at which a peer may send this message, because the answer costs far more than the
+   * request.
+   */
   readonly limited?: true;
   /**
    * For votes that are broadcast to all replicas: the number of votes that a replica waits for, including its

@@ -44,15 +44,15 @@ export const MessageKind = {
   Complaint: 23,
   /** A client's request, on its way to its coordinator. */
   Forward: 24,
-  /** DQBFT: a D-proposal's header, passed on. */
+  /** DQBFT: relays the header of a D-instance's proposal to another replica. */
   HeaderRelay: 25,
-  /** DQBFT: slots that are ordered and not disseminated. */
+  /** DQBFT: the sender needs the batch of a slot that is ordered but not yet decided in its D-instance. */
   Need: 26,
   Rejoin: 28,
   Challenge: 29,
   Health: 30,
   Reinstate: 31,
-  /** PBFT, 32 to 47. */
+  /** PBFT's messages have the numbers 32 to 47. */
   PrePrepare: 32,
   PbftPrepare: 33,
   PbftCommit: 34,
@@ -76,7 +76,7 @@ export const MessageKind = {
   PbftPrepared: 44,
   /** PBFT: asks for a commit statement. */
   FetchStatement: 45,
-  /** SBFT, 64 to 79; its proposals are PrePrepare, its NewViews those of PBFT. */
+  /** SBFT's messages have the numbers 64 to 79. SBFT uses PBFT's PrePrepare and NewView. */
   SbftShare: 64,
   SbftPrepare: 65,
   SbftCommitShare: 66,
@@ -95,7 +95,7 @@ export const MessageKind = {
   HybsterCommit: 80,
   /** Hybster: the transferable proof of a decision: the certificates of the primary and of enough backups. */
   HybsterCertificate: 81,
-  /** State transfer, 48 to 55. */
+  /** The messages of state transfer have the numbers 48 to 55. */
   FetchState: 48,
   StatePages: 49,
   StateDigests: 50,
@@ -135,8 +135,8 @@ export class Proposal implements Message {
   readonly seq: SequenceNumber;
   readonly digest: Digest;
   /**
-   * Extension `x`, the last slot of the view's probation. The layer above sets it per view, and it is
-   * certified with the slot (linear-hybster.md 2).
+   * The last slot of the view's probation, in which slots are ordered only after they commit. The layer above
+   * sets it for each view, and it is certified with the slot (`x` in linear-hybster.md 2).
    */
   readonly extension: number;
   /** The proposer's individual trusted certificate. Empty in a draft that is not certified yet. */
@@ -197,7 +197,7 @@ export class Vote implements Message {
   }
 }
 
-/** Proof of a quorum for a digest: transferable. */
+/** Proof that a quorum has voted for a digest. Any replica can verify it, so it can be forwarded. */
 export class Certificate implements Message {
   readonly kind: MessageKind;
   readonly view: View;
@@ -221,7 +221,7 @@ export class Pull implements Message {
   readonly kind: MessageKind = MessageKind.Pull;
   readonly first: SequenceNumber;
   readonly last: SequenceNumber;
-  /** Whether the values are wanted too, or certificates suffice. */
+  /** Whether the answer must include the proposed values. If false, certificates suffice. */
   readonly values: boolean;
 
   constructor(first: SequenceNumber, last: SequenceNumber, values: boolean) {
@@ -231,7 +231,10 @@ export class Pull implements Message {
   }
 }
 
-/** A replica's share over the results of one ordered entry, for the execution collector (linear-hybster.md 5). */
+/**
+ * A replica's signature share over the results of one ordered entry. It goes to the replica that combines the
+ * shares into an {@link ExecProof} (linear-hybster.md 5).
+ */
 export class ExecSig implements Message {
   readonly kind: MessageKind = MessageKind.ExecSig;
   readonly seq: SequenceNumber;
@@ -263,7 +266,7 @@ export class ExecProof implements Message {
   }
 }
 
-/** A replica's share over the state after `seq`. */
+/** A replica's signature share over `root`, the digest of its state after slot `seq`. */
 export class CheckpointSig implements Message {
   readonly kind: MessageKind = MessageKind.CheckpointSig;
   readonly seq: SequenceNumber;
@@ -277,7 +280,7 @@ export class CheckpointSig implements Message {
   }
 }
 
-/** Proof of a stable checkpoint: transferable. */
+/** Proof that enough replicas have the state `root` after slot `seq`, which makes that checkpoint stable. */
 export class CheckpointProof implements Message {
   readonly kind: MessageKind = MessageKind.CheckpointProof;
   readonly seq: SequenceNumber;
@@ -294,13 +297,13 @@ export class CheckpointProof implements Message {
 /** A replica's progress in all its instances, sent periodically (dqbft.md 8). It is a hint without proof. */
 export class Status implements Message {
   readonly kind: MessageKind = MessageKind.Status;
-  /** Last slot of the global order executed. */
+  /** The last slot of the global order that the sender has executed. */
   readonly executed: SequenceNumber;
-  /** Last stable checkpoint. */
+  /** The slot of the newest stable checkpoint that the sender knows. */
   readonly stable: SequenceNumber;
-  /** Decided prefix of every instance. */
+  /** For each instance, the slot up to which the sender has decided all slots. */
   readonly decided: readonly SequenceNumber[];
-  /** The view of every instance. */
+  /** For each instance, the last view that the sender has entered. */
   readonly views: readonly View[];
 
   constructor(fields: Omit<Status, "kind">) {
@@ -317,7 +320,7 @@ export class AssignRequest implements Message, Authenticity {
   /** The client's public key. */
   readonly client: Digest;
   readonly coordinator: ReplicaId;
-  /** Increases with every such request of this client. */
+  /** Increases with every reassignment request of this client, so that an old request cannot be replayed. */
   readonly nonce: number;
   readonly signature: Uint8Array;
   valid: boolean | null = null;

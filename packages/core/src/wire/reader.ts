@@ -18,11 +18,14 @@ export function unlessMalformed<T>(decode: () => T): T | null {
   }
 }
 
-/** Reads what {@link Writer} wrote, and throws {@link DecodeError} on anything else. */
+/** Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. */
 export class Reader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  /** The buffer of the input, read at the first view. Reading it costs twice as much as creating a view. */
+  /**
+   * The input's `ArrayBuffer`, cached by the first call of `raw`. Getting it costs twice as much as creating
+   * a view.
+   */
   #buffer: ArrayBufferLike | null = null;
 
   constructor(bytes: Uint8Array) {
@@ -109,7 +112,7 @@ export class Reader {
   }
 }
 
-/** A digest in the form that the core compares. */
+/** Converts 32 bytes to a `Digest`, the string form that can be compared with `===`. */
 export function toDigest(bytes: Uint8Array): Digest {
   if (bytes.length !== DIGEST_BYTES) throw new DecodeError("a digest has 32 bytes");
   return digestAt(bytes, 0);

@@ -8,8 +8,9 @@ const READY = 6;
 const READY_BYTES = 41;
 
 /**
- * A next member's statement that it can run the description of a change. The member sends it as a request under the host key that the
- * description names. With serial number 0 it names no change, and only makes a new epoch order its first slot.
+ * A statement by a member of the next epoch that it is ready to run the configuration that a pending change
+ * describes. The member sends the statement as a request under the host key that the change names. With
+ * serial number 0 the statement names no change, and only makes a new epoch order its first slot.
  */
 export interface Ready {
   /** The epoch that the change begins; with serial number 0, the epoch that has begun. */
@@ -19,7 +20,7 @@ export interface Ready {
   readonly change: Digest;
 }
 
-/** The fields of the request, for `Request.create`. */
+/** The arguments for `Request.create` that make a `Ready` request under this host key. */
 export function readyFields(
   hostKey: Digest,
   { epoch, serial, change }: Ready,
@@ -28,7 +29,7 @@ export function readyFields(
   return { client: hostKey, timestamp: serial + 1, operations: [operation] };
 }
 
-/** The statement that is a request's only operation; null for any other request. */
+/** The `Ready` that is a request's only operation; null for any other request. */
 export function readyOf({ operations, timestamp }: Request): Ready | null {
   const operation = operations[0];
   if (operation?.[0] !== READY || operation.length !== READY_BYTES || operations.length !== 1) return null;

@@ -14,7 +14,7 @@ export interface Relayed {
   readonly message: Uint8Array;
 }
 
-/** Bytes before the message. */
+/** The size of the replica id that precedes the message in a relayed frame. */
 export const RELAYED_OVERHEAD_BYTES = 2;
 
 /** Encodes a relayed message as a frame, including the length prefix. */
@@ -46,7 +46,7 @@ export function decodeBroken(message: Uint8Array): string | undefined {
 /** How often a gateway sends a heartbeat to each client that it relays for. */
 export const HEARTBEAT_MILLIS = 1_000;
 
-/** No replica has this number, so clients that know no heartbeats ignore them. */
+/** The replica id in a heartbeat. No replica has this id, so older clients ignore heartbeats. */
 const NO_REPLICA = 0xffff;
 
 /** The frame by which a gateway shows that it runs, and names the newest epoch that it knows. */

@@ -6,10 +6,13 @@ import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** What a replica tells a client. */
+/** A replica's answer to a client's request. */
 export type Reply = ProvenReply | PlainReply | Refusal;
 
-/** What the replicas add to the outcome of a call for a receipt, so that the proof of execution covers what was asked, and when. */
+/**
+ * Replicas add a stamp to the outcome of a call for a receipt, so that the proof of execution also covers the
+ * operation and its time.
+ */
 export interface Stamp {
   /** The digest of the command or query, with its kind. */
   readonly operation: Digest;
@@ -17,7 +20,7 @@ export interface Stamp {
   readonly time: number;
 }
 
-/** One command's result: what the service returned, or why there is nothing. */
+/** The outcome of one command: the service's result, or the reason why there is none. */
 export type Outcome =
   | { readonly ok: true; readonly result: Uint8Array; readonly stamp?: Stamp | undefined }
   | {
@@ -28,7 +31,7 @@ export type Outcome =
       readonly stamp?: Stamp | undefined;
     };
 
-/** Why a command has no result. The same at every replica. */
+/** The reasons why a command has no result. All correct replicas give the same code for a command. */
 export const OutcomeCode = {
   /** The service threw. */
   ServiceFailed: 1,
@@ -83,7 +86,7 @@ export const RefusalCode = {
   Superseded: 5,
   /** Too many requests are pending, from this client or in total. */
   Busy: 6,
-  /** Above a limit, or not a request at all. */
+  /** The request exceeds a limit or cannot be decoded. */
   Malformed: 7,
   /** The client table is full (only where anyone may submit, below feature level 3). */
   TooManyClients: 8,
@@ -94,7 +97,7 @@ export const RefusalCode = {
   NoHome: 9,
   /** The request will not execute from now on, and the replica no longer knows whether it has. It must not be signed again. */
   Expired: 10,
-  /** The timestamp is beyond the range of clocks, and too far above the client's latest timestamp. */
+  /** The timestamp is far above both `CLOCK_TIMESTAMP_MAX` and the client's latest timestamp. */
   TooFarAhead: 11,
 } as const;
 export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode];
@@ -113,7 +116,10 @@ export interface Refusal {
 
 const OK = 0;
 const FAILED = 1;
-/** A stamp and then another outcome. A service's bytes always follow one of the other tags, so no service can make a stamp. */
+/**
+ * The tag of a stamp that is followed by an outcome. A service's bytes always follow the tag `OK` or
+ * `FAILED`, so a service cannot forge a stamp.
+ */
 const STAMPED = 2;
 const STAMP_BYTES = 1 + 32 + 6;
 
@@ -141,7 +147,7 @@ function encodeUnstamped(outcome: Outcome): Uint8Array {
   return bytes;
 }
 
-/** The outcome in these bytes, which a proof or enough replicas vouched for. */
+/** Decodes an outcome. The caller must have verified the bytes, by a proof or by f + 1 equal replies. */
 export function decodeOutcome(bytes: Uint8Array): Outcome {
   if (!isStamped(bytes)) return decodeUnstamped(bytes);
   const input = new Reader(bytes.subarray(1));
@@ -166,7 +172,7 @@ function textIn(bytes: Uint8Array): string {
   }
 }
 
-/** The leaf of one command within its request. */
+/** The Merkle leaf of one command's result, in the tree over the results of its request. */
 export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
   return hash(
     Writer.pooled(1 + result.length)
@@ -176,7 +182,10 @@ export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
   );
 }
 
-/** The leaf of one request within its entry: client, timestamp and the root over its commands' results. */
+/**
+ * The Merkle leaf of one request in the tree of its entry. It covers the client, the timestamp and all
+ * results.
+ */
 export function requestLeaf(
   request: { readonly client: Digest; readonly timestamp: number },
   results: readonly Uint8Array[],

@@ -9,7 +9,10 @@ import { Writer } from "./writer.ts";
 const SIGNATURE_BYTES = 64;
 const HEADER_BYTES = 32 + 6 + 4;
 
-/** Commands that one client signed at once: executed together, answered together, exactly once. */
+/**
+ * One or more commands that a client has signed together. They execute in order, at most once, and get one
+ * reply.
+ */
 export class Request implements Authenticity {
   /** The client's Ed25519 public key, which is also its id. */
   readonly client: Digest;
@@ -20,7 +23,7 @@ export class Request implements Authenticity {
   readonly signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
   readonly digest: Digest;
-  /** Exactly as signed and sent. */
+  /** The whole encoded request, including the signature, exactly as the client sent it. */
   readonly bytes: Uint8Array;
   valid: boolean | null = null;
   /**

@@ -35,7 +35,7 @@ export class Roster implements Message {
   readonly kind: MessageKind = MessageKind.Roster;
   /** The newest configuration. Each admission increments it. */
   readonly configuration: Configuration;
-  /** In the order of the replicas. */
+  /** The replicas whose subsystem has been replaced, sorted by replica id. */
   readonly members: readonly Member[];
 
   constructor(configuration: Configuration, members: readonly Member[]) {
@@ -59,7 +59,9 @@ export class Roster implements Message {
     return known ?? (member.admissions > member.identities.length ? undefined : null);
   }
 
-  /** Digest of what a configuration changes in the table of the genesis; null for the genesis itself. */
+  /**
+   * The digest of all identities in which a configuration differs from the genesis; null for configuration 0.
+   */
   table(configuration: Configuration, hash: Hash): Digest | null {
     if (configuration === 0) return null;
     const out = new Writer(512).u32(configuration);
@@ -99,7 +101,7 @@ export function encodeRoster(roster: Roster): Uint8Array {
   return out.finish();
 }
 
-/** Throws {@link DecodeError}. */
+/** Decodes the result of {@link encodeRoster}. Throws {@link DecodeError}. */
 export function decodeRoster(bytes: Uint8Array): Roster {
   const input = new Reader(bytes);
   const roster = readRoster(input);
@@ -118,7 +120,7 @@ function writeRoster({ configuration, members }: Roster, out: Writer): void {
   }
 }
 
-/** Throws {@link DecodeError}. */
+/** Reads a roster and leaves any following bytes unread. Throws {@link DecodeError}. */
 export function readRoster(input: Reader): Roster {
   const configuration = input.u32();
   const count = input.count(REPLICAS_MAX, 16);

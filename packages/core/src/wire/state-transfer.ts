@@ -5,13 +5,16 @@ import type { MessageCodec, MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { DecodeError } from "./reader.ts";
 
-/** Bytes of pages that one request may ask for: 512 KiB. */
+/** The maximum total size of the pieces of pages that one request asks for: 512 KiB. */
 export const CHUNK_BYTES_MAX = 524_288;
-/** Bytes of a state's tree that one request may ask for: 1 MiB. */
+/** The maximum total size of the state tree's nodes that one request asks for: 1 MiB. */
 export const NODES_BYTES_MAX = 1_048_576;
-/** Pieces of pages that one request may ask for. */
+/** The maximum number of pieces of pages, or of nodes, that one request asks for. */
 export const PIECES_MAX = 1024;
-/** Page digests that one answer holds: a subtree of this many leaves. A power of two. */
+/**
+ * The maximum number of page digests in one answer. It is a power of two, so that the digests form a Merkle
+ * subtree.
+ */
 export const DIGESTS_MAX = 1024;
 /** Maximum number of pages of a transferable state, so that the list of their lengths fits into a frame. */
 export const PAGES_MAX = 524_288;

@@ -15,8 +15,9 @@ export interface Preamble {
 }
 
 /**
- * The preamble of statements that do not name an epoch: those of clients, whose retries must survive a change, and those about slots
- * that are counted from the genesis.
+ * The preamble with the epoch set to 0, for statements that stay valid across epochs. Clients' requests need
+ * it, because a retry must survive a change of epoch. So do statements about slots that are counted from the
+ * genesis.
  */
 export function lastingOf(preamble: Preamble): Preamble {
   return preamble.configuration === 0 ? preamble : { cluster: preamble.cluster, configuration: 0 };
@@ -27,11 +28,11 @@ export function lastingOf(preamble: Preamble): Preamble {
  * another.
  */
 export const Purpose = {
-  /** An independent trusted certificate or share (linear-hybster.md 1). */
+  /** A trusted certificate or share that binds a message to a new counter value (linear-hybster.md 1). */
   Independent: 1,
-  /** A continuing trusted certificate. */
+  /** A trusted certificate that also reveals the counter's previous value. */
   Continuing: 2,
-  /** A trusted MAC. */
+  /** A trusted subsystem's signature that uses no counter, which Hybster calls a trusted MAC. */
   TrustedMac: 3,
   /** A trusted certificate over several counters. */
   Multi: 4,
@@ -59,7 +60,7 @@ export const Purpose = {
   ReadRequest: 22,
   /** An administrator's signature over a change. */
   Approval: 23,
-  /** An administrator's request for an export, or one replica's word for an export. */
+  /** An administrator's request for an export, or a single replica's signature that vouches for an export. */
   Export: 24,
   /** A machine's signature over its own public keys and addresses. */
   MemberCard: 25,
@@ -70,7 +71,10 @@ export const Purpose = {
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 
-/** Which of an instance's trusted counters. */
+/**
+ * The two trusted counters of each instance: one orders proposals and votes, and one allows one NewView per
+ * view.
+ */
 export const Counter = { Order: 0, NewView: 1 } as const;
 export type Counter = (typeof Counter)[keyof typeof Counter];
 
@@ -143,12 +147,15 @@ export function voteStatement(preamble: Preamble, instance: InstanceId, message:
   return begin(preamble, Purpose.Vote).u16(instance).digest(message).finish();
 }
 
-/** What a share of the fast path signs. */
+/** The statement that a share of SBFT's fast path signs. */
 export function fastStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
   return begin(preamble, Purpose.Fast).u16(instance).digest(message).finish();
 }
 
-/** What an individual certificate signs: a trusted statement under the identity of one trusted subsystem. */
+/**
+ * The statement that an individual certificate signs: a trusted statement, wrapped with the subsystem's
+ * identity.
+ */
 export function identityStatement(
   preamble: Preamble,
   signer: { readonly replica: ReplicaId; readonly bootEpoch: number },
@@ -161,7 +168,9 @@ export function identityStatement(
     .finish();
 }
 
-/** What an execution share signs: the Merkle root of one ordered entry's results (linear-hybster.md 2). */
+/**
+ * The statement of an execution share: the Merkle root of one ordered entry's results (linear-hybster.md 2).
+ */
 export function executionStatement(
   preamble: Preamble,
   at: { readonly seq: SequenceNumber; readonly entry: number },
@@ -170,47 +179,56 @@ export function executionStatement(
   return begin(preamble, Purpose.Execution).u48(at.seq).u16(at.entry).digest(resultRoot).finish();
 }
 
-/** What a checkpoint share signs: the digest of the replicated state after executing `seq`. */
+/** The statement of a checkpoint share: the digest of the replicated state after slot `seq`. */
 export function checkpointStatement(preamble: Preamble, seq: SequenceNumber, root: Digest): Uint8Array {
   return begin(preamble, Purpose.Checkpoint).u48(seq).digest(root).finish();
 }
 
-/** What a client signs: its request's digest, which covers client, timestamp and operations. */
+/** The statement that a client signs: its request's digest, which covers client, timestamp and operations. */
 export function requestStatement(preamble: Preamble, request: Digest): Uint8Array {
   return begin(preamble, Purpose.Request).digest(request).finish();
 }
 
-/** What a client signs to be served by another coordinator (DQBFT 3.2.6). */
+/** The statement that a client signs to ask for another coordinator (DQBFT 3.2.6). */
 export function assignStatement(preamble: Preamble, coordinator: ReplicaId, nonce: number): Uint8Array {
   return begin(preamble, Purpose.Assign).u16(coordinator).u48(nonce).finish();
 }
 
-/** What a share of a certified read signs: the digest of the topic and the question (`subjectOf`), and the digest of the answer. */
+/**
+ * The statement of a share of a certified read: the digest of topic and question (`subjectOf`), and of the
+ * answer.
+ */
 export function readStatement(preamble: Preamble, subject: Digest, answer: Digest): Uint8Array {
   return begin(preamble, Purpose.Read).digest(subject).digest(answer).finish();
 }
 
-/** What a client signs to read from one replica. That replica cannot use the signature at another replica. */
+/**
+ * The statement that a client signs for a read. It names the replica, which therefore cannot replay it to
+ * another.
+ */
 export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
   return begin(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
 }
 
-/** What a share of a handover signs: the subject of `handoverClaim`. */
+/** The statement of a share of a handover. `subject` is the digest that `handoverClaim` computes. */
 export function handoverStatement(preamble: Preamble, subject: Digest): Uint8Array {
   return begin(preamble, Purpose.Handover).digest(subject).finish();
 }
 
-/** What an administrator signs: the digest of a change. */
+/** The statement that an administrator signs to approve the change with this digest. */
 export function approvalStatement(preamble: Preamble, change: Digest): Uint8Array {
   return begin(preamble, Purpose.Approval).digest(change).finish();
 }
 
-/** What an administrator signs to admit a new trusted subsystem: the digest of the replacement. */
+/** The statement that an administrator signs to approve the replacement of a trusted subsystem. */
 export function signerApprovalStatement(preamble: Preamble, replacement: Digest): Uint8Array {
   return begin(preamble, Purpose.SignerApproval).digest(replacement).finish();
 }
 
-/** What an administrator signs to get an export over one connection, and what a replica signs to vouch alone for an export. */
+/**
+ * The statement that an administrator signs to get an export over one connection ("request"), or that a
+ * single replica signs to vouch for an export ("word").
+ */
 export function exportStatement(preamble: Preamble, kind: "request" | "word", subject: Digest): Uint8Array {
   return begin(preamble, Purpose.Export)
     .u8(Number(kind === "word"))

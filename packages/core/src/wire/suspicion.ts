@@ -11,7 +11,8 @@ const TAG = 0x434d; // "CM"
 
 /**
  * A replica's suspicion that the primary of one view of an instance is faulty (dqbft.md 8). A complaint is
- * signed, so that enough complaints can be forwarded as proof (H24). It has no effect in later views.
+ * signed, so that enough complaints can be forwarded as proof (dqbft.md H24). It has no effect in later
+ * views.
  *
  * Deviation: a complaint also states its signer's progress. A signed message can be stored and replayed much
  * later, so a complaint expires once the instance has made enough progress since.
@@ -34,7 +35,7 @@ export class Complaint implements Message {
   }
 }
 
-/** What a complaint's signature covers. */
+/** The claim that a complaint's signature covers. */
 export function complaintClaim(about: Pick<Complaint, "instance" | "view" | "decided">): StatementClaim {
   const { instance, view, decided } = about;
   const message = new Writer(16).u16(TAG).u16(instance).u48(view).u48(decided).finish();

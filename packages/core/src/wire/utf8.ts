@@ -1,7 +1,7 @@
 import { invariant } from "../kernel/invariant.ts";
 import { DecodeError } from "./reader.ts";
 
-/** Most code units that one call of `String.fromCharCode` gets as arguments. */
+/** The maximum number of code units that are passed to one call of `String.fromCharCode`. */
 const CHUNK = 4096;
 /**
  * Up to this many bytes, appending characters is faster than filling an array of code units (five times as

@@ -7,11 +7,11 @@ import type { CounterValue } from "./statement.ts";
 import type { Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** Digest of the NewView of view 0, which is implicit and empty. */
+/** The digest that stands for the NewView of view 0, which has no NewView message. */
 export const FIRST_VIEW_DIGEST: Digest = "\0".repeat(32);
 /** Maximum number of counter steps since the base view. Each consecutive failed view adds one step. */
 export const CHAIN_MAX = 1024;
-/** Digests in one {@link FetchBodies}. */
+/** The maximum number of digests in one {@link FetchBodies}. */
 export const BODIES_MAX = 64;
 
 /**
@@ -64,7 +64,7 @@ export class ViewChange implements Message, ViewChangeContent {
   readonly chain: readonly CounterStep[];
   /** The counter's value before this message was certified; meaningless in a draft. */
   readonly old: CounterValue;
-  /** Empty in a draft. */
+  /** The trusted subsystem's certificate for this message; empty in a draft. */
   readonly certificate: Uint8Array;
   /**
    * Digest of the content, which the certificate covers. The chain and the certificate are verified
@@ -93,7 +93,7 @@ export class ViewChange implements Message, ViewChangeContent {
     return new ViewChange({ ...fields, digest: hash(contentBytes(fields)) });
   }
 
-  /** The same message, certified. */
+  /** A copy of this draft with its certificate and the counter's previous value. */
   certified(old: CounterValue, certificate: Uint8Array): ViewChange {
     return new ViewChange({ ...this, old, certificate });
   }
@@ -139,7 +139,7 @@ export class NewView implements Message {
     return new NewView({ ...fields, digest: hash(newViewBytes(fields)) });
   }
 
-  /** The same message, certified. */
+  /** A copy of this draft with its certificate. */
   certified(certificate: Uint8Array): NewView {
     return new NewView({ ...this, certificate });
   }
@@ -184,7 +184,7 @@ export class ViewState implements Message {
   readonly base: View;
   /** The base view's NewView, and the earlier NewViews that are needed to validate it. */
   readonly kept: readonly KeptNewView[];
-  /** Steps of the counter since the base. */
+  /** The steps of the ordering counter since the base view. */
   readonly chain: readonly CounterStep[];
   /** The replica's latest own ViewChange. It is stored as a draft until it is known to be certified. */
   readonly own: ViewChange | null;

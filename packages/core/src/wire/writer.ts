@@ -12,7 +12,7 @@ export class Writer {
     this.#bytes = typeof room === "number" ? new Uint8Array(room) : room;
   }
 
-  /** For bytes that are not kept for long: see {@link pooledBytes}. */
+  /** A writer on a shared buffer, for bytes that are not kept for long: see {@link pooledBytes}. */
   static pooled(capacity: number): Writer {
     return new Writer(pooledBytes(capacity));
   }
@@ -52,7 +52,7 @@ export class Writer {
     return this;
   }
 
-  /** Views, sequence numbers and timestamps. */
+  /** Writes an integer of 48 bits, as used for views, sequence numbers and timestamps. */
   u48(value: number): this {
     invariant(Number.isInteger(value) && value >= 0 && value < 2 ** 48, "a 48-bit field");
     this.#little(value | 0, 4);

@@ -8,8 +8,8 @@ export const KEY_POINT_BYTES = 192;
 export const SIGNATURE_BYTES = 48;
 
 /**
- * Domain separation tags, one for each thing that is signed: no share of one scheme is a share of another, and none is
- * a proof of possession.
+ * Domain separation tags. With one tag for each use, a share of one scheme is valid neither in another scheme
+ * nor as a proof of possession.
  */
 export const Domain = {
   Threshold: "DESTINY-V01-THRESHOLD-BLS12381G1_XMD:SHA-256_SSWU_RO_",
@@ -26,7 +26,7 @@ export const CheckKind = {
   Share: 1,
   /** Shares of distinct signers, to combine by Lagrange interpolation. */
   Interpolate: 2,
-  /** Shares, to add. */
+  /** Shares of distinct signers, to combine by adding them. */
   Sum: 3,
 } as const;
 export type CheckKind = (typeof CheckKind)[keyof typeof CheckKind];
@@ -36,9 +36,9 @@ export interface Check {
   readonly kind: CheckKind;
   readonly domain: Domain;
   readonly statement: Uint8Array;
-  /** One point, or for combinations the shares one after the other. */
+  /** The encoded signature, or the concatenated shares if the check combines shares. */
   readonly points: Uint8Array;
-  /** For combinations, the signer of each share, below 65536; else empty. */
+  /** If the check combines shares: the signer of each share, below 65536. Otherwise empty. */
   readonly signers: readonly number[];
   /**
    * A key from {@link BlsBackend.parseKey} or {@link BlsBackend.sumKeys}. Checks with the same key object
@@ -56,13 +56,19 @@ export interface BlsBackend {
    * outside the subgroup and non-canonical encodings are invalid.
    */
   check(checks: readonly Check[]): Promise<(Uint8Array | undefined)[]>;
-  /** A share per statement, off the event loop. `secret` is one that {@link publicKey} accepts. */
+  /**
+   * Signs each statement off the event loop, and returns the shares. `secret` must be valid for {@link
+   * publicKey}.
+   */
   sign(secret: Uint8Array, domain: Domain, statements: readonly Uint8Array[]): Promise<Uint8Array[]>;
   /** Signs one statement synchronously. */
   signSync(secret: Uint8Array, domain: Domain, statement: Uint8Array): Uint8Array;
-  /** The public key in its form in files; undefined unless the secret is 32 bytes between 1 and r − 1. */
+  /** The compressed public key of a secret; undefined unless the secret is 32 bytes between 1 and r − 1. */
   publicKey(secret: Uint8Array): Uint8Array | undefined;
-  /** The public key in its form in memory; undefined unless it is canonical, in the subgroup and not infinity. */
+  /**
+   * Decompresses a public key. Returns undefined unless the key is canonical, in the subgroup and not
+   * infinity.
+   */
   parseKey(key: Uint8Array): Uint8Array | undefined;
   /** The sum of parsed keys; undefined if it is infinity. */
   sumKeys(keys: readonly Uint8Array[]): Uint8Array | undefined;

@@ -2,7 +2,10 @@ import { availableParallelism } from "node:os";
 import { SHARE_BYTES } from "../certificates/scheme.ts";
 import type { BlsBackend, Check } from "./backend.ts";
 
-/** Most work in one batch, in units of about one verification: it bounds how long a batch keeps its thread. */
+/**
+ * The maximum cost of one batch, in units of about one verification. It bounds how long a batch occupies its
+ * thread.
+ */
 const BATCH_COST_MAX = 64;
 /** Maximum concurrent batches (lanes). libuv has four threads, and file I/O needs one of them. */
 const LANES_MAX = 3;

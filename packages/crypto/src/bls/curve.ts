@@ -12,7 +12,8 @@ import {
 } from "./backend.ts";
 import { lagrange, ORDER, toScalar } from "./scalar.ts";
 
-// The pure JavaScript arithmetic: what native/bls.c does, some twenty times slower and not in constant time.
+// BLS arithmetic in pure JavaScript. It matches native/bls.c, but is some twenty times slower and not
+// constant-time.
 
 const G1 = bls.G1.Point;
 const G2 = bls.G2.Point;
@@ -21,7 +22,10 @@ type Key = InstanceType<typeof G2>;
 
 const WEIGHT_BYTES = 8;
 
-/** A decoded check: signature and hash of the statement, both times one random weight. */
+/**
+ * A decoded check. The signature and the statement's hash are multiplied by the same random weight for
+ * batching.
+ */
 interface Weighted {
   readonly item: number;
   readonly key: Uint8Array;
@@ -29,7 +33,10 @@ interface Weighted {
   readonly hash: Signature;
 }
 
-/** {@link import("./backend.ts").BlsBackend.check}, in the calling thread. */
+/**
+ * Implements `BlsBackend.check` in the calling thread: the compressed signature of each valid check, else
+ * undefined.
+ */
 export function checkAll(checks: readonly Check[]): (Uint8Array | undefined)[] {
   const results: (Uint8Array | undefined)[] = checks.map(() => undefined);
   const weighted: Weighted[] = [];
@@ -45,19 +52,19 @@ export function checkAll(checks: readonly Check[]): (Uint8Array | undefined)[] {
   return results;
 }
 
-/** A share, uncompressed. */
+/** Signs a statement, and returns the share as an uncompressed point. */
 export function signStatement(secret: Uint8Array, domain: Domain, statement: Uint8Array): Uint8Array {
   return hashToCurve(domain, statement).multiply(toScalar(secret)).toBytes(false);
 }
 
-/** {@link import("./backend.ts").BlsBackend.publicKey}. */
+/** The compressed public key of a secret; undefined if the secret is out of range. */
 export function publicKeyOf(secret: Uint8Array): Uint8Array | undefined {
   const scalar = toScalar(secret);
   if (secret.length !== SECRET_BYTES || scalar === 0n || scalar >= ORDER) return undefined;
   return G2.BASE.multiply(scalar).toBytes(true);
 }
 
-/** {@link import("./backend.ts").BlsBackend.parseKey}. */
+/** Decompresses and validates a public key; undefined if the key is invalid or not canonically encoded. */
 export function parseKeyBytes(key: Uint8Array): Uint8Array | undefined {
   if (key.length !== KEY_BYTES) return undefined;
   return attempt(() => {
@@ -67,7 +74,7 @@ export function parseKeyBytes(key: Uint8Array): Uint8Array | undefined {
   });
 }
 
-/** {@link import("./backend.ts").BlsBackend.sumKeys}. */
+/** The sum of uncompressed public keys; undefined if the sum is the point at infinity. */
 export function sumKeyPoints(keys: readonly Uint8Array[]): Uint8Array | undefined {
   let sum: Key = G2.ZERO;
   for (const key of keys) sum = sum.add(decodeKey(key));
@@ -117,7 +124,10 @@ function signatureOf({ kind, points, signers }: Check): Signature | undefined {
   return sum.is0() ? undefined : sum;
 }
 
-/** One pairing equation over all: a pairing per distinct key, and one for the signatures. */
+/**
+ * Whether all signatures are valid, by one equation with a pairing for each distinct key and one for the
+ * signatures.
+ */
 function holds(claims: readonly Weighted[]): boolean {
   let signatures: Signature = G1.ZERO;
   const hashes = new Map<Uint8Array, Signature>();

@@ -27,7 +27,7 @@ export function openInline(): BlsBackend {
   };
 }
 
-/** Pure JavaScript in a thread of its own. */
+/** Opens the JavaScript back end with a worker thread for its asynchronous methods. */
 export function openJavaScript(): BlsBackend {
   const thread = new Thread<Job, (Uint8Array | undefined)[]>("bls/javascript-worker");
   return {

@@ -4,20 +4,20 @@ import { SECRET_BYTES } from "./backend.ts";
 /** Order of the groups G1 and G2 of BLS12-381. */
 export const ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001n;
 
-/** Uniformly random bytes of the length asked for. */
+/** Returns `length` uniformly random bytes. */
 export type RandomBytes = (length: number) => Uint8Array;
 
-/** A big-endian number. */
+/** Reads bytes as a big-endian integer. */
 export function toScalar(bytes: Uint8Array): bigint {
   return bytes.length === 0 ? 0n : BigInt(`0x${Buffer.from(bytes).toString("hex")}`);
 }
 
-/** A scalar as a secret key's bytes. */
+/** Encodes a scalar as the 32 big-endian bytes of a secret key. */
 export function fromScalar(scalar: bigint): Uint8Array {
   return Buffer.from(scalar.toString(16).padStart(SECRET_BYTES * 2, "0"), "hex");
 }
 
-/** A number from 1 to r − 1 whose bias is below 2^-128: 384 bits reduced. */
+/** A random scalar from 1 to `ORDER` − 1. Reducing 384 random bits keeps the bias below 2^-128. */
 export function randomScalar(random: RandomBytes): bigint {
   return (toScalar(random(48)) % (ORDER - 1n)) + 1n;
 }

@@ -1,9 +1,9 @@
-/** Bytes of a set of signers among n on the wire. */
+/** The size of the bitmap that encodes a set of signers among n. */
 export function bitmapBytes(n: number): number {
   return Math.ceil(n / 8);
 }
 
-/** The set as bytes: signer i is bit i mod 8 of byte i / 8. */
+/** Encodes a set of signers as a bitmap: signer i is bit i mod 8 of byte i / 8. */
 export function encodeBitmap(signers: readonly number[], n: number): Uint8Array {
   const bitmap = new Uint8Array(bitmapBytes(n));
   for (const signer of signers) bitmap[signer >> 3] = (bitmap[signer >> 3] ?? 0) | (1 << (signer & 7));

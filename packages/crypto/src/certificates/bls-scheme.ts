@@ -24,7 +24,10 @@ interface BlsKind {
   readonly keyOf: (bitmap: Uint8Array) => Uint8Array | undefined;
 }
 
-/** BLS threshold signatures: a certificate is one signature under the key of the group, whoever took part. */
+/**
+ * BLS threshold signatures: a certificate is one signature under the group's key, and does not reveal its
+ * signers.
+ */
 export function thresholdScheme(
   queue: CheckQueue,
   { threshold, group, keys }: Pick<BlsKind, "threshold" | "keys"> & { readonly group: Uint8Array },
@@ -33,7 +36,10 @@ export function thresholdScheme(
   return new BlsScheme(queue, { ...common, combination: CheckKind.Interpolate, keyOf: () => group });
 }
 
-/** BLS multi-signatures: a certificate is the bitmap of its signers and the sum of their signatures. Each key has proven its possession. */
+/**
+ * BLS multi-signatures: a certificate is the bitmap of its signers and the sum of their signatures. The
+ * caller must have verified a proof of possession for each key.
+ */
 export function multisigScheme(
   backend: BlsBackend,
   queue: CheckQueue,

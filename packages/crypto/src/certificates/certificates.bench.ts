@@ -18,8 +18,8 @@ import {
 import { LIST_SIGNERS_MAX } from "./list.ts";
 import type { CertificateScheme, Claim, Share, ShareSigner } from "./scheme.ts";
 
-// `npm run bench:crypto`: both kinds of certificate side by side, and Ed25519. Times are 10th percentiles, in
-// microseconds: what the work costs when nothing else wants the core.
+// `npm run bench:crypto` compares the kinds of certificate for these pairs of n and threshold, and measures
+// Ed25519. Times are 10th percentiles in microseconds, which approximate the cost on an idle core.
 
 const SIZES: readonly (readonly [number, number])[] = [
   [3, 2],

@@ -31,7 +31,10 @@ export interface MultisigKeys {
   readonly members: readonly MultisigMember[];
 }
 
-/** Public keys of a list of signatures as files hold them: Ed25519, 32 bytes each, in the order of the signers, in hex. */
+/**
+ * The public keys of a scheme whose certificates are lists of Ed25519 signatures: 32 bytes in hex for each
+ * signer.
+ */
 export interface ListKeys {
   readonly kind: "list";
   readonly threshold: number;
@@ -85,15 +88,19 @@ export function generateMultisigKey(
   return { secret: hex(secret), member: { publicKey: hex(key), proof: hex(proof) } };
 }
 
-/** Makes one signer's key of a list of signatures; both are 32 bytes in hex. */
+/**
+ * Generates one signer's Ed25519 key pair for a list scheme. The secret and the public key are 32 bytes in
+ * hex each.
+ */
 export function generateListKey(random: RandomBytes): { secret: string; publicKey: string } {
   const seed = random(SECRET_BYTES);
   return { secret: hex(seed), publicKey: hex(openEd25519().publicKeyFromSeed(seed)) };
 }
 
 /**
- * The scheme of these keys. Multi-signature keys without a valid proof of possession are refused: a key made from the
- * others' would sign for all. Throws {@link ConfigurationError} for bad keys.
+ * Opens the certificate scheme for these public keys. A multi-signature key needs a valid proof of
+ * possession, because a rogue key derived from the other keys could otherwise sign for all. Throws {@link
+ * ConfigurationError} for invalid keys.
  */
 export async function openScheme(
   backend: BlsBackend,

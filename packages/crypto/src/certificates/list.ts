@@ -9,9 +9,9 @@ export const LIST_SIGNERS_MAX = 32;
 const NOBODY: Uint8Array = new Uint8Array(0);
 
 /**
- * Ed25519 signatures side by side, with the bitmap of their signers: a certificate of 64 bytes for each of exactly
- * `threshold` signers. No aggregation, so no proof of possession; a tenth of the time of a pairing while the group is
- * small. Any signature is good or bad on its own, so a bad share is known at once.
+ * A certificate is a bitmap of exactly `threshold` signers, followed by their Ed25519 signatures of 64 bytes
+ * each. Nothing is aggregated, so keys need no proof of possession, and an invalid share is identified at
+ * once. For small groups, verification takes a tenth of the time of a BLS pairing.
  */
 export class ListScheme implements CertificateScheme {
   readonly kind = "list";

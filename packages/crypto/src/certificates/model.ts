@@ -14,7 +14,7 @@ const CERTIFICATE_BYTES = 48;
 
 /** Options of a {@link ModelScheme}. */
 export interface ModelOptions {
-  /** The sizes to model: bytes of shares and certificates are those of the real scheme. */
+  /** The real scheme whose sizes of shares and certificates are imitated. */
   readonly kind: "threshold" | "multisig";
   readonly n: number;
   readonly threshold: number;
@@ -30,9 +30,10 @@ export function modelShare(secret: string, statement: Uint8Array): Uint8Array {
 }
 
 /**
- * Stands in for BLS in the simulator: same interface and sizes, no arithmetic. Nobody forges without a signer's secret,
- * for a certificate is a keyed hash that only {@link ModelScheme.combineSync} gives out, and only for enough shares.
- * It keeps all secrets itself: worthless between parties that do not share a process.
+ * Replaces BLS in the simulator, with the same interface and sizes but without curve arithmetic. A
+ * certificate is a keyed hash that {@link ModelScheme.combineSync} returns only for enough valid shares, so
+ * simulated replicas cannot forge one. The object holds all secrets, so it gives no security outside a single
+ * process.
  */
 export class ModelScheme implements CertificateScheme {
   readonly kind: "threshold" | "multisig";

@@ -24,10 +24,13 @@ export type Combined =
   | { readonly certificate: Uint8Array; readonly culprits?: readonly number[] }
   | { readonly certificate?: undefined; readonly culprits: readonly number[] };
 
-/** Proves that `threshold` of a group of n signers signed a statement (ThreshSign's public half, linear-hybster.md 1). */
+/**
+ * Verifies and combines certificates, which prove that `threshold` of n signers have signed a statement. This
+ * is the public half of ThreshSign in linear-hybster.md 1.
+ */
 export interface CertificateScheme {
   readonly kind: SchemeKind;
-  /** How many distinct signers a certificate proves, at least. */
+  /** The minimum number of distinct signers of a valid certificate. */
   readonly threshold: number;
   /** Exact length of every certificate. */
   readonly certificateBytes: number;
@@ -39,7 +42,7 @@ export interface CertificateScheme {
    * with an index below n.
    */
   combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined>;
-  /** Whether this signer's share is over this statement. Never throws for bad bytes. */
+  /** Whether `share` is this signer's valid share for the statement. Never throws for malformed bytes. */
   verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean>;
 }
 

@@ -11,7 +11,10 @@ const JOIN_MAX = 4096;
 
 const buffer: ArrayBuffer = new ArrayBuffer(JOIN_MAX);
 const joined: Uint8Array = new Uint8Array(buffer);
-/** Loaded at the first digest: an import alone loads no native code. */
+/**
+ * The native addon, or its load error. It is loaded at the first digest, so that an import loads no native
+ * code.
+ */
 let addon: Addon | Error | undefined;
 
 /** SHA-256 of some bytes, as 32 bytes. */

@@ -27,7 +27,10 @@ export interface Ed25519 {
   /** The key pair of a seed of 32 bytes. */
   keyFromSeed(seed: Uint8Array): Ed25519Key;
   publicKeyFromSeed(seed: Uint8Array): Uint8Array;
-  /** libsodium's equation, see {@link isSoundPoint}; 7 to 50 us. Never throws for bad bytes. */
+  /**
+   * Verifies a signature by libsodium's rules (see {@link isSoundPoint}), in 7 to 50 us. Never throws for
+   * malformed bytes.
+   */
   verify(signed: Signed): boolean;
 }
 
@@ -94,7 +97,9 @@ function openFastest(): Primitives {
   return fastest;
 }
 
-/** y is below p = 2^255 − 19: only 19 values, and their two signs, are not. */
+/**
+ * Whether the encoded y-coordinate is below p = 2^255 − 19. The top bit, which is the sign of x, is ignored.
+ */
 function isBelowPrime(bytes: Uint8Array): boolean {
   if (((bytes[31] ?? 0) & 0x7f) !== 0x7f || (bytes[0] ?? 0) < 0xed) return true;
   for (let i = 1; i < 31; i += 1) if (bytes[i] !== 0xff) return true;

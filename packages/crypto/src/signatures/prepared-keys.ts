@@ -4,7 +4,7 @@ import { loadAddon } from "../native-addon.ts";
 import type { Primitives } from "./primitives.ts";
 
 interface Addon {
-  /** A table of multiples of the key, or undefined if it is no point of the curve. */
+  /** Builds a table of multiples of the key; undefined if the key is not a point of the curve. */
   prepareKey(publicKey: Uint8Array): Uint8Array | undefined;
   verifyPrepared(table: Uint8Array, hash: Uint8Array, signature: Uint8Array): boolean;
   /** Like `verifyPrepared`, without vector instructions. */
@@ -21,7 +21,10 @@ interface PreparedKey {
 const USES_BEFORE = 8;
 /** Maximum number of keys whose uses are counted. At this limit all counts are reset. */
 const COUNTED_MAX = 4_096;
-/** Tables of 48 KiB each, 24 MiB in all. Further keys are verified without one until others are dropped. */
+/**
+ * The maximum number of tables, of 48 KiB each. Further keys are verified without a table until tables are
+ * evicted.
+ */
 const PREPARED_MAX = 512;
 /** Number of verifications between two evictions of unused tables. */
 const DROP_EVERY = 65_536;
@@ -42,7 +45,8 @@ export function withPreparedKeys(
   if (addon instanceof Error) return primitives;
   const keys = new PreparedKeys(addon);
   const verifyPrepared = options.vectors ? addon.verifyPrepared : addon.verifyPreparedScalar;
-  // Used again for every signature: new buffers would cost a fifth of a verification.
+  // These buffers are reused for every signature, because allocating them would cost a fifth of a
+  // verification.
   const hashed = new Uint8Array(2 * POINT_BYTES + MESSAGE_BYTES_MAX);
   const digest = new Uint8Array(2 * POINT_BYTES);
   const copy = new Uint8Array(2 * POINT_BYTES);

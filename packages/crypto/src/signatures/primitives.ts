@@ -2,13 +2,16 @@ import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 
 import { createRequire } from "node:module";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 
-/** Ed25519 of one library. Lengths were checked by the caller. */
+/** The Ed25519 operations of one library. The caller must check the lengths of keys and signatures. */
 export interface Primitives {
   readonly name: "sodium" | "node";
   publicKey(seed: Uint8Array): Uint8Array;
-  /** Signs many messages with one seed. */
+  /** Returns a function that signs messages with the key of this seed. */
   signer(seed: Uint8Array): (message: Uint8Array) => Uint8Array;
-  /** Whether S·B = R + h·A without cofactor, R compared as bytes, for S below the order. */
+  /**
+   * Verifies the cofactorless equation S·B = R + h·A. R is compared as bytes, and S must be below the group
+   * order.
+   */
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean;
 }
 
@@ -19,7 +22,10 @@ interface Sodium {
   crypto_sign_verify_detached(signature: Uint8Array, message: Uint8Array, publicKey: Uint8Array): boolean;
 }
 
-/** Public keys that node:crypto holds parsed, the oldest dropped first. */
+/**
+ * The capacity of the cache of public keys that are parsed for `node:crypto`. The oldest key is evicted
+ * first.
+ */
 const PARSED_MAX = 1024;
 /** The DER prefixes before the 32 bytes of an Ed25519 key (RFC 8410). */
 const PRIVATE_PREFIX: Uint8Array = Buffer.from("302e020100300506032b657004220420", "hex");

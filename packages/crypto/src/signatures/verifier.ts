@@ -6,7 +6,7 @@ import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Sign
 const SLICE_MILLIS = 2;
 /** Up to this many signatures are verified inline, because the round trip to the thread costs more. */
 const FEW = 8;
-/** Most signatures sent to the thread at once, 10 ms of its time. */
+/** The maximum number of signatures in one batch for the worker thread, which takes about 10 ms for them. */
 const BATCH_MAX = 256;
 /** Maximum batches in the thread: one being verified and one queued. */
 const BATCHES_MAX = 2;
@@ -108,7 +108,7 @@ export class SignatureVerifier {
   }
 }
 
-/** The thread's work: 1 for each good signature. */
+/** Verifies a packed batch in the worker thread. Returns one byte per signature: 1 if valid, 0 if not. */
 export function verifyPacked(ed25519: Ed25519, { bytes, ends }: PackedSigned): Uint8Array {
   let at = 0;
   return Uint8Array.from(ends, (end) => {
@@ -122,7 +122,10 @@ export function verifyPacked(ed25519: Ed25519, { bytes, ends }: PackedSigned): U
   });
 }
 
-/** Keys and signatures of a wrong length become zeros, which are no good signature either. */
+/**
+ * Packs a batch for the worker thread. A key or signature of the wrong length is replaced by zeros, which
+ * fail too.
+ */
 function pack(batch: readonly Waiting[]): PackedSigned {
   const ends = new Uint32Array(batch.length);
   let length = 0;

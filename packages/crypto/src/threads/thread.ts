@@ -19,8 +19,8 @@ interface Waiting<Result> {
 }
 
 /**
- * A worker thread that answers one job after the other. It starts with the first job, and keeps the process alive only
- * while there are jobs. If it dies, the jobs in it fail, and so does every later one.
+ * A worker thread that runs jobs in order. The thread starts with the first job, and keeps the process alive
+ * only while jobs are pending. If the thread dies, the pending jobs and all later jobs are rejected.
  */
 export class Thread<Job, Result> {
   readonly #file: URL;

@@ -33,7 +33,7 @@ import { type Binding, isSound, refusalOf, withBinding } from "@destiny/signer/c
 import { type CertifyOutcome, type CertifyRequest, objection } from "@destiny/signer/counters/request";
 import type { KeepFrame, KeptRecord } from "@destiny/signer/journal/kept-records";
 
-/** Bytes of unanswered requests above which a host's further ones are rejected. */
+/** `certify` rejects while the unanswered requests exceed this size: 64 MiB. */
 const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** How to reach a signer. */
@@ -52,7 +52,7 @@ interface Call {
 
 interface Asked {
   readonly call: Call;
-  /** Position among the call's outcomes. */
+  /** The index of this request's outcome in `call.outcomes`. */
   readonly position: number;
   readonly request: CertifyRequest;
 }
@@ -64,8 +64,9 @@ interface Sent {
 }
 
 /**
- * Connects to the signer that listens on `path`, and waits for its hello. Rejects with {@link SignerUnavailable} if
- * there is none in time. Whether it is the right signer is for the caller to see in `description` and by `attest`.
+ * Connects to the signer that listens on `path`, and waits for its hello. Rejects with {@link
+ * SignerUnavailable} if no signer answers in time. The caller must verify the signer's identity, with
+ * `description` and `attest`.
  */
 export async function connectSigner(
   path: string,
@@ -97,19 +98,19 @@ async function open(path: string, patience: AbortSignal): Promise<SignerConnecti
 
 /** The host's side of the protocol with a signer, over any socket. */
 export class SignerConnection implements TrustedSubsystem, RecordKeeper {
-  /** As in the signer's hello. */
+  /** Whether a host was connected to this signer before, as the signer's hello reports. */
   readonly hasServed: boolean;
   /** Resolves when the connection ends for any other cause than {@link close}. */
   readonly lost: Promise<SignerUnavailable>;
   #onLost: (failure: SignerUnavailable) => void = () => {};
-  /** How messages call the signer. */
+  /** The name by which error messages refer to the signer. */
   readonly #name: string;
   readonly #socket: Socket;
   readonly #cutter: FrameCutter;
   description: SubsystemDescription;
   readonly #sent: Sent[] = [];
   #asked: Asked[] = [];
-  /** Frames that leave at the end of this turn, together. */
+  /** The frames that are sent in one write at the end of this iteration of the event loop. */
   #leaving: Uint8Array[] = [];
   #isScheduled = false;
   #unansweredBytes = 0;
@@ -145,7 +146,10 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     return this.#sent[0];
   }
 
-  /** Ends the connection as lost. `what` says what the signer did, after its name. */
+  /**
+   * Ends the connection and resolves {@link lost}. The error's message is the signer's name followed by
+   * `what`.
+   */
   giveUp(what: string, cause?: unknown): void {
     if (this.isOver) return;
     const failure = new SignerUnavailable(`${this.#name} ${what}`, cause === undefined ? {} : { cause });

@@ -10,11 +10,14 @@ import {
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { SignerConnection } from "./client.ts";
 
-/** Running time after which a signer that leaves a request unanswered counts as lost. */
+/**
+ * A signer counts as lost when a request stays unanswered this long. Time in which this process is paused
+ * does not count.
+ */
 const SIGNER_ANSWER_MILLIS = 10_000;
-/** Running time for the connection, the handshake and the hello together. */
+/** The time allowed for the connection, the TLS handshake and the signer's hello together. */
 const GREETING_MILLIS = 5_000;
-/** How often the oldest unanswered request is looked at within {@link SIGNER_ANSWER_MILLIS}. */
+/** The number of times per {@link SIGNER_ANSWER_MILLIS} that the oldest unanswered request is checked. */
 const LOOKS = 10;
 
 /** How a host reaches its external signer. */
@@ -27,7 +30,9 @@ export interface ExternalSignerOptions {
   readonly certPem: string;
   /** Ends the attempt to connect, and has no effect afterwards. */
   readonly signal?: AbortSignal | undefined;
-  /** Defaults to {@link SIGNER_ANSWER_MILLIS}. */
+  /**
+   * The time after which an unanswered request ends the connection. Defaults to {@link SIGNER_ANSWER_MILLIS}.
+   */
   readonly answerMillis?: number | undefined;
 }
 
@@ -54,7 +59,8 @@ export async function connectExternalSigner(
   const late = new Countdown(GREETING_MILLIS, giveUp);
   signal?.addEventListener("abort", giveUp);
   if (signal?.aborted) giveUp();
-  // The pin takes the place of the check against authorities.
+  // The certificate is not verified against authorities, because it is compared with the pinned fingerprint
+  // below.
   const socket = connect({ host, port, key, cert, minVersion: "TLSv1.3", rejectUnauthorized: false });
   socket.on("error", () => {}); // Each step below has its own listener.
   let isPinned = false;
@@ -97,7 +103,10 @@ function fingerprintOf(socket: TLSSocket): string | undefined {
   return certificate && hash("sha256", certificate.raw, "hex");
 }
 
-/** One timer for all requests: answers come in order, so only the oldest request can be late. An idle host asks for an attestation. */
+/**
+ * Ends the connection when the signer stops answering. Answers come in order, so one timer for the oldest
+ * request suffices. An idle connection is probed with a request for an attestation.
+ */
 function watch(connection: SignerConnection, answerMillis: number): void {
   let awaited: object | undefined;
   let since = 0;

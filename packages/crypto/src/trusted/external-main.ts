@@ -1,4 +1,4 @@
-// The external signer's program with BLS, for multi-signatures.
+// The entry point of an external signer with BLS support, which multi-signatures need.
 import { runSigner } from "@destiny/signer/program/run-signer";
 import { log } from "@destiny/signer/program/serve";
 import { openBls } from "../bls/open.ts";

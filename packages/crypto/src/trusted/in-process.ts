@@ -5,8 +5,9 @@ import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { IdentitySigner } from "@destiny/signer/cryptography";
 
 /**
- * Tier T0: the state machine in the host's own process, without a journal. For tests and simulations: it forgets its
- * counters with the process, and the host can read its keys. A simulator calls `ThreshSign.certify` directly.
+ * A trusted subsystem in the host's own process, without a journal (tier T0). Only for tests and simulations:
+ * the counters are lost with the process, and the host can read the keys. A simulator calls
+ * `ThreshSign.certify` directly.
  */
 export function inProcessSigner(
   machine: ThreshSign,

@@ -43,7 +43,7 @@ function settings(): {
     options: {
       dir: { type: "string" },
       socket: { type: "string" },
-      // For a parent process: the pipe to standard input closes however the parent ends.
+      // Set by a parent process. The pipe to standard input closes whenever the parent ends, even by a crash.
       "exit-with-stdin": { type: "boolean", default: false },
       // A `SignerBirth` in JSON, used to create a new signer if the directory is empty.
       birth: { type: "string" },

@@ -8,14 +8,14 @@ import { runningMillis } from "@destiny/system/time/running-time";
 /** Longest path of a UNIX socket that every supported system accepts, in bytes. */
 export const SOCKET_PATH_BYTES_MAX = 103;
 
-/** How long a signer whose replica was killed may take to end. */
+/** How long to wait for the previous signer to exit, as it does after its replica was killed. */
 const PREDECESSOR_MILLIS = 15_000;
 const RETRY_MILLIS = 50;
 
 /**
- * Makes `path` ready to listen on: its directory exists and belongs to this user alone, and a socket that a dead signer
- * left behind is gone. Waits for a signer that still listens there, as after its replica was killed. Throws
- * `ConfigurationError` if the path cannot be made ready.
+ * Prepares `path` for listening: creates its directory for this user alone, and removes a socket that a dead
+ * signer left behind. If a signer still listens there, as after its replica was killed, waits for that signer
+ * to exit. Throws `ConfigurationError` if the path cannot be used.
  */
 export async function prepareSocketPath(path: string, log: (line: string) => void): Promise<void> {
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) {

@@ -22,7 +22,9 @@ const STOP_MILLIS = 10_000;
 
 /** How to start a signer's process. */
 export interface SpawnOptions {
-  /** Where the signer listens; its directory is made, or must be, of mode 0700. */
+  /**
+   * The socket on which the signer listens. Its directory is created with mode 0700, or must have that mode.
+   */
   readonly socketPath: string;
   /** Parameters for creating a new signer if its directory is empty. If absent, the signer must exist. */
   readonly birth?: SignerBirth | undefined;
