@@ -175,7 +175,7 @@ export class CatchUp<Slot extends WaitingSlot> {
       helped += 1;
       const { age } = slot;
       slot.age += 1;
-      if (age > 0) this.#rules.help(slot, age); // At age 0 the slot may be brand new.
+      if (age > 0) this.#rules.help(slot, age); // At age 0 its messages may still be in transit.
     }
   }
 

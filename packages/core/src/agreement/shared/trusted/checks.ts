@@ -84,7 +84,8 @@ class Gathering {
   #addViewChange(message: ViewChange): boolean {
     const { sender, to, base, baseDigest, prepares, chain } = message;
     if (sender >= this.#address.faults.n || to <= base || !isSequence(prepares, base)) return false;
-    // A step beyond `to` could belong to a configuration whose key table is not known here yet.
+    // Reject counter steps beyond the target view: they could belong to a configuration that is not known
+    // here.
     if (chain.some((link) => link.to > to)) return false;
     if (base === 0 && baseDigest !== FIRST_VIEW_DIGEST) return false;
     if (!this.#addAnchor(message.anchor)) return false;

@@ -7,9 +7,10 @@ import { Writer } from "../../../wire/writer.ts";
 const Tag = { ViewChange: 0x5643, NewView: 0x4e56, Ack: 0x4e41 } as const; // "VC", "NV", "NA"
 
 /**
- * The claim of a ViewChange to view `to`, which moves the counter to `[to|0]`. `old` is the previous counter
- * value, or null when requesting the certificate. `table` is the digest of the key table of the target view's
- * configuration, or null for the first configuration (hybster.md 10.1).
+ * The claim that the trusted counter certifies for a ViewChange to view `to`, which moves the counter to
+ * (view `to`, slot 0). `old` is the previous counter value, or null when requesting the certificate. `table`
+ * is the digest of the key table of the target view's configuration, or null for the first configuration
+ * (hybster.md 10.1).
  */
 export function departureClaim(
   instance: InstanceId,

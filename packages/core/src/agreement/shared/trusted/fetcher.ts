@@ -26,7 +26,7 @@ export class Fetcher {
   readonly #patience: number;
   readonly #views = new Map<View, Want>();
   #bodies = new Map<Digest, BodyWant>();
-  /** Values asked for since the last tick. */
+  /** The digests of the values that were requested since the last tick. */
   readonly #asked = new Set<Digest>();
   /** The missing values listed so far in the current pass. `settleBodies` moves them to `#bodies`. */
   #next = new Map<Digest, BodyWant>();
@@ -67,7 +67,10 @@ export class Fetcher {
     for (const view of this.#views.keys()) if (view <= upTo) this.#views.delete(view);
   }
 
-  /** Lists a missing value. It must be listed again before every call of {@link settleBodies}. */
+  /**
+   * Lists a missing value in the current pass. A value that is still missing must be listed in every pass,
+   * because {@link settleBodies} forgets the others.
+   */
   body(header: Proposal, source: ReplicaId): void {
     const { digest } = header;
     const said = this.#next.get(digest);

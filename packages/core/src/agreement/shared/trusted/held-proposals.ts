@@ -18,18 +18,21 @@ export class HeldProposals {
     this.#noop = noop(hash);
   }
 
-  /** The value with this digest of a slot, if it is here. */
+  /** The slot's value with this digest; null if this replica lacks it. */
   lookUp(seq: SequenceNumber, digest: Digest): Value | null {
     if (digest === this.#noop.digest) return this.#noop;
     return this.#slots.find(seq)?.body(digest)?.value ?? null;
   }
 
-  /** The value of a header, if it is here. */
+  /** The value whose digest a header names; null if this replica lacks it. */
   valueOf({ seq, digest }: Proposal): Value | null {
     return this.lookUp(seq, digest);
   }
 
-  /** The certified headers of the base view from `first` to `last`, up to the first missing one. */
+  /**
+   * The certified headers of the base view (the last view whose NewView this replica accepted) from slot
+   * `first` to `last`. The list ends before the first missing header.
+   */
   headers(first: SequenceNumber, last: SequenceNumber): Proposal[] {
     const { newView, low } = this.#position.base;
     const headers: Proposal[] = [];

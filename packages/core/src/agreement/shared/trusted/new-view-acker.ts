@@ -12,11 +12,12 @@ import type { Views } from "./views.ts";
 export class NewViewAcker {
   readonly #views: Views;
   /**
-   * Own acks by view: for the base, and for the newest later view that depends on too many unestablished
-   * NewViews to become a base before it is established itself.
+   * This replica's acks by view. At most two are kept: that of the base view (the last view whose NewView
+   * this replica accepted), and the newest other one. A later view needs an ack before it becomes the base if
+   * it depends on too many NewViews that are not established.
    */
   readonly #acks = new Map<View, NewViewAck>();
-  /** The NewView whose ack is being certified. */
+  /** The NewView whose ack is being certified; null if there is none. */
   #about: NewView | null = null;
 
   constructor(views: Views) {

@@ -35,16 +35,17 @@ export class NewViewBuilder {
     const others = departures.current.filter(({ sender }) => sender !== context.self);
     const usable = [own, ...others].filter((each) => this.#isUsable(each));
     if (usable[0] !== own || usable.length < context.faults.oneCorrect) return;
-    // Renew an outdated ViewChange as late as possible: each renewal adds a step to the bounded chain.
+    // If a checkpoint has made this replica's ViewChange outdated, certify a new one. This is done as late as
+    // possible, because each new ViewChange adds a counter step, and their number is limited.
     if (lowIn(position.law, own.anchor) < ordering.low) return this.#viewChangeBuilder.renew();
     const chosen = usable.slice(0, context.faults.oneCorrect);
     if (newViews.canBear(chosen)) this.#begin(chosen);
   }
 
   /**
-   * Whether a ViewChange is valid, has no newer base than this replica, and lists only values that are
-   * present. A faulty sender may list values that no replica has (linear-hybster.md 6). Requests missing
-   * data.
+   * Whether the NewView can include a ViewChange: it is valid, its sender has accepted no later NewView than
+   * this replica, and all values that it lists are present. A faulty sender may list values that no replica
+   * has (linear-hybster.md 6). Requests missing NewViews and values.
    */
   #isUsable(viewChange: ViewChange): boolean {
     const { sender, base, prepares, anchor } = viewChange;

@@ -5,7 +5,10 @@ import { type Base, baseOf, FIRST_BASE, follows, isValidViewChange, type Law } f
 
 /** Maximum number of NewViews awaiting validation. The lowest view is evicted first. */
 const CANDIDATES_MAX = 32;
-/** Maximum number of valid NewViews kept above the base. The highest stay, with their dependencies. */
+/**
+ * Maximum number of valid NewViews kept above the base, the last view whose NewView this replica accepted.
+ * The highest are kept, with their dependencies.
+ */
 const AHEAD_MAX = 32;
 /**
  * Maximum number of unestablished NewViews that a base may depend on. A NewView that depends on more becomes
@@ -18,11 +21,11 @@ export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + RESTS_MAX + 1;
 /** Maximum number of acks kept per sender. */
 const ACKS_MAX = 4;
 
-/** A NewView that is valid here. */
+/** A NewView that this replica has found valid. */
 interface Known {
   readonly base: Base;
   readonly newView: NewView;
-  /** A commit certificate of its view. */
+  /** A commit certificate of the NewView's view, which proves the NewView valid; null if none has arrived. */
   commit: Certificate | null;
 }
 
@@ -33,9 +36,10 @@ interface Known {
 export type Judgement = { readonly valid: boolean; readonly heavy?: NewView } | { readonly missing: View };
 
 /**
- * Keeps the valid NewViews, the candidates awaiting validation, and their acks (hybster.md 6.2). A NewView
- * depends on the NewViews that its ViewChanges name as bases. It is established, and needs them no longer,
- * once f + 1 replicas have acknowledged it or a slot was decided in its view.
+ * Keeps the valid NewViews, the candidates awaiting validation, and their acks (hybster.md 6.2). Each
+ * ViewChange names its base, the last NewView that its sender accepted, and validating a NewView needs the
+ * bases of its ViewChanges. A NewView is established, and needs those bases no longer, once f + 1 replicas
+ * have acknowledged it or a slot was decided in its view.
  */
 export class NewViewStore {
   readonly #law: Law;
@@ -53,7 +57,9 @@ export class NewViewStore {
     this.#oneCorrect = oneCorrect;
   }
 
-  /** The view as a base; null if its NewView is not known to be valid. */
+  /**
+   * The view's valid NewView with the facts derived from it; null if no valid NewView of the view is known.
+   */
   base(view: View): Base | null {
     return view === 0 ? FIRST_BASE : (this.#known.get(view)?.base ?? null);
   }

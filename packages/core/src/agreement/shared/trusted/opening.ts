@@ -9,9 +9,9 @@ import type { ViewStart } from "./validity.ts";
 
 /** Supplies the values and the certified Prepares that an `Opening` re-proposes. */
 export interface OpeningSource {
-  /** The value with this digest of a slot, if it is here. */
+  /** The slot's value with this digest; null if this replica lacks it. */
   lookUp(seq: SequenceNumber, digest: Digest): Value | null;
-  /** Adds the trusted subsystem's result to a draft. */
+  /** Adds the trusted subsystem's certificate to an uncertified proposal. */
   certified(draft: Proposal, result: Certified): Proposal;
 }
 
@@ -49,7 +49,7 @@ export class Opening {
     return this.#answers === this.proposals.length && !this.ready;
   }
 
-  /** Answers of the subsystem come in the order of the slots. */
+  /** Records the trusted subsystem's answer for the next re-proposal. The answers arrive in slot order. */
   onAnswer(result: JobResult): void {
     const draft = this.proposals[this.#answers];
     invariant(draft !== undefined, "an answer that we asked for");

@@ -8,21 +8,26 @@ import { SlotBodies } from "../slot-bodies.ts";
 export class TrustedSlot {
   readonly seq: SequenceNumber;
   /**
-   * The Prepare of the base view, or null. On the primary it is an uncertified draft until the subsystem
-   * answers. It may lack its value if a NewView re-proposes a slot that this replica has executed.
+   * The Prepare of the base view (the last view whose NewView this replica accepted), or null. On the primary
+   * it is an uncertified draft until the trusted subsystem answers. It may lack its value if a NewView
+   * re-proposes a slot that this replica has executed.
    */
   proposal: Proposal | null = null;
   /** Whether the `certify` job for this replica's vote is pending. */
   signing = false;
-  /** Our own vote for the proposal: a share or a certificate. */
+  /**
+   * This replica's vote for the proposal: a signature share or an individual certificate. Null until signed.
+   */
   share: Uint8Array | null = null;
-  /** A commit certificate, of whatever view. */
+  /** The commit certificate that decided the slot, of any view; null while the slot is undecided. */
   commit: Certificate | null = null;
-  /** The value was handed to the layer above. */
+  /** Whether the decided value has been reported to the layer above. */
   delivered = false;
   /** The header of the Prepare last written to the log. The log record includes the value. */
   logged: Proposal | null = null;
-  /** The layer above judged the value faulty. That verdict depends only on the bytes, so it is final. */
+  /**
+   * Whether the layer above judged the value invalid. The verdict depends only on the bytes, so it is final.
+   */
   refused = false;
   /** Number of pull timer ticks for which this slot has been stalled. */
   age = 0;
@@ -30,7 +35,7 @@ export class TrustedSlot {
   earlier: Proposal | null = null;
   /** A Prepare of a view above the base, normally the highest. The vote waits for that view's NewView. */
   later: Proposal | null = null;
-  /** Created on first use to save memory: most slots hold no values besides those in the fields above. */
+  /** The map behind {@link bodies}, created on first use because most slots hold no further values. */
   #bodies: SlotBodies | null = null;
 
   constructor(seq: SequenceNumber) {
@@ -53,7 +58,7 @@ export class TrustedSlot {
     return this.proposal !== null && this.proposal.certificate.length > 0;
   }
 
-  /** A proposal with this value, of any view. */
+  /** A stored proposal, of any view, whose value has this digest; null if there is none. */
   body(digest: Digest): Proposal | null {
     return (
       offers(this.proposal, digest) ??

@@ -23,11 +23,14 @@ export interface Law extends Pick<InstanceAddress, "lowOf" | "probation"> {
   readonly noop: Digest;
 }
 
-/** A valid NewView as a base, and the standing that it gives. */
+/**
+ * A valid NewView and the facts derived from it. A replica's base is the last NewView that it accepted, and
+ * each ViewChange names its sender's base. `newView` is null for view 0.
+ */
 export interface Base {
   readonly newView: NewView | null;
   readonly standing: Standing;
-  /** The last slot that the NewView's anchor covers. */
+  /** The last slot that the NewView's stable checkpoint (its anchor) covers. */
   readonly low: SequenceNumber;
 }
 
@@ -38,7 +41,7 @@ export const FIRST_BASE: Base = { newView: null, standing: FIRST_STANDING, low: 
 export interface ViewStart {
   readonly anchor: Anchor | null;
   readonly low: SequenceNumber;
-  /** Digest of every slot above `low`, in order. */
+  /** The digest that the view proposes for each slot above `low`, in slot order. */
   readonly digests: readonly Digest[];
   readonly standing: Standing;
 }
@@ -60,9 +63,9 @@ export function baseOf(law: Law, newView: NewView): Base {
 }
 
 /**
- * Validity of an authentic ViewChange (hybster.md 6.2): a pure function of its bytes and the NewView that it names as its base,
- * which is valid, so that all correct replicas judge alike. A faulty replica that skipped values of its counter, or does not
- * show a Prepare that it signed, cannot produce a valid one.
+ * Whether an authenticated ViewChange is valid (hybster.md 6.2). The verdict depends only on the message and
+ * on `base`, the valid NewView that the message names, so all correct replicas agree. A faulty replica cannot
+ * produce a valid ViewChange if it skipped values of its trusted counter or omits a Prepare that it signed.
  */
 export function isValidViewChange(law: Law, viewChange: ViewChange, base: Base): boolean {
   const { oLast, prepares } = viewChange;

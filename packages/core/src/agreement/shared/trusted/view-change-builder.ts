@@ -16,16 +16,19 @@ import type { Views } from "./views.ts";
 
 const NOWHERE = { view: 0, seq: 0 } as const;
 
-/** Builds and certifies this replica's ViewChanges. Each one is a step of its counter (hybster.md 6.1). */
+/**
+ * Builds and certifies this replica's ViewChanges. Each ViewChange moves the trusted counter one step, and
+ * lists all steps since the base view, the last view whose NewView this replica accepted (hybster.md 6.1).
+ */
 export class ViewChangeBuilder {
   readonly #views: Views;
-  /** Our last ViewChange; a draft until our subsystem has certified it. */
+  /** This replica's last ViewChange. It is a draft until the trusted subsystem has certified it. */
   #own: ViewChange | null = null;
-  /** Steps of our counter since the base. */
+  /** The steps of this replica's trusted counter since the base view. */
   #chain: CounterStep[] = [];
   /** Whether `#own` is out of date and must be issued again. */
   #stale = false;
-  /** The view for which our subsystem refused. */
+  /** The view for which the trusted subsystem refused to certify a ViewChange; 0 if there is none. */
   #refused: View = 0;
   #certifying = false;
 
@@ -33,7 +36,7 @@ export class ViewChangeBuilder {
     this.#views = views;
   }
 
-  /** Our last ViewChange, a draft or not. */
+  /** This replica's last ViewChange, whether certified yet or not. */
   get own(): ViewChange | null {
     return this.#own;
   }
@@ -129,8 +132,8 @@ export class ViewChangeBuilder {
     const own = draft.certified(present(result.old, "the value before"), result.certificate);
     this.#chain.push(own.link);
     const { position, departures, context } = this.#views;
-    // The ViewChange is void if the counter was further in the base view than `oLast` says. The next
-    // ViewChange will carry the correct value (hybster.md 10.2).
+    // The ViewChange is void if the counter had certified later slots in the base view than its `oLast` (last
+    // certified slot) says. The next ViewChange will carry the correct slot (hybster.md 10.2).
     const isVoid = own.base === position.baseView && own.oLast !== this.#lastInBase();
     this.#own = isVoid ? null : own;
     if (isVoid) return true;

@@ -16,7 +16,8 @@ export class ViewChangeStore {
   }
 
   /**
-   * Adds an authenticated ViewChange. Of a sender's two for the same view, the one with the higher base wins.
+   * Adds an authenticated ViewChange. If a sender has two for the same view, the one whose `base` (the last
+   * view that the sender accepted) is higher wins.
    */
   add(viewChange: ViewChange): void {
     const { sender, to, base } = viewChange;
@@ -45,7 +46,7 @@ export class ViewChangeStore {
     return [...this.#newest.values()].filter(({ to }) => to >= view).sort((a, b) => a.to - b.to);
   }
 
-  /** Whether f + 1 replicas want this view or a higher one: a correct one among them. */
+  /** Whether f + 1 replicas, and so at least one correct replica, ask for this view or a higher one. */
   supports(view: View): boolean {
     return this.atLeast(view).length >= this.#oneCorrect;
   }

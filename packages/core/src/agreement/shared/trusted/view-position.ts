@@ -11,15 +11,21 @@ export class ViewPosition {
   /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
-  /** The last NewView that we accepted: `stableView`. */
+  /** The last NewView that this replica accepted, called its base (`stableView` in hybster.md). */
   base: Base = FIRST_BASE;
-  /** The last view that we entered: a base accepted on the way to a later view is not entered. */
+  /**
+   * The last view that this replica entered. It can be older than the base, because a replica that is already
+   * changing to a later view accepts a NewView without entering that view.
+   */
   entered: Standing = FIRST_STANDING;
   /** The newest stable checkpoint known. */
   anchor: Anchor | null = null;
-  /** The last slot that `anchor` covers, whether executed here or not: `ls`. */
+  /** The last slot that `anchor` covers, whether this replica has executed it or not (`ls` in hybster.md). */
   stable: SequenceNumber = 0;
-  /** Our subsystem refused to sign: its counter is ahead of our log, so we count against f until healed. */
+  /**
+   * Whether the trusted subsystem refused to sign because its counter is ahead of this replica's log. The
+   * replica then counts among the f faulty ones until it accepts a new NewView.
+   */
   signerRefused = false;
 
   constructor(address: InstanceAddress, law: Law) {
@@ -40,7 +46,7 @@ export class ViewPosition {
     return configurationOf(this.baseView, faults.n) >= members.ownSince;
   }
 
-  /** Whether nothing may be signed in the base. */
+  /** Whether this replica must not sign anything in the base view. */
   get cannotSign(): boolean {
     return this.signerRefused || !this.counts;
   }
@@ -49,7 +55,7 @@ export class ViewPosition {
     return primaryOf(this.address, view);
   }
 
-  /** Adopts the anchor if it is newer than the present one, and returns whether it was. */
+  /** Adopts a stable checkpoint if it is newer than the current one. Returns whether it was adopted. */
   adopt(anchor: Anchor | null): boolean {
     if (anchor === null || anchor.seq <= (this.anchor?.seq ?? -1)) return false;
     this.anchor = anchor;
