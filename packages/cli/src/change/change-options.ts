@@ -38,7 +38,7 @@ export function withSubmitOptions(command: Command): Command {
   return withApprovalOptions(command)
     .option(
       "--client-key <file>",
-      "submits the change if the cluster lists its clients (default: client.key)",
+      "key of the client that submits the change, if the cluster lists its clients (default: client.key)",
     )
     .option("--out <file>", "write the change to this file for destiny approve, and do not submit it");
 }
@@ -55,7 +55,7 @@ export function withDraftOptions(command: Command): Command {
         ...text.split(",").map(memberNumber),
       ]),
     )
-    .option("--replace-pending", "take the place of another change that is pending");
+    .option("--replace-pending", "replace another change that is pending");
 }
 
 /** The option that names the cluster, for a command that a message suggests. */

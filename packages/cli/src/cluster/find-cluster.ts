@@ -29,11 +29,11 @@ export interface ClientOptions {
 /** Adds the options that say which cluster, as whom, and for how long. */
 export function withClientOptions(command: Command): Command {
   return withClusterOptions(command)
-    .option("--key <file>", "key of the client (default: client.key beside the description, or a new key)")
+    .option("--key <file>", "key of the client (default: client.key beside client.json, or a new key)")
     .addOption(
       new Option(
         "--coordinator <replica>",
-        "the replica that proposes this client's commands from now on (default: the one that does so already)",
+        "the replica that proposes this client's commands from now on (default: the client's present coordinator)",
       ).argParser(whole(0, REPLICAS_MAX - 1)),
     )
     .addOption(

@@ -27,8 +27,9 @@ Examples:
   destiny accept genesis.json --config replica --cards a.json b.json c.json completes the replica's folder
   destiny accept genesis.json --config replica --from backup.destiny --cluster old/client.json
 
-A folder accepts one genesis, for good, so look first. Compare the identity with the other organisations in a way that whoever assembled
-the genesis does not control. The identity covers everything but the addresses, which the cards' fingerprints cover.`;
+A folder accepts only one genesis, and that cannot be undone, so check the genesis without --config first.
+Compare the identity with the other organisations over a channel that the assembler of the genesis does not
+control. The identity covers everything but the addresses, which the cards' fingerprints cover.`;
 
 interface AcceptOptions {
   readonly config?: string;

@@ -23,10 +23,11 @@ Examples:
   destiny experiment calibrate --keep
   destiny experiment calibrate --recorded     after a change to the model
 
-Measures on one processor what our cryptography, code and transport cost here, and makes the profile modern of it. Then runs
-small clusters of real processes and the same clusters in the simulator, all replicas and clients on this machine's processors,
-and says by how much the simulator is off. One number, the overhead, is fitted to all of them together. The machine should have
-nothing else to do. What this code has measured on this machine is not measured again, so the command goes on after Ctrl-C.`;
+Measures on one processor what cryptography, protocol code and transport cost on this machine, and saves
+these costs as the profile named modern. Then runs small clusters of real processes, simulates the same
+clusters, and prints the simulator's error. One number, the overhead, is fitted to all clusters together.
+Keep the machine otherwise idle. Measurements that the same code has already made on this machine are
+reused, so you can stop with Ctrl-C and repeat the command to continue.`;
 
 const NAME = "calibrate";
 const TURNS = 3;
@@ -34,10 +35,10 @@ const TURNS = 3;
 /** `destiny experiment calibrate`: the costs of this machine, and the error of the model. */
 export function calibrateCommand(): Command {
   const command = new Command(NAME)
-    .description("measure what things cost on this machine, and how far the model is from real clusters")
-    .addOption(new Option("--keep", "do not replace the profile modern"))
+    .description("measure this machine's costs for the simulator, and the simulator's error against real clusters")
+    .addOption(new Option("--keep", "do not overwrite the cost profile named modern"))
     .addOption(
-      new Option("--only <protocols...>", "compare clusters of these protocols alone").choices([
+      new Option("--only <protocols...>", "compare only clusters of these protocols").choices([
         ...new Set(CONFIGURATIONS.map(({ protocol }) => protocol)),
       ]),
     );

@@ -31,7 +31,7 @@ export function callCommand(): Command {
   const command = new Command("call")
     .description("call a command or query of the cluster's own service")
     .argument("<name>", "the command or query")
-    .argument("[json]", "its argument: JSON, @FILE for a file's JSON, or - for that of standard input")
+    .argument("[json]", "its argument: JSON, @FILE for a file's JSON, or - to read it from standard input")
     .option("--receipt <file>", "write a receipt to this file, also if the service refuses the call")
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);

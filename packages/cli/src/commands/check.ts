@@ -33,8 +33,8 @@ Examples:
   destiny check --protocol ./my-protocol.ts --compose dqbft
 
 Each seed is one simulation: a cluster, clients, and faults of every kind drawn from the seed, up to f replicas Byzantine,
-with every oracle on. Then the faults end, and all commands must be answered in time. A seed that shows a violation is
-shrunk to the few events that matter. Exit status 1 if there is any.`;
+with all safety and liveness checks on. Then the faults end, and all commands must be answered in time. A seed that shows a violation is
+shrunk to the few events that matter. Exit status 1 if any seed shows a violation.`;
 
 const SEED_MAX = 0xffff_ffff;
 const JOBS_MAX = 256;
@@ -72,26 +72,26 @@ export function checkCommand(): Command {
       new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
     )
     .addOption(
-      new Option("--signers <kind>", "external: a new signer needs approvals; child if absent")
+      new Option("--signers <kind>", "the kind of signers; a new external signer needs approvals (default: child)")
         .choices(["child", "external"])
         .conflicts("changes"),
     )
     .addOption(
       new Option(
         "--intruder",
-        "one host asks for the admission of a signer whose keys it knows, and equivocates; 3 replicas unless told",
+        "one host asks for the admission of a signer whose keys it knows, and equivocates; 3 replicas unless --replicas is given",
       )
         .implies({ replicas: 3 })
         .conflicts(["changes", "applications"]),
     )
     .addOption(
-      new Option("--seeds <range>", "which simulations, A..B")
+      new Option("--seeds <range>", "the seeds to simulate, as A..B")
         .argParser(range)
         .default(range("1..100"), "1..100"),
     )
-    .addOption(new Option("--jobs <n>", "processes that share them").argParser(whole(1, JOBS_MAX)).default(2))
+    .addOption(new Option("--jobs <n>", "how many processes simulate in parallel").argParser(whole(1, JOBS_MAX)).default(2))
     .addOption(
-      new Option("--replay <seed>", "this one alone, and what happens in it").argParser(whole(0, SEED_MAX)),
+      new Option("--replay <seed>", "simulate only this seed, and print its events").argParser(whole(0, SEED_MAX)),
     )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)

@@ -13,12 +13,11 @@ Examples:
   destiny claims
   destiny claims --from experiments --markdown > docs/experiments/claims.md
 
-Measures each claim of the paper by the records that npx destiny experiment has
-written. Where some of it was not run, the verdict is about the rest, and what is
-missing is named; a claim of which nothing was run is "not yet". The headline results
-come last, each with its range over the cost profile's uncertainty. A warning
-says when the records are older than the protocols or the model. Exit status 0
-whatever the verdicts are, unless --strict is given.`;
+Checks each claim of the paper against the records that destiny experiment has written, and prints the
+measured value, the expected value and a verdict. If some runs of a claim are missing, they are named, and
+the verdict covers the other runs. A claim without any run is "not yet". The headline results come last,
+each with its range over the cost profile's uncertainty. A warning says when the records are older than the
+protocols or the model. Exit status 0 whatever the verdicts are, unless --strict is given.`;
 
 interface ClaimsOptions {
   readonly from: string;
@@ -30,8 +29,8 @@ interface ClaimsOptions {
 /** `destiny claims`: what the paper says against what the records show. */
 export function claimsCommand(): Command {
   return new Command("claims")
-    .description("the paper's claims against the records: measured, expected, verdict")
-    .addOption(new Option("--from <folder>", "where the records are").default("experiments"))
+    .description("compare the paper's claims with the records of destiny experiment")
+    .addOption(new Option("--from <folder>", "the folder with the records of destiny experiment").default("experiments"))
     .addOption(new Option("--markdown", "print a page in Markdown").conflicts("json"))
     .addOption(new Option("--strict", "exit status 1 if any claim fails"))
     .addOption(jsonOption())

@@ -29,15 +29,15 @@ export function withComparisonOptions(command: Command, turns: number): Command 
     .addOption(
       new Option(
         "--turns <n>",
-        `runs of each real cluster, of which the median counts (default: ${turns})`,
+        `how often each real cluster is run; the median counts (default: ${turns})`,
       ).argParser(whole(1, 99)),
     )
     .option(
       "--quick",
-      "runs of five seconds, which show only gross differences and change no profile and no page",
+      "run each cluster for five seconds only; shows large differences, and updates no profile and no page",
     )
     .option("--recorded", "start no cluster: compare the model with the newest measurements in the file")
-    .option("--out <folder>", `where the file of measurements is (default: ${FOLDER})`)
+    .option("--out <folder>", `the folder with the file of measurements (default: ${FOLDER})`)
     .addOption(jsonOption())
     .hook("preAction", takeParentOptions);
 }

@@ -12,11 +12,12 @@ import { jsonOption, protocolOption, replicasOption } from "./options.ts";
 const EXAMPLES = `
 Example: destiny demo
 
-Starts a cluster in a temporary folder, writes 1,000 keys through all coordinators, and reads them back with verified proofs.
-Then, in the middle of writing 1,000 more, it kills two replicas with SIGKILL: the one that orders, and another coordinator
-(where only one may fail: the one that orders). It shows how long nobody was answered, who orders now, and
-when all clients were served again; starts the two again, waits until all replicas have the same state, and reads back what
-was written meanwhile. Every number in the table was measured in this run.`;
+Starts a cluster in a temporary folder, writes 1,000 keys through all coordinators, and reads them back with
+verified proofs. While it writes 1,000 more, it kills the replica that orders with SIGKILL, and also another
+coordinator if the cluster tolerates two faults. It shows for how long no command was answered, which
+replica orders now, and when all clients were served again. Then it restarts the killed replicas, waits
+until all replicas have the same state, and reads back the keys that were written meanwhile. Every number in
+the table was measured in this run.`;
 
 const KEYS = 1_000;
 const KEYS_DURING_CRASH = 1_000;

@@ -24,9 +24,9 @@ Examples:
   destiny experiment wan
   destiny experiment wan --protocols destiny,dqpbft --replicas 4 --quick
 
-Runs real clusters at low load with delayed links, as destiny bench --wan does, and the same clusters in the simulator with
-the profile modern. The machine should have nothing else to do. What this code has measured on this machine is not measured
-again, so the command goes on after Ctrl-C.`;
+Runs real clusters at low load with delayed links, as destiny bench --wan does, and simulates the same
+clusters with the profile named modern. Keep the machine otherwise idle. Measurements that the same code has
+already made on this machine are reused, so you can stop with Ctrl-C and repeat the command to continue.`;
 
 const NAME = "wan";
 const TURNS = 1;
@@ -48,7 +48,7 @@ export function wanCommand(): Command {
     .description("compare the simulator's latency with that of real clusters whose links are delayed")
     .option("-w, --wan <name>", `azure, aws, lan, uniform:<ms>, or a file (CSV or JSON) (default: ${WAN})`)
     .option("--clients <n>", `clients, spread over the regions (default: ${CLIENTS})`, whole(1, 1_000))
-    .option("--protocols <names>", "these alone, separated by commas")
+    .option("--protocols <names>", "compare only these protocols, separated by commas")
     .option(
       "--replicas <sizes>",
       `sizes of the clusters, separated by commas (default: ${WAN_SIZES.join(",")})`,

@@ -38,10 +38,13 @@ Examples:
   destiny experiment ablations
   destiny experiment all --minutes 60
 
-Runs what a figure of the paper needs in the simulator, and writes records (JSON lines), tables and SVG into a folder of its
-own. What the records show already is not run again, unless the protocol or the model behaves differently; so it can be broken
-off with Ctrl-C and gone on with. Exit status 1 if safety was violated in any run. "ablations" repeats runs of the
-recorded figures with other costs or loads, to test why a claim of the paper fails.`;
+Simulates the runs that a figure of the paper needs, and writes their records (JSON lines), tables and SVG
+into a folder for that figure. A run that already has a record is skipped, unless the behaviour of the
+protocol or of the model has changed since. So you can stop with Ctrl-C, and repeat the command to continue.
+Exit status 1 if safety was violated in any run.
+
+"ablations" repeats runs of the recorded figures with other costs or loads, to test why a claim of the paper
+fails.`;
 
 const JOBS_MAX = 256;
 const MINUTES_MAX = 100_000;
@@ -66,12 +69,12 @@ interface ExperimentOptions {
 export function experimentCommand(): Command {
   return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
-    .addArgument(new Argument("<figure>", "which").choices([...FIGURES, ABLATIONS, ALL]))
+    .addArgument(new Argument("<figure>", "the figure to regenerate").choices([...FIGURES, ABLATIONS, ALL]))
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
     .addOption(
       new Option(
         "--out <folder>",
-        "where the figure's folder is made (default: experiments, or a folder of it with --quick or --wan)",
+        "the folder that gets a subfolder for each figure (default: experiments, or a subfolder of experiments with --quick or --wan)",
       ),
     )
     .addOption(
@@ -81,29 +84,29 @@ export function experimentCommand(): Command {
       ),
     )
     .addOption(
-      new Option("--jobs <n>", "runs at a time")
+      new Option("--jobs <n>", "how many simulations run in parallel")
         .argParser(whole(1, JOBS_MAX))
         .default(availableParallelism(), "the number of processors"),
     )
     .addOption(
       new Option(
         "--protocols <names>",
-        "run these alone, separated by commas; a .ts, .js or .mjs file is a protocol of your own, whose figures go to own-experiments",
+        "run only these protocols, separated by commas; a .ts, .js or .mjs file is a protocol of your own, whose figures go to own-experiments",
       ).argParser(protocols),
     )
     .addOption(
-      new Option("--replicas <sizes>", "run clusters of these sizes alone, separated by commas").argParser(
+      new Option("--replicas <sizes>", "run only clusters of these sizes, separated by commas").argParser(
         (text) => text.split(",").map((size) => whole(1, REPLICAS_MAX)(size.trim())),
       ),
     )
-    .addOption(new Option("--any-version", "take records that other versions of the code have made, too"))
-    .addOption(new Option("--draw", "run nothing: draw the records that there are"))
+    .addOption(new Option("--any-version", "also use records that other versions of the code have written"))
+    .addOption(new Option("--draw", "only draw the figure from the existing records, and simulate nothing"))
     .option(
       "--minutes <m>",
-      "start no run after so many minutes; the same command goes on later",
+      "start no further run after this many minutes; repeat the command to continue",
       whole(0, MINUTES_MAX),
     )
-    .option("--replace", "with all: first delete the records of code that behaves differently")
+    .option("--replace", "with the figure all: first delete the records of earlier code that behaved differently")
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)

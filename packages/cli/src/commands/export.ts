@@ -34,7 +34,7 @@ Examples:
   destiny export --config replica-2 --out rescue.destiny                              from a stopped replica
 
 An export of a running cluster holds everything that was acknowledged before the command began, and the cluster's certificate.
-An export of a stopped replica holds all that this replica has executed, on its word alone; the folder stays unchanged. The file
+An export of a stopped replica holds all that this replica has executed, signed by that replica only; the folder stays unchanged. The file
 is not encrypted. destiny verify checks it, and destiny init --from makes a new cluster of it.`;
 
 interface ExportOptions extends ClientOptions {
@@ -65,7 +65,7 @@ export function exportCommand(): Command {
     )
     .option(
       "--client-key <file>",
-      "key of a client that may submit (default: client.key beside the description, or the administrator's)",
+      "key of a client that may submit (default: client.key beside client.json, or the administrator's)",
     )
     .option("--replica <position>", "the replica to ask first (default: any)", whole(0, REPLICAS_MAX - 1))
     .option(
@@ -74,7 +74,7 @@ export function exportCommand(): Command {
       decimal(0.1, 3600),
       30,
     )
-    .addOption(new Option("--config <folder>", "export this stopped replica instead").conflicts(ofCluster))
+    .addOption(new Option("--config <folder>", "export from the folder of this stopped replica, not from a running cluster").conflicts(ofCluster))
     .option(
       "--program <file>",
       "with --config: the module of the service (default: the one that the replica ran)",

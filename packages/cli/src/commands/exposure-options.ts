@@ -9,7 +9,7 @@ export function httpOption(): Option {
 
 /** `--status`: who reaches the status listeners. */
 export function statusOption(): Option {
-  return new Option("--status <who>", "who reaches the status listeners, which nobody can write through")
+  return new Option("--status <who>", "who reaches the read-only status listeners")
     .choices(EXPOSURES)
     .default(undefined, "exposed; off on 127.0.0.1, where the gateways do");
 }

@@ -40,7 +40,7 @@ export function followCommand(): Command {
     .description("write the cluster's certified history into a folder, continuously")
     .requiredOption("--out <folder>", "where the history is written; created if it does not exist");
   return withClusterOptions(command)
-    .option("--key <file>", "key of the client (default: client.key beside the description, or a new key)")
+    .option("--key <file>", "key of the client (default: client.key beside client.json, or a new key)")
     .option("--from <export or slot>", "begin a new folder after the state of an export, or with a slot")
     .option("--once", "stop at the slot that the cluster has executed now")
     .addOption(

@@ -20,10 +20,13 @@ Examples:
   destiny get jobs/ --prefix --keys-only --dir cluster
   destiny get --from a --to n --limit 10 --dir cluster
 
-A file or a pipe gets exactly the bytes of the value: no line end is added. On a terminal text ends with one, and what is not text
-is described. --json gives text as value, and other bytes as valueBase64. Exit status 1 if the key has no value. With --proof,
-a JSON value is printed that anybody who has the cluster's client.json can check without the cluster (verifyProof in the library).
-With a key, --from names a gateway and orders no command: one replica answers, and need not be trusted. The value may be older than the latest write.
+A file or a pipe gets exactly the bytes of the value, without an added line end. A terminal gets text with a
+line end, and a description in place of bytes that are not text. --json gives text as value, and other bytes
+as valueBase64. Exit status 1 if the key has no value.
+
+--proof prints JSON that anybody with the cluster's client.json can check offline (destiny verify, or
+verifyProof in the library). With a key, --from names a gateway and orders no command: one replica answers,
+and need not be trusted. The value may be older than the latest write.
 
 A range prints each key and its value on lines of their own, in the order of the keys' bytes. Each page of up to 1,000 keys is read at one revision.`;
 
@@ -37,17 +40,17 @@ const RANGE_OPTIONS = ["prefix", "to", "limit", "keysOnly", "reverse"] as const;
 /** `destiny get`: a key's value, and on request what proves it. */
 export function getCommand(): Command {
   const command = new Command("get")
-    .description("a key's value or a range of keys, linearizable and verified")
+    .description("print a key's value or a range of keys, linearizable and verified")
     .argument("[key]", "the key, or with --prefix the prefix")
     .option("--prefix", "all keys that begin with the argument")
     .addOption(
       new Option(
         "--from <key or url>",
-        "for a range, its first key; for one key, the gateway from which alone to read the value after its last checkpoint, proven",
+        "for a range, its first key; for one key, the URL of a gateway that returns the value at its last stable checkpoint, with a proof",
       ).conflicts(["proof", "coordinator", "revisions"]),
     )
     .option("--to <key>", "the range ends before this key")
-    .option("--limit <keys>", "at most so many keys of the range", whole(1, Number.MAX_SAFE_INTEGER))
+    .option("--limit <keys>", "print at most this many keys of the range", whole(1, Number.MAX_SAFE_INTEGER))
     .option("--keys-only", "the range's keys without their values")
     .option("--reverse", "the range in descending order")
     .addOption(

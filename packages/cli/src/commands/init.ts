@@ -95,7 +95,7 @@ export function initCommand(): Command {
     .addOption(keepEventsOption())
     .addOption(keepEventsMibOption())
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
-    .addOption(portOption("--base-port <port>", "first port on each host: mesh, clients and HTTP in a row"))
+    .addOption(portOption("--base-port <port>", "the first of the consecutive ports on each host: mesh, clients, HTTP"))
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())

@@ -57,14 +57,14 @@ interface KeysOptions {
 export function keysCommand(): Command {
   return new Command("keys")
     .description(
-      "draw the keys of a founder or a new machine, or a member's next keys, and write their member.json",
+      "generate the keys of a founder or a new machine, or a member's next keys, and write their member.json",
     )
     .requiredOption("--dir <folder>", "a new or empty folder, or the folder of a member")
     .option("--host <host>", "name or IP address under which the others reach a new machine")
     .option("--cluster <file>", "the cluster's client.json, for a new machine")
     .option("--signer <file>", "the signer-card.json of an external signer (default: a child process signs)")
     .addOption(
-      new Option("--founding", "for a cluster that destiny assemble is yet to found").conflicts([
+      new Option("--founding", "make a founding card, for a new cluster that destiny assemble will make").conflicts([
         "cluster",
         "program",
       ]),
@@ -80,7 +80,7 @@ export function keysCommand(): Command {
       "--admin <id>",
       "with --founding: the id of this organisation's administrator, or a file that has it",
     )
-    .addOption(portOption("--base-port <port>", "first port: mesh, clients, HTTP and status in a row"))
+    .addOption(portOption("--base-port <port>", "the first of four consecutive ports: mesh, clients, HTTP, status"))
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())

@@ -47,7 +47,7 @@ export function leaseCommand(): Command {
       .action(show),
   ];
   const lease = new Command("lease")
-    .description("keys that end unless they are renewed")
+    .description("manage leases, whose keys are deleted unless the lease is renewed")
     .addHelpText("after", EXAMPLES);
   for (const command of commands) lease.addCommand(withClientOptions(command.addOption(jsonOption())));
   return lease;

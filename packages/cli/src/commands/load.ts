@@ -24,8 +24,9 @@ Examples:
   destiny load --dir cluster --clients 64 --duration 60
   destiny load --dir cluster --clients 64 --duration 28800 --interval 60 --json > soak.json
 
-A line per interval says how fast it goes, and how much memory and disk each replica on this machine uses. Ctrl-C ends the
-load early, with the result so far. The keys are named load-0, load-1 and so on: other values stay as they are.`;
+After each interval, a line shows the throughput, and the memory and disk space of each replica on this
+machine. Ctrl-C ends the load early, and prints the result so far. The load writes the keys load-0, load-1
+and so on, and changes no other key.`;
 
 interface LoadCommandOptions extends LoadOptions {
   readonly dir?: string;
@@ -38,7 +39,7 @@ export function loadCommand(): Command {
   const command = new Command("load")
     .description("measure a running cluster under closed-loop load, for seconds or for hours")
     .addOption(
-      new Option("--interval <seconds>", "time between two lines").argParser(decimal(0.5, 3600)).default(10),
+      new Option("--interval <seconds>", "time between two lines of progress").argParser(decimal(0.5, 3600)).default(10),
     )
     .addHelpText("after", EXAMPLES);
   return withLoadOptions(withClusterOptions(command)).action(load);

@@ -19,7 +19,7 @@ const NEW_MACHINE = `  destiny keys --dir db7 --host db7.example.org --cluster c
 
 /** `destiny replace`: another machine takes a member's number. */
 export function replaceCommand(): Command {
-  return admitting("replace", "put a new machine in the place of a member, also of one that is dead")
+  return admitting("replace", "replace a member, running or dead, with a new machine")
     .argument(...MEMBER)
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny replace 2 member.json --dir cluster`)
@@ -48,7 +48,7 @@ Examples:
 
 /** `destiny add`: a new machine becomes a further member. */
 export function addCommand(): Command {
-  return admitting("add", "make a new machine a further member")
+  return admitting("add", "add a new machine to the members")
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny add member.json --dir cluster`)
     .action((file: string, options: ChangeOptions) => {
@@ -61,7 +61,7 @@ export function addCommand(): Command {
 export function removeCommand(): Command {
   return drafting("remove", "remove a member, which then deletes its keys and ends")
     .argument(...MEMBER)
-    .option("--lower-f", "accept that fewer replicas may fail afterwards")
+    .option("--lower-f", "accept that the cluster tolerates fewer faulty replicas afterwards")
     .addHelpText(
       "after",
       "\nExamples:\n  destiny remove 4 --dir cluster --dry-run\n  destiny remove 4 --dir cluster --lower-f",

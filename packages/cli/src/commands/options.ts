@@ -66,7 +66,7 @@ export function certificatesOption(): Option {
   return new Option(
     "--certificates <kind>",
     "list: Ed25519 signatures side by side; bls: multi-signatures for commits and threshold signatures for replies; " +
-      "or one of the latter for both (default: list up to 9 replicas, else bls)",
+      "multisig or threshold: that kind for both (default: list up to 9 replicas, else bls)",
   ).choices(CERTIFICATES);
 }
 
@@ -112,7 +112,7 @@ export function originOption(): Option {
 
 /** `--count` of a command that would otherwise print until Ctrl-C. */
 export function countOption(what: string): Option {
-  return new Option("--count <number>", `end after so many ${what}`).argParser(
+  return new Option("--count <number>", `end after this many ${what}`).argParser(
     whole(1, Number.MAX_SAFE_INTEGER),
   );
 }

@@ -30,7 +30,7 @@ export function putCommand(): Command {
   const command = new Command("put")
     .description("set a key of the built-in key-value service")
     .argument("<key>", "the key")
-    .argument("<value>", "its value; - for what standard input holds")
+    .argument("<value>", "the value, or - to read it from standard input")
     .addOption(new Option("--if-absent", "only if the key has no value").conflicts(["ifValue", "ifRevision"]))
     .option("--if-value <value>", "only if the key has this value")
     .option(

@@ -12,13 +12,14 @@ Examples:
   destiny signer bind --dir signer --genesis genesis.json
   destiny signer start --dir signer
 
-An external signer runs under another user or on another machine than its replica, so that an intruder on the replica cannot read its
-keys. A lost signer is replaced with new, bind and start in an empty folder, approve by the administrators, and use on the replica.`;
+An external signer runs under another user or on another machine than its replica, so that an intruder on
+the replica cannot read its keys. To replace a lost signer, run signer new, bind and start with an empty
+folder. The administrators then run signer approve, and the replica's operator runs signer use.`;
 
 /** `destiny signer`: makes, runs and replaces external signers. */
 export function signerCommand(): Command {
   return new Command("signer")
-    .description("make, run or replace a signer that its replica's user cannot reach")
+    .description("make, run or replace an external signer, whose keys its replica's user cannot read")
     .addCommand(newCommand())
     .addCommand(bindCommand())
     .addCommand(startCommand())

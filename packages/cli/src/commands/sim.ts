@@ -73,7 +73,7 @@ export function simCommand(): Command {
     .option("-w, --wan <name>", "azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)", "azure")
     .option("--profile <name>", "costs of the machine: paper-2022, modern, or a JSON file", "paper-2022")
     .addOption(
-      new Option("--without <parts>", `leave out of the model, any of ${PARTS.join(", ")}`)
+      new Option("--without <parts>", `parts to leave out of the model, any of ${PARTS.join(", ")}`)
         .argParser(parts)
         .default([], "nothing"),
     )
@@ -94,18 +94,18 @@ function addNumericOptions(command: Command): void {
     const option = new Option(flags, text).argParser(read);
     command.addOption(value === undefined ? option : option.default(value));
   };
-  numeric("-s, --seed <n>", "where chance comes from", whole(0, 0xffff_ffff), 1);
+  numeric("-s, --seed <n>", "the seed of all random choices", whole(0, 0xffff_ffff), 1);
   numeric("-d, --duration <seconds>", "virtual time, the warm-up included", decimal(0.1, HOUR_SECONDS), 10);
   numeric(
     "--warmup <seconds>",
-    "virtual time before anything counts (default: a fifth of the duration)",
+    "virtual time before the measurement begins (default: a fifth of the duration)",
     decimal(0, HOUR_SECONDS),
   );
   numeric("-c, --clients <n>", "clients in all regions together", whole(1, 1_000_000), 100);
   numeric("--in-flight <n>", "requests that each client has under way", whole(1, 10_000), 1);
   numeric(
     "--rate <n>",
-    "commands per second whatever the answers do, in the place of --clients",
+    "send this many commands per second without waiting for replies (open loop), instead of --clients",
     decimal(0.001, 1e9),
   );
   numeric("-b, --batch <n>", "commands in one proposal", whole(1, 1_000_000), 200);

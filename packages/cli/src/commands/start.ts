@@ -10,7 +10,7 @@ import { acceptChangedResultsOption, programOption } from "./options.ts";
 const EXAMPLES = `
 Examples:
   destiny start --config cluster/replica-0
-  destiny start --config cluster/replica-0 --program ledger.js     remembered by the folder`;
+  destiny start --config cluster/replica-0 --program ledger.js     the folder records the program for later starts`;
 
 /** `destiny start`: one replica in the foreground. */
 export function startCommand(): Command {
@@ -22,7 +22,7 @@ export function startCommand(): Command {
     )
     .option(
       "--protocol <file>",
-      "where the file of a cluster's own protocol is (default: where the folder remembers)",
+      "the file of the cluster's own protocol (default: the path recorded in the replica's folder)",
     )
     .addOption(acceptChangedResultsOption())
     .addHelpText("after", EXAMPLES)

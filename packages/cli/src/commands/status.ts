@@ -52,9 +52,9 @@ The second table has a line for each instance, or one for each opinion on it:
 With external signers, a third table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
   tier        T1 is a child process, T2 is external, T3 has its keys in memory
-              only. The signer says this of itself, which proves nothing
+              only. The signer reports its own tier, which is no proof
 
-Below them stand what the cluster survives, who approves a new signer, the epoch, a
+Below the tables are what the cluster survives, who approves a new signer, the epoch, a
 pending change with who is not ready and why, and the machines that join or leave.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
@@ -63,7 +63,7 @@ have waited for 10 s while nothing has executed.`;
 /** `destiny status`: how each replica is. */
 export function statusCommand(): Command {
   return new Command("status")
-    .description("how each replica is: running, behind, at odds with the others")
+    .description("show whether each replica runs, lags or disagrees with the others")
     .addOption(new Option("--dir <folder>", "the cluster's folder").env("DESTINY_DIR").makeOptionMandatory())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)

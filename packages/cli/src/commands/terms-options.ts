@@ -24,7 +24,7 @@ export interface TermsOptions extends FoundingOptions {
 
 /** `--name`: the cluster's name. */
 export function nameOption(): Option {
-  return new Option("--name <name>", "name of the cluster, for people").default("destiny");
+  return new Option("--name <name>", "the cluster's display name").default("destiny");
 }
 
 /** `--from`: the export that a new cluster begins with. */
@@ -52,7 +52,7 @@ export function keepEventsOption(): Option {
 
 /** `--keep-events-mib`: the size of the event log. */
 export function keepEventsMibOption(): Option {
-  return new Option("--keep-events-mib <size>", "and how many MiB of them at most")
+  return new Option("--keep-events-mib <size>", "how many MiB of the newest events are kept at most")
     .argParser(whole(1, MIB))
     .default(DEFAULT_RETENTION.eventBytesKept / MIB);
 }

@@ -34,7 +34,7 @@ export interface WantedTrace {
 /** Adds `--trace` and the options of its window. `start` says where the window begins by default. */
 export function addTraceOptions(command: Command, start: string): void {
   const seconds = decimal(0, SECONDS_MAX);
-  const limit = `end the window at so many events (default: ${EVENTS})`;
+  const limit = `end the window after this many events (default: ${EVENTS})`;
   command
     .option(
       "--trace <file>",

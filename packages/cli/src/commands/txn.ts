@@ -18,10 +18,10 @@ so the steps of "failure" have executed.`;
 /** `destiny txn`: a transaction of the key-value store. */
 export function txnCommand(): Command {
   const command = new Command("txn")
-    .description("compare keys, then read and write keys, all at once")
+    .description("compare keys, then read and write keys, in one atomic transaction")
     .argument(
       "[json]",
-      "the transaction: JSON, @FILE for a file's JSON, or - for that of standard input",
+      "the transaction: JSON, @FILE for a file's JSON, or - to read it from standard input",
       "-",
     )
     .addHelpText("after", EXAMPLES);

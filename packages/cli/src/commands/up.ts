@@ -63,13 +63,13 @@ import { fewestReplicas, protocolOrFileOption, takeProtocolFiles } from "./proto
 const EXAMPLES = `
 Examples:
   destiny up
-  destiny up --replicas 3 --dir cluster     the same again starts the same cluster, with its data
+  destiny up --replicas 3 --dir cluster     run it again to restart that cluster with its data
   destiny up --program ledger.js            a service of your own
   destiny up --protocol ./my-protocol.ts    a protocol of your own
   destiny up --http 8000                    replica 0 at port 8000, replica 1 at 8003, and so on
   destiny up --wan azure                    the replicas as far apart as regions of Azure
 
-Without --dir, the cluster lives in a temporary folder that goes when it stops, unless you --keep it.`;
+Without --dir, the cluster lives in a temporary folder that is deleted when the cluster stops, unless --keep is given.`;
 
 /** Ports of one replica: mesh, clients, HTTP. */
 const HTTP_PLACE = 2;
@@ -103,13 +103,13 @@ export function upCommand(): Command {
     .addOption(withUsual(protocolOrFileOption(), PROTOCOL))
     .addOption(withUsual(slowOption(), "0"))
     .addOption(repliesOption())
-    .option("--dir <folder>", "where the cluster lives; made if it is not there")
+    .option("--dir <folder>", "the cluster's folder; a new cluster is made if the folder has none")
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())
     .addOption(accessOption())
     .addOption(
-      portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each next one is 3 higher"),
+      portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each further replica's port is 3 higher"),
     )
     .addOption(originOption())
     .addOption(wanOption())

@@ -21,7 +21,7 @@ import { knownFrom, type SourceOptions, withSourceOptions } from "./cluster-sour
 import { type EvidenceOptions, evidenceFilesOf, withEvidenceOptions } from "./evidence-options.ts";
 
 const WARNING =
-  "The card must come from the signer's machine, never from the replica: an intruder there would offer a signer of his own.";
+  "The card must come from the signer's machine, never from the replica: an intruder there would offer a signer that the intruder controls.";
 
 const EXAMPLES = `
 Examples:

@@ -28,7 +28,7 @@ interface NewOptions {
 /** `destiny signer new`: has a signer draw its keys. */
 export function newCommand(): Command {
   return new Command("new")
-    .description("draw a signer's keys, and write its public card")
+    .description("generate a signer's keys, and write its public card")
     .requiredOption("--dir <folder>", "a new or empty folder")
     .addOption(addressOption().makeOptionMandatory())
     .addOption(listenOption())
