@@ -24,8 +24,9 @@ const FAREWELL_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
 
 /**
- * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this turn of the event loop
- * has read enough. `frames`: too many bytes of incomplete frames are held. `replies`: the client has too many unread replies.
+ * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this
+ * turn of the event loop has read enough. `frames`: too many bytes of incomplete frames are held. `replies`:
+ * the client has too many unread replies.
  */
 export type PauseReason = "checks" | "turn" | "frames" | "replies";
 
@@ -133,8 +134,8 @@ export class ClientConnection {
   }
 
   /**
-   * Sends a heartbeat if the client's own heartbeats are not being read. The client then keeps the connection; and if the client
-   * has ended, the write fails, which drops its unread requests.
+   * Sends a heartbeat if the client's own heartbeats are not being read. The client then keeps the
+   * connection; and if the client has ended, the write fails, which drops its unread requests.
    */
   beatIfPaused(): void {
     if (this.takesNotices && this.#pauses.size > 0 && this.#replies.bytes === 0) this.send(HEARTBEAT);

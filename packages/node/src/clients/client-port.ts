@@ -22,9 +22,10 @@ import {
 type Receiver = (socket: TLSSocket, admitted: () => void) => void;
 
 /**
- * A machine's port for clients. The port answers questions about epochs itself, also while no replica runs, and gives all other
- * connections to the `ClientServer` of the running replica. If the port stays open from one epoch to the next, clients that connect in
- * between wait for the next server, and are welcomed as soon as that server opens.
+ * A machine's port for clients. The port answers questions about epochs itself, also while no replica runs,
+ * and gives all other connections to the `ClientServer` of the running replica. If the port stays open from
+ * one epoch to the next, clients that connect in between wait for the next server, and are welcomed as soon
+ * as that server opens.
  */
 export class ClientPort {
   readonly #options: ClientPortOptions;
@@ -46,7 +47,9 @@ export class ClientPort {
       options.epochs && new EpochServer(options.epochs, this.#limits, (fault) => this.#report(fault));
   }
 
-  /** Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable. */
+  /**
+   * Starts listening. Throws {@link ConfigurationError} if the key, the certificate or the port is unusable.
+   */
   static async open(options: ClientPortOptions): Promise<ClientPort> {
     const port = new ClientPort(options);
     await port.#listen();

@@ -8,12 +8,18 @@ import {
 import type { ClientConnection } from "./client-connection.ts";
 import type { ClientLink, ReadHandler } from "./options.ts";
 
-/** A connection with more unread bytes gets `Busy` in place of an answer, so a slow reader cannot pile up answers. */
+/**
+ * A connection with more unread bytes gets `Busy` in place of an answer, so a slow reader cannot pile up
+ * answers.
+ */
 export const UNREAD_BYTES_MAX = 4_194_304;
 
 type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 
-/** The open reads of each connection: passes them to the replica, sends their replies, and cancels them when the client has gone. */
+/**
+ * The open reads of each connection: passes them to the replica, sends their replies, and cancels them when
+ * the client has gone.
+ */
 export class ClientReads {
   readonly #handler: ReadHandler | undefined;
   readonly #open = new Map<Connection, Map<string, ClientRead>>();
@@ -22,7 +28,10 @@ export class ClientReads {
     this.#handler = handler;
   }
 
-  /** Handles a message of a client that has said hello on the connection. Resolves when the signature is checked. */
+  /**
+   * Handles a message of a client that has said hello on the connection. Resolves when the signature is
+   * checked.
+   */
   async receive(connection: Connection, message: ReadMessage, link: ClientLink): Promise<void> {
     const name = `${message.client}${message.id}`;
     const reads = this.#open.get(connection) ?? new Map<string, ClientRead>();

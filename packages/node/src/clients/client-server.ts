@@ -113,8 +113,8 @@ export class ClientServer {
   }
 
   /**
-   * Starts to serve the machine's newest epoch, on a port that outlives the server or else on a port of its own. Throws
-   * `ConfigurationError` if the key, the certificate or the port is unusable.
+   * Starts to serve the machine's newest epoch, on a port that outlives the server or else on a port of its
+   * own. Throws `ConfigurationError` if the key, the certificate or the port is unusable.
    */
   static async open(options: ClientServerOptions, port?: ClientPort): Promise<ClientServer> {
     return new ClientServer(options, port ?? (await ClientPort.open(options)), port === undefined);
@@ -154,8 +154,8 @@ export class ClientServer {
   }
 
   /**
-   * Closes all connections, and the port if it is the server's own. If the machine knows a later epoch by now, the clients are told so.
-   * No callback comes after it has returned.
+   * Closes all connections, and the port if it is the server's own. If the machine knows a later epoch by
+   * now, the clients are told so. No callback comes after it has returned.
    */
   async close(): Promise<void> {
     if (!this.#closed) this.#port.serve(undefined);
@@ -229,7 +229,9 @@ export class ClientServer {
     connection.send(encodeReplicaMessage(welcome));
   }
 
-  /** Closes another connection if that makes room for this client. Returns the refusal if there is no room. */
+  /**
+   * Closes another connection if that makes room for this client. Returns the refusal if there is no room.
+   */
   #makeRoom(connection: ClientConnection, client: Digest): Refusal | null {
     const { connectionsMax, connectionsPerClientMax, clientsMax } = this.#limits;
     const registry = this.#registry;

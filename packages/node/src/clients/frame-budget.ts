@@ -6,8 +6,8 @@ const SMALL_FRAME_BYTES = 16_384;
 type Reader = Pick<ClientConnection, "pause" | "resume">;
 
 /**
- * Bounds the memory of large frames that have arrived in part. A connection reserves the announced length of its frame. If the
- * length does not fit, the connection is not read from until earlier frames are complete.
+ * Bounds the memory of large frames that have arrived in part. A connection reserves the announced length of
+ * its frame. If the length does not fit, the connection is not read from until earlier frames are complete.
  */
 export class FrameBudget {
   readonly #bytesMax: number;

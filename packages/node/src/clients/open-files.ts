@@ -13,7 +13,10 @@ export function openFilesMax(): number {
 /** The number of file descriptors that are reserved for the store, the signer, peers, HTTP and handshakes. */
 const RESERVED_FILES = 3_072;
 
-/** Lowers a limit of client connections so that clients cannot take the file descriptors that the replica needs. */
+/**
+ * Lowers a limit of client connections so that clients cannot take the file descriptors that the replica
+ * needs.
+ */
 export function affordableConnections(wanted: number, filesMax: number): number {
   return Math.min(wanted, Math.max(filesMax - RESERVED_FILES, Math.floor(filesMax / 2)));
 }

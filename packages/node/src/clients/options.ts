@@ -51,7 +51,10 @@ export interface ClientLimits {
   readonly underWayBytesMax: number;
   /** Like `underWayBytesMax`, for all connections together. */
   readonly underWayBytesTotalMax: number;
-  /** Maximum bytes of unread answers about epochs. Above this limit the oldest of their connections are closed. */
+  /**
+   * Maximum bytes of unread answers about epochs. Above this limit the oldest of their connections are
+   * closed.
+   */
   readonly epochBytesMax: number;
 }
 

@@ -8,9 +8,9 @@ const RESUMED_PER_TURN = 16;
 type Reader = Pick<ClientConnection, "pause" | "resume">;
 
 /**
- * Keeps the turns of the event loop short. Node reads up to 2 MiB from every readable socket before it runs anything else, so
- * hundreds of sending clients would delay peers, timers and HTTP for many seconds. A connection that delivers bytes after the
- * turn's budget is spent waits in a queue.
+ * Keeps the turns of the event loop short. Node reads up to 2 MiB from every readable socket before it runs
+ * anything else, so hundreds of sending clients would delay peers, timers and HTTP for many seconds. A
+ * connection that delivers bytes after the turn's budget is spent waits in a queue.
  */
 export class ReadingTurns {
   readonly #waiting = new Set<Reader>();

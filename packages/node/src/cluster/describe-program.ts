@@ -10,8 +10,8 @@ import { entryPath } from "./replica-process.ts";
 
 /**
  * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
- * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service cannot begin
- * with the founding data.
+ * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service
+ * cannot begin with the founding data.
  */
 export function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
   return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding);

@@ -40,8 +40,9 @@ export interface LocalClusterOptions {
 }
 
 /**
- * Runs all replicas of a cluster as processes on this machine, and can stop, kill and restart each replica. The cluster is always that of
- * the newest epoch in the folder. An `id` is a position in that epoch; {@link replace} and {@link remove} take member numbers.
+ * Runs all replicas of a cluster as processes on this machine, and can stop, kill and restart each replica.
+ * The cluster is always that of the newest epoch in the folder. An `id` is a position in that epoch;
+ * {@link replace} and {@link remove} take member numbers.
  */
 export class LocalCluster {
   /** The folder that `destiny init` made, absolute. */
@@ -55,7 +56,10 @@ export class LocalCluster {
   readonly #stopping = new AbortController();
   #described: { readonly epochs: readonly Genesis[]; readonly description: ClusterDescription } | undefined;
 
-  /** Throws `ConfigurationError` unless the folder holds a cluster with all its replicas. Members of later epochs may run elsewhere. */
+  /**
+   * Throws `ConfigurationError` unless the folder holds a cluster with all its replicas. Members of later
+   * epochs may run elsewhere.
+   */
   constructor(directory: string, options: LocalClusterOptions = {}) {
     this.directory = resolve(directory);
     this.machines = new ClusterMachines(this.directory);
@@ -105,8 +109,8 @@ export class LocalCluster {
   }
 
   /**
-   * Starts all members whose folders are here. If one fails to start, stops all of them and rejects with the first
-   * `ReplicaStartError`.
+   * Starts all members whose folders are here. If one fails to start, stops all of them and rejects with the
+   * first `ReplicaStartError`.
    */
   async start(onReady: (started: ReplicaProcess) => void = () => undefined): Promise<void> {
     const local = this.genesis.replicas.filter((replica) => this.machines.folderOf(replica) !== undefined);
@@ -130,7 +134,10 @@ export class LocalCluster {
     return this.startMachine(this.replicaDirectory(id), this.genesis.replicas[id]?.member ?? id);
   }
 
-  /** Starts the machine of a folder, which need not be a member yet. Messages name the machine by the number `member`. */
+  /**
+   * Starts the machine of a folder, which need not be a member yet. Messages name the machine by the number
+   * `member`.
+   */
   async startMachine(directory: string, member: number): Promise<ReplicaProcess> {
     const { onLost: _, runtimeOptionsOf, runtimeOptions: common = [], ...others } = this.#options;
     const how = { ...others, runtimeOptions: [...common, ...(runtimeOptionsOf?.(member) ?? [])] };
@@ -140,7 +147,10 @@ export class LocalCluster {
     return started;
   }
 
-  /** Makes and starts a new machine, and has it take a member's place. The former machine then ends by itself. Rejects as `changeCluster` does. */
+  /**
+   * Makes and starts a new machine, and has it take a member's place. The former machine then ends by itself.
+   * Rejects as `changeCluster` does.
+   */
   replace(member: number, options: ChangeOptions = {}): Promise<void> {
     return this.#admit(member, (card) => ({ type: "replace", member, card }), options);
   }
@@ -155,7 +165,10 @@ export class LocalCluster {
     return this.change({ type: "remove", member }, options);
   }
 
-  /** Makes any change with the keys in the cluster's folder. Rejects as `changeCluster` does, also when the cluster stops. */
+  /**
+   * Makes any change with the keys in the cluster's folder. Rejects as `changeCluster` does, also when the
+   * cluster stops.
+   */
   async change(intent: Intent, options: ChangeOptions = {}): Promise<void> {
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     await changeCluster(this.directory, intent, { ...options, signal });

@@ -10,8 +10,9 @@ import type { MemberCard } from "../epochs/folder/member-card.ts";
 import type { ClusterMachines } from "./cluster-machines.ts";
 
 /**
- * Makes the folder of a new machine in a cluster's folder: `replica-N` for member N, or `replica-N.2` and so on if that is taken. The
- * machine gets free ports, and the program, origins and log level of a present member.
+ * Makes the folder of a new machine in a cluster's folder: `replica-N` for member N, or `replica-N.2` and so
+ * on if that is taken. The machine gets free ports, and the program, origins and log level of a present
+ * member.
  */
 export async function createLocalMachine(
   { directory, machines }: { readonly directory: string; readonly machines: ClusterMachines },

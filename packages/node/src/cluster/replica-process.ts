@@ -52,7 +52,9 @@ export interface ReplicaProcessOptions {
    * folder.
    */
   readonly program?: string | undefined;
-  /** A module whose service to run, or a program that runs a replica itself (see `process/load-service.ts`). */
+  /**
+   * A module whose service to run, or a program that runs a replica itself (see `process/load-service.ts`).
+   */
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;

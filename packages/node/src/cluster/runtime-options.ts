@@ -1,8 +1,8 @@
 import { loadAddon } from "@destiny/crypto/native-addon";
 
 /**
- * Node 20 has only one optimising compiler, which with its default inlining takes a sixth of a new replica's processor time. Code with
- * less inlining is compiled sooner and is about as fast (docs/performance.md).
+ * Node 20 has only one optimising compiler, which with its default inlining takes a sixth of a new replica's
+ * processor time. Code with less inlining is compiled sooner and is about as fast (docs/performance.md).
  */
 const LIMITED_INLINING: readonly string[] = [
   "--max-inlined-bytecode-size=60",
@@ -15,7 +15,8 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
   // freed.
   "--max-semi-space-size=64",
-  // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times a second under load.
+  // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times
+  // a second under load.
   "--initial-old-space-size=256",
   ...(process.versions.node.startsWith("20.") ? LIMITED_INLINING : []),
 ];
@@ -30,9 +31,10 @@ interface Replaceable {
 }
 
 /**
- * Starts this process's program again with those {@link RUNTIME_OPTIONS} that neither the command line nor `NODE_OPTIONS` sets. The process
- * keeps its id and its standard streams. Returns if no option is missing, if a parent's message channel would be lost, or if this Node
- * cannot replace a process and the native addon is absent.
+ * Starts this process's program again with those {@link RUNTIME_OPTIONS} that neither the command line nor
+ * `NODE_OPTIONS` sets. The process keeps its id and its standard streams. Returns if no option is missing, if
+ * a parent's message channel would be lost, or if this Node cannot replace a process and the native addon is
+ * absent.
  */
 export function restartWithRuntimeOptions(): void {
   const given = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ").replaceAll("_", "-");

@@ -12,7 +12,9 @@ import type { ListenAddresses } from "./replica-settings.ts";
 const PORTS_EACH = 3;
 /** Default first port on other machines, where free ports cannot be probed. */
 const REMOTE_BASE_PORT = 7_100;
-/** The range searched for free ports lies above the ports that browsers refuse, and below the ephemeral ports. */
+/**
+ * The range searched for free ports lies above the ports that browsers refuse, and below the ephemeral ports.
+ */
 const LOCAL_PORTS = "10100-30000";
 const PORT_MAX = 65_535;
 const ATTEMPTS_MAX = 64;

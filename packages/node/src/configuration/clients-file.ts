@@ -14,9 +14,10 @@ const HEADING = /\b(ids?|keys?|clients?|names?)\b/i;
 const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
 
 /**
- * Reads the ids of the clients that may submit, and returns them in lower case. The file is JSON (a list, or an object by name), or has
- * ids on its lines, with optional names and # comments. Throws a {@link ConfigurationError} that names the place of a mistake, and never
- * quotes the file, which may be a secret key.
+ * Reads the ids of the clients that may submit, and returns them in lower case. The file is JSON (a list, or
+ * an object by name), or has ids on its lines, with optional names and # comments. Throws a
+ * {@link ConfigurationError} that names the place of a mistake, and never quotes the file, which may be a
+ * secret key.
  */
 export function readClientsFile(path: string): string[] {
   const text = readText(path, "name a file with one client id on each line");

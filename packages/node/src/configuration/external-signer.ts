@@ -4,7 +4,9 @@ import { SIGNER_CARD_FILE } from "@destiny/signer/card";
 import type { HostPort } from "../genesis/genesis.ts";
 import { APPROVALS_FILE } from "../signers/approval-file.ts";
 
-/** Where a replica finds its external signer. The files may be absent, and are read when the replica connects. */
+/**
+ * Where a replica finds its external signer. The files may be absent, and are read when the replica connects.
+ */
 export interface ExternalSigner {
   readonly cardPath: string;
   readonly approvalsPath: string;
@@ -12,7 +14,10 @@ export interface ExternalSigner {
   readonly address: HostPort | undefined;
 }
 
-/** The external signer of the keys in the folder `keys`, which is the replica's folder or its `next/`. `address` is from `replica.json`. */
+/**
+ * The external signer of the keys in the folder `keys`, which is the replica's folder or its `next/`.
+ * `address` is from `replica.json`.
+ */
 export function externalSignerIn(
   directory: string,
   keys: string,

@@ -68,17 +68,28 @@ export interface ClusterPlan {
   readonly status?: HttpExposure | undefined;
   /** Origins of pages that may use the HTTP gateways from a browser; none if absent, `*` for all. */
   readonly origins?: readonly string[] | undefined;
-  /** Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if absent. */
+  /**
+   * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if
+   * absent.
+   */
   readonly admission?: "anyone" | readonly string[] | undefined;
-  /** Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may read and write every key. */
+  /**
+   * Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may
+   * read and write every key.
+   */
   readonly access?: readonly GenesisAccessRule[] | undefined;
-  /** The public keys that approve changes, and how many of them must. If absent, one key is drawn and written to `admin.key`. */
+  /**
+   * The public keys that approve changes, and how many of them must. If absent, one key is drawn and written
+   * to `admin.key`.
+   */
   readonly administrators?: Genesis["administrators"];
   readonly parameters?: Partial<Parameters> | undefined;
   /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
   readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
   readonly logLevel?: LogLevel | undefined;
-  /** The state with which the cluster begins, and the function that writes it into the replicas' data folders. */
+  /**
+   * The state with which the cluster begins, and the function that writes it into the replicas' data folders.
+   */
   readonly start?:
     | { readonly at: EpochStart; write(directories: readonly string[], genesis: Genesis): Promise<void> }
     | undefined;
@@ -170,7 +181,10 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
   return { cluster: { ...cluster, genesis }, addresses };
 }
 
-/** The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws `ConfigurationError` if these do not go together. */
+/**
+ * The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws
+ * `ConfigurationError` if these do not go together.
+ */
 export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
   const parameters = withReplies({ ...defaultParameters(n), ...chosen });
   faultsOf(protocol, n, parameters.slowReplicas);

@@ -68,7 +68,9 @@ export function createClientKey(path: string): string {
   return readClientId(path);
 }
 
-/** The id of the client key in a file: its public key in hexadecimal. Throws as {@link readClientKey} does. */
+/**
+ * The id of the client key in a file: its public key in hexadecimal. Throws as {@link readClientKey} does.
+ */
 export function readClientId(path: string): string {
   return Buffer.from(openEd25519().publicKeyFromSeed(readClientKey(path))).toString("hex");
 }

@@ -32,9 +32,15 @@ export interface ReplicaConfiguration {
   readonly directory: string;
   /** The replica's position in `genesis`. */
   readonly id: ReplicaId;
-  /** The number by which operators and the store know the replica. A new machine has it from the first description that names its keys. */
+  /**
+   * The number by which operators and the store know the replica. A new machine has it from the first
+   * description that names its keys.
+   */
   readonly member: number;
-  /** The newest epoch of which the replica is a member. For a joining machine: the description of the pending change. */
+  /**
+   * The newest epoch of which the replica is a member. For a joining machine: the description of the pending
+   * change.
+   */
   readonly genesis: Genesis;
   /** All epochs that the folder knows, from the genesis on. */
   readonly epochs: readonly Genesis[];
@@ -71,8 +77,8 @@ export interface ReplicaConfiguration {
 }
 
 /**
- * Reads a replica's folder, and gives the newest epoch of which the replica is a member. Throws {@link ConfigurationError} that says
- * what is wrong in which file, and what to do.
+ * Reads a replica's folder, and gives the newest epoch of which the replica is a member. Throws
+ * {@link ConfigurationError} that says what is wrong in which file, and what to do.
  */
 export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
   const directory = resolve(folder);
@@ -96,8 +102,9 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
 }
 
 /**
- * The configuration for the newest of `epochs` that names the folder's host key; null if none does. `pending` is the description of a
- * change that is not in force yet, and counts as the newest. `keys` is the folder of the secret keys. Throws {@link ConfigurationError}.
+ * The configuration for the newest of `epochs` that names the folder's host key; null if none does. `pending`
+ * is the description of a change that is not in force yet, and counts as the newest. `keys` is the folder of
+ * the secret keys. Throws {@link ConfigurationError}.
  */
 export function configurationIn(
   directory: string,

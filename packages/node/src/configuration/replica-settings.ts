@@ -18,7 +18,10 @@ export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" |
 export interface ReplicaLimits {
   /** Disk space for decided slots that a checkpoint covers, kept for replicas that are behind. */
   readonly historyBytesMax: number;
-  /** Disk space for the audit log, from which `destiny follow` gets the history. The oldest slots are deleted first. 0 keeps none. */
+  /**
+   * Disk space for the audit log, from which `destiny follow` gets the history. The oldest slots are deleted
+   * first. 0 keeps none.
+   */
   readonly auditBytesMax: number;
   /** Maximum bytes queued for one peer. Further messages are dropped. */
   readonly meshBacklogBytesMax: number;
@@ -56,7 +59,10 @@ export interface ReplicaSettings {
   readonly genesis: string;
   /** On which addresses of this machine to listen; port 0 takes any free one. */
   readonly listen: ListenAddresses;
-  /** Origins of pages that may use the HTTP gateway from a browser (CORS), such as `https://app.example.org`; `*` for all. */
+  /**
+   * Origins of pages that may use the HTTP gateway from a browser (CORS), such as `https://app.example.org`;
+   * `*` for all.
+   */
   readonly origins: readonly string[];
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
   readonly hostNames?: readonly string[] | undefined;

@@ -54,9 +54,9 @@ export function writeServiceMemory(directory: string, { service, program }: Serv
 }
 
 /**
- * Checks that `service` has the version of the cluster's service, and records that version with the program in the replica's folder.
- * The cluster's service is the one that the genesis names, or else the one already recorded in the folder.
- * Throws {@link ConfigurationError} on a mismatch.
+ * Checks that `service` has the version of the cluster's service, and records that version with the program
+ * in the replica's folder. The cluster's service is the one that the genesis names, or else the one already
+ * recorded in the folder. Throws {@link ConfigurationError} on a mismatch.
  */
 export function settleService(
   configuration: ReplicaConfiguration,

@@ -7,7 +7,10 @@ import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
 import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
 import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
 
-/** The shortest time between two rounds of questions. The time doubles with every round, up to `pauseMillisMax`. */
+/**
+ * The shortest time between two rounds of questions. The time doubles with every round, up to
+ * `pauseMillisMax`.
+ */
 const PAUSE_MILLIS_MIN = 150;
 const ANSWER_MILLIS = 10_000;
 /** The most machines that are asked in one round. */
@@ -39,7 +42,10 @@ export function informantOf({ client, certificate }: GenesisReplica): Informant 
   return { ...client, fingerprint: certificate.fingerprint };
 }
 
-/** The members in a `client.json` that the operator has put into a machine's folder, for a machine that knows no address that still answers. */
+/**
+ * The members in a `client.json` that the operator has put into a machine's folder, for a machine that knows
+ * no address that still answers.
+ */
 export function informantsInFolder(directory: string): Informant[] {
   const path = join(directory, CLUSTER_FILES.client);
   if (!existsSync(path)) return [];

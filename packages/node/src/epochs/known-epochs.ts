@@ -8,7 +8,10 @@ import { genesisAfter } from "../genesis/description.ts";
 import { type Genesis, identityOf } from "../genesis/genesis.ts";
 import { readHandovers, saveHandover } from "./folder/chain-files.ts";
 
-/** The epochs that a running machine knows. Every handover is durable in the machine's folder before anybody is told of it. */
+/**
+ * The epochs that a running machine knows. Every handover is durable in the machine's folder before anybody
+ * is told of it.
+ */
 export class KnownEpochs {
   /** The bytes whose digest is the cluster's identity. */
   readonly identity: Uint8Array;
@@ -53,8 +56,8 @@ export class KnownEpochs {
   }
 
   /**
-   * Saves verified handovers, and skips those of known epochs. Returns whether one was new. Throws `ConfigurationError` if this version
-   * cannot read a description.
+   * Saves verified handovers, and skips those of known epochs. Returns whether one was new. Throws
+   * `ConfigurationError` if this version cannot read a description.
    */
   append(handovers: readonly Uint8Array[]): boolean {
     const before = this.number;

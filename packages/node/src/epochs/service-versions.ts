@@ -46,7 +46,10 @@ interface Running {
   readonly service: Service;
 }
 
-/** The versions of the service that a program has, and the service that runs in each epoch of one process (docs/upgrades.md). */
+/**
+ * The versions of the service that a program has, and the service that runs in each epoch of one process
+ * (docs/upgrades.md).
+ */
 export class ServiceVersions {
   /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
   readonly versions: readonly ServiceId[];
@@ -87,8 +90,9 @@ export class ServiceVersions {
   }
 
   /**
-   * The service for one `Replica` or one replay of an epoch: in the epoch's version, guarded, and with the access rules. The service that
-   * was opened before must no longer be used. Throws {@link ConfigurationError} if the program cannot run the epoch.
+   * The service for one `Replica` or one replay of an epoch: in the epoch's version, guarded, and with the
+   * access rules. The service that was opened before must no longer be used. Throws
+   * {@link ConfigurationError} if the program cannot run the epoch.
    */
   open(genesis: Genesis): Service {
     const { log, watch } = this.#options;
@@ -110,8 +114,9 @@ export class ServiceVersions {
   }
 
   /**
-   * Why this program is not ready for the next epoch, as a sentence for operators; null if it is ready. If the epoch before is open and the
-   * version changes, the conversion is tried on the present state. To be called between events. The call may be repeated.
+   * Why this program is not ready for the next epoch, as a sentence for operators; null if it is ready. If
+   * the epoch before is open and the version changes, the conversion is tried on the present state. To be
+   * called between events. The call may be repeated.
    */
   readiness(next: Genesis): string | null {
     const place = this.#placeOf(next);

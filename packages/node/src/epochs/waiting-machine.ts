@@ -28,7 +28,10 @@ export interface WaitingOptions {
   readonly log: HostLog;
 }
 
-/** A new machine that no change names yet. It follows the cluster's epochs, and asks the members for the pending change. */
+/**
+ * A new machine that no change names yet. It follows the cluster's epochs, and asks the members for the
+ * pending change.
+ */
 export class WaitingMachine {
   /** Resolves when a pending change or an epoch names this machine. */
   readonly named: Promise<ReplicaConfiguration>;

@@ -1,4 +1,7 @@
-/** Reads a stream of chunks in pieces of any length. Waiting and taking are separate, so that most pieces need no promise. */
+/**
+ * Reads a stream of chunks in pieces of any length. Waiting and taking are separate, so that most pieces need
+ * no promise.
+ */
 export class ByteQueue {
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #chunks: Uint8Array[] = [];

@@ -43,7 +43,9 @@ export interface Download {
   readonly signal: AbortSignal;
 }
 
-/** Yields the unverified bytes of one replica's export. Throws {@link SourceError}, or the signal's reason. */
+/**
+ * Yields the unverified bytes of one replica's export. Throws {@link SourceError}, or the signal's reason.
+ */
 export async function* download(address: ReplicaAddress, options: Download): AsyncGenerator<Uint8Array> {
   const { cluster, key, slot, patience, signal } = options;
   let socket: TLSSocket | undefined;
@@ -90,7 +92,10 @@ function dial(
   }).finally(() => deadline.stop());
 }
 
-/** Yields what a socket reads, and destroys the socket if it is too slow. The time that the consumer takes does not count. */
+/**
+ * Yields what a socket reads, and destroys the socket if it is too slow. The time that the consumer takes
+ * does not count.
+ */
 async function* watched(socket: TLSSocket, { bytesPerSecond, lagMillis }: Patience): AsyncGenerator<Buffer> {
   let credit = 2 * lagMillis;
   let since: number | null = runningMillis();

@@ -34,7 +34,10 @@ export interface ReadFileOptions extends ReadOptions {
   readonly pace?: (() => Promise<void>) | undefined;
 }
 
-/** Reads and verifies a file. Throws {@link ExportError} if the file is refused, and `ConfigurationError` if it cannot be read. */
+/**
+ * Reads and verifies a file. Throws {@link ExportError} if the file is refused, and `ConfigurationError` if
+ * it cannot be read.
+ */
 export async function readExportFile(path: string, options: ReadFileOptions = {}): Promise<ExportFacts> {
   try {
     return await readExport(paced(chunksOf(path), options), options);

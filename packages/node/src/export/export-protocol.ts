@@ -11,8 +11,8 @@ import {
 } from "@destiny/crypto/signatures/ed25519";
 import { EXPORT_PROTOCOL } from "../clients/options.ts";
 
-// On a replica's client port, under an ALPN name of its own: the client sends one request. The replica sends one byte, its answer, and
-// after `Granted` the bytes of an export. Then the replica closes the connection.
+// On a replica's client port, under an ALPN name of its own: the client sends one request. The replica sends
+// one byte, its answer, and after `Granted` the bytes of an export. Then the replica closes the connection.
 
 /** The first byte that a replica sends. */
 export const Answer = { Granted: 0, NotAdministrator: 1, Busy: 2, NoTree: 3, NoCheckpoint: 4 } as const;
@@ -21,7 +21,10 @@ export type Answer = (typeof Answer)[keyof typeof Answer];
 /** The size of a request: the administrator's public key, a slot of 48 bits, and the signature. */
 export const REQUEST_BYTES: number = PUBLIC_KEY_BYTES + 6 + SIGNATURE_BYTES;
 
-/** A request for a state that includes `slot`, which counts from the genesis. The request is valid on this connection only. */
+/**
+ * A request for a state that includes `slot`, which counts from the genesis. The request is valid on this
+ * connection only.
+ */
 export function encodeRequest(socket: TLSSocket, cluster: Digest, key: Ed25519Key, slot: number): Uint8Array {
   const signature = key.sign(statementOf(socket, cluster));
   return new Writer(REQUEST_BYTES).raw(key.publicKey).u48(slot).raw(signature).finish();

@@ -36,7 +36,10 @@ export interface ExportFacts extends ExportHead {
   readonly bytes: number;
 }
 
-/** Reads and verifies an export in constant memory. Throws {@link ExportError} with a clause about the export: "it ends ...". */
+/**
+ * Reads and verifies an export in constant memory. Throws {@link ExportError} with a clause about the export:
+ * "it ends ...".
+ */
 export async function readExport(
   chunks: AsyncIterable<Uint8Array>,
   options: ReadOptions = {},

@@ -34,7 +34,10 @@ interface Held {
   readonly release: () => void;
 }
 
-/** Sends the state of a stable checkpoint to administrators, one chunk in each turn of the event loop and as fast as they read. */
+/**
+ * Sends the state of a stable checkpoint to administrators, one chunk in each turn of the event loop and as
+ * fast as they read.
+ */
 export class ExportServer {
   readonly #options: ExportServerOptions;
   readonly #sockets = new Set<TLSSocket>();
@@ -45,7 +48,10 @@ export class ExportServer {
     this.#options = options;
   }
 
-  /** Takes a connection that has chosen the export protocol. Calls `admitted` once an administrator is known to be at the other end. */
+  /**
+   * Takes a connection that has chosen the export protocol. Calls `admitted` once an administrator is known
+   * to be at the other end.
+   */
   accept(socket: TLSSocket, admitted: () => void): void {
     socket.on("error", () => undefined); // "close" follows.
     if (this.#isClosed) return void socket.destroy();

@@ -64,7 +64,8 @@ async function contentOf(
 ): Promise<Content> {
   const { store } = copy;
   const { number } = epochOf(configuration.genesis);
-  // A machine that has left the cluster has only the final state of its last epoch, which a handover certifies.
+  // A machine that has left the cluster has only the final state of its last epoch, which a handover
+  // certifies.
   const later = store.epoch > number ? configuration.epochs[store.epoch] : undefined;
   if (later !== undefined) return certified({ ...configuration, genesis: later }, store);
   if (store.epoch > number)

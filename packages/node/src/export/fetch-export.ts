@@ -23,7 +23,9 @@ const FILLER_PAUSE_MILLIS = 100;
 const EPOCHS_MILLIS = 2_000;
 const ROUND_PAUSE_MILLIS = 1_000;
 
-/** Every replica is asked once in each round. A slow link is accepted only after no replica has been faster. */
+/**
+ * Every replica is asked once in each round. A slow link is accepted only after no replica has been faster.
+ */
 const ROUNDS: readonly Patience[] = [
   { bytesPerSecond: 1_000_000, lagMillis: 5_000 },
   { bytesPerSecond: 100_000, lagMillis: 15_000 },
@@ -49,8 +51,14 @@ export interface FetchExportOptions {
 }
 
 /**
- * Writes a verified export of a running cluster, which holds everything that was acknowledged before the call. Throws {@link ExportError}
- * if no replica gives one, `ConfigurationError` if the file cannot be written, and the client's errors.
+ * Writes a verified export of a running cluster, which holds everything that was acknowledged before the
+ * call. Throws {@link ExportError} if no replica gives one, `ConfigurationError` if the file cannot be
+ * written, and the client's errors.
+ *
+ * The function first orders a filler query, whose slot the export must include, and goes on ordering fillers
+ * so that the cluster reaches a checkpoint. Meanwhile `download` asks one replica, whose `ExportServer` waits
+ * for a stable checkpoint at or after that slot and streams its state. `saveExport` verifies the bytes while
+ * it writes them. If the replica fails, is too slow or sends wrong bytes, the next replica is asked.
  */
 export async function fetchExport(options: FetchExportOptions): Promise<ExportFacts> {
   const { client, signal = new AbortController().signal } = options;
@@ -66,7 +74,9 @@ export async function fetchExport(options: FetchExportOptions): Promise<ExportFa
   }
 }
 
-/** An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts. */
+/**
+ * An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts.
+ */
 async function fill(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
   for (let sent = 0; !signal.aborted; sent += 1) {
     // Failures are ignored here: a cluster that orders nothing reaches no checkpoint, and the download
@@ -83,7 +93,10 @@ interface FetchOptions extends FetchExportOptions {
   readonly onStable: () => void;
 }
 
-/** Asks one replica after the other. Each attempt begins anew, because replicas under load hold different checkpoints. */
+/**
+ * Asks one replica after the other. Each attempt begins anew, because replicas under load hold different
+ * checkpoints.
+ */
 class Fetch {
   readonly #options: FetchOptions;
   readonly #chain: EpochChain;

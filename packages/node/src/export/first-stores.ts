@@ -17,7 +17,10 @@ const WAITING_BYTES_MAX = 12_582_912;
 /** Gives all nodes of a tree to `sink`, and awaits `pace` after about a megabyte. */
 export type TreeSource = (sink: NodeSink, pace: () => Promise<void>) => Promise<unknown>;
 
-/** Makes the stores of a new cluster, with a tree as the checkpoint of slot 0. Replica i gets the folder at index i. */
+/**
+ * Makes the stores of a new cluster, with a tree as the checkpoint of slot 0. Replica i gets the folder at
+ * index i.
+ */
 export async function writeFirstStores(
   [first, ...others]: readonly string[],
   cluster: Digest,

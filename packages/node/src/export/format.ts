@@ -6,8 +6,9 @@ import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 
-// An export is the line MAGIC, and then frames: a length of 32 bits and that many bytes. The first frame is the header with its digest.
-// The others are the nodes of the state's tree, each branch before its children, so that a reader knows a node's digest before the node.
+// An export is the line MAGIC, and then frames: a length of 32 bits and that many bytes. The first frame is
+// the header with its digest. The others are the nodes of the state's tree, each branch before its children,
+// so that a reader knows a node's digest before the node.
 
 /** The beginning of an export in every version of the format. */
 export const NAME = "DESTINY EXPORT ";
@@ -28,13 +29,19 @@ export class ExportError extends Error {
 export interface SurvivorWord {
   /** The replica's position in the last epoch. */
   readonly replica: number;
-  /** The name and version of the service that executed the replica's log, as JSON; `null` for a service without an id. */
+  /**
+   * The name and version of the service that executed the replica's log, as JSON; `null` for a service
+   * without an id.
+   */
   readonly service: Uint8Array;
   /** The signature of the replica's host key over {@link wordSubjectOf}. */
   readonly signature: Uint8Array;
 }
 
-/** What an export holds before the tree. With neither `anchor` nor `word`, the state is the one with which the last epoch began. */
+/**
+ * What an export holds before the tree. With neither `anchor` nor `word`, the state is the one with which the
+ * last epoch began.
+ */
 export interface ExportHeader {
   /** The bytes whose digest is the cluster's identity. */
   readonly identity: Uint8Array;

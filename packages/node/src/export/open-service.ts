@@ -15,7 +15,10 @@ export interface ServiceSource {
   readonly log: (line: string) => void;
 }
 
-/** Loads a program into this process, in the version and at the feature level of an epoch. Throws `ConfigurationError` if that is impossible. */
+/**
+ * Loads a program into this process, in the version and at the feature level of an epoch. Throws
+ * `ConfigurationError` if that is impossible.
+ */
 export async function openService(
   genesis: Genesis,
   { program, assumed, log }: ServiceSource,

@@ -126,8 +126,8 @@ function carriedOver(plan: ClusterTerms, old: Genesis): ClusterTerms {
 }
 
 /**
- * The parameters that the state's content depends on. A higher level runs a user's service under stricter rules, which its code may break,
- * so only the built-in store gets the newest level.
+ * The parameters that the state's content depends on. A higher level runs a user's service under stricter
+ * rules, which its code may break, so only the built-in store gets the newest level.
  */
 export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
   const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance } =

@@ -23,8 +23,8 @@ export interface StoreCopy {
 }
 
 /**
- * Opens a temporary copy of a stopped replica's store, because opening a store and executing its log both write. `parent` is the folder
- * that gets the copy. No signer is started. Throws `ConfigurationError`.
+ * Opens a temporary copy of a stopped replica's store, because opening a store and executing its log both
+ * write. `parent` is the folder that gets the copy. No signer is started. Throws `ConfigurationError`.
  */
 export async function withStoreCopy<T>(
   configuration: ReplicaConfiguration,

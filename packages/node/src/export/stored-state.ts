@@ -11,7 +11,10 @@ import type { Store } from "../store/store.ts";
 import type { ExportHeader } from "./format.ts";
 import type { StoredTree } from "./tree-frames.ts";
 
-/** The newest stable checkpoint that the store's log knows; null if there is none. The store need not have that state. */
+/**
+ * The newest stable checkpoint that the store's log knows; null if there is none. The store need not have
+ * that state.
+ */
 export function anchorIn(store: Pick<Store, "range">): Anchor | null {
   const [record] = store.range({ instance: ROOT, kind: MessageKind.Anchor }, 0, 0, 0);
   const message = record === undefined ? null : decodeFrame(record.value, digestOf).message;

@@ -6,7 +6,10 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** Stores a node's record, and returns the node's number. Children come before their parent, so the root comes last. */
+/**
+ * Stores a node's record, and returns the node's number. Children come before their parent, so the root comes
+ * last.
+ */
 export type NodeSink = (record: Uint8Array) => number;
 
 /** A branch of which not all children have been read. */
@@ -17,7 +20,10 @@ interface OpenBranch {
   readonly ids: number[];
 }
 
-/** Verifies the nodes of a tree in the order of an export. Memory holds only the branches above the current node. */
+/**
+ * Verifies the nodes of a tree in the order of an export. Memory holds only the branches above the current
+ * node.
+ */
 export class TreeCheck {
   /** The entries of the state that hold the roster and the pending change. */
   readonly members: Entry[] = [];

@@ -21,7 +21,10 @@ export function digestOfTree({ nodes, root }: StoredTree): Digest {
   return digestOf(encodedIn(read(nodes, root)));
 }
 
-/** Yields the bytes of an export. The nodes are not hashed, because every reader verifies them. Throws if a node is missing or damaged. */
+/**
+ * Yields the bytes of an export. The nodes are not hashed, because every reader verifies them. Throws if a
+ * node is missing or damaged.
+ */
 export function* exportChunks(header: ExportHeader, tree: StoredTree): Generator<Uint8Array> {
   yield encodeHeader(header);
   const root = new Branch(0, null, null);

@@ -25,9 +25,15 @@ export interface AssemblyPlan extends ClusterTerms {
   readonly cards: readonly string[];
   /** The folder to create. An existing folder must be empty. */
   readonly directory: string;
-  /** How many of the cards' administrators must approve a change. If absent, n − f of them, or all if there are fewer. */
+  /**
+   * How many of the cards' administrators must approve a change. If absent, n − f of them, or all if there
+   * are fewer.
+   */
   readonly threshold?: number | undefined;
-  /** The export whose state the cluster begins with. The terms then follow from the export, as in `restoreCluster`. */
+  /**
+   * The export whose state the cluster begins with. The terms then follow from the export, as in
+   * `restoreCluster`.
+   */
   readonly from?: ExportChoice | undefined;
 }
 

@@ -18,7 +18,10 @@ export async function verifyState({ source }: OpenedExport): Promise<void> {
   );
 }
 
-/** Opens the export that a genesis begins with. Throws {@link ConfigurationError} if the genesis does not continue this export. */
+/**
+ * Opens the export that a genesis begins with. Throws {@link ConfigurationError} if the genesis does not
+ * continue this export.
+ */
 export async function openFirstState(genesis: Genesis, choice: ExportChoice): Promise<OpenedExport> {
   const { start } = genesis;
   if (start === undefined)

@@ -24,7 +24,10 @@ export interface Founder {
   readonly seat: Seat;
 }
 
-/** Reads a founding card, or the card in a folder, for the replica with this number. Throws {@link ConfigurationError}. */
+/**
+ * Reads a founding card, or the card in a folder, for the replica with this number. Throws
+ * {@link ConfigurationError}.
+ */
 export function readFounder(path: string, member = 0): Founder {
   const label = isThere(path) && statSync(path).isDirectory() ? join(path, CARD_FILE) : path;
   const card = readMemberCard(label);
@@ -47,7 +50,10 @@ export function readFounder(path: string, member = 0): Founder {
   return { label, protocol, scheme, administrator, seat };
 }
 
-/** Reads the cards of one cluster, replica 0 first. Throws {@link ConfigurationError} if they do not go together. */
+/**
+ * Reads the cards of one cluster, replica 0 first. Throws {@link ConfigurationError} if they do not go
+ * together.
+ */
 export function readFounders(paths: readonly string[]): readonly [Founder, ...Founder[]] {
   const [first, ...others] = paths.map((path, member) => readFounder(path, member));
   if (first === undefined) throw new ConfigurationError("name the member.json of each replica");
@@ -70,8 +76,8 @@ export function fingerprintOfFounder({ member: _, ...fields }: Seat, protocol: s
 }
 
 /**
- * Throws {@link ConfigurationError} for an unsound share key or a false proof of possession. Without the proofs, one member could derive a
- * multi-signature key from the others' keys, and sign for all.
+ * Throws {@link ConfigurationError} for an unsound share key or a false proof of possession. Without the
+ * proofs, one member could derive a multi-signature key from the others' keys, and sign for all.
  */
 export async function checkShareKeys(members: readonly Pick<Founder, "label" | "seat">[]): Promise<void> {
   const backend = openBls(() => undefined);

@@ -7,7 +7,10 @@ import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./
 
 /** What an organisation demands of a genesis. */
 export interface Expectations {
-  /** The paths of all cards, in any order. The genesis must have these members and administrators, and no others. */
+  /**
+   * The paths of all cards, in any order. The genesis must have these members and administrators, and no
+   * others.
+   */
   readonly cards?: readonly string[] | undefined;
   /** A public key in hex that must be among the administrators. */
   readonly administrator?: string | undefined;
@@ -17,7 +20,10 @@ export interface Expectations {
 
 const AGAIN = "do not use this genesis, and have it assembled again";
 
-/** Checks all keys and proofs of a genesis, and compares it with the expectations. Throws {@link ConfigurationError}. */
+/**
+ * Checks all keys and proofs of a genesis, and compares it with the expectations. Throws
+ * {@link ConfigurationError}.
+ */
 export async function reviewGenesis(genesis: Genesis, expected: Expectations = {}): Promise<void> {
   checkUndealt(genesis);
   const identity = toHex(clusterOf(genesis));
@@ -34,7 +40,10 @@ export async function reviewGenesis(genesis: Genesis, expected: Expectations = {
   );
 }
 
-/** The number of the replica that has this card. Throws {@link ConfigurationError} unless the genesis has the card unchanged. */
+/**
+ * The number of the replica that has this card. Throws {@link ConfigurationError} unless the genesis has the
+ * card unchanged.
+ */
 export function numberOfFounder(genesis: Genesis, { label, seat, protocol, administrator }: Founder): number {
   const found = seatsOf(genesis).find(({ hostKey }) => hostKey === seat.hostKey);
   if (found === undefined)

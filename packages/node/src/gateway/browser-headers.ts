@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders } from "node:http";
 
 /**
- * Whether a browser sent the request for a page of another origin, or may have. Over plain HTTP, browsers send neither `Origin` nor
- * `Sec-Fetch-Site` for an image or a link. A page cannot change `User-Agent` there, and every browser names Gecko in it.
+ * Whether a browser sent the request for a page of another origin, or may have. Over plain HTTP, browsers
+ * send neither `Origin` nor `Sec-Fetch-Site` for an image or a link. A page cannot change `User-Agent` there,
+ * and every browser names Gecko in it.
  */
 export function hasBrowserHeaders(headers: IncomingHttpHeaders): boolean {
   return (

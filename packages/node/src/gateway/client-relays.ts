@@ -38,7 +38,10 @@ interface Relay {
   readonly user: Pick<LinkUser, "client" | "hello">;
   readonly links: Map<ReplicaId, Link>;
   readonly response: ServerResponse;
-  /** Heartbeats since the client's last request. Null until it acknowledges one: clients before version 0.3.0 never do. */
+  /**
+   * Heartbeats since the client's last request. Null until it acknowledges one: clients before version 0.3.0
+   * never do.
+   */
   unacknowledged: number | null;
 }
 
@@ -112,7 +115,10 @@ export class ClientRelays {
     return { name, begin };
   }
 
-  /** Hands the client's messages to the replicas that it names; an empty body acknowledges heartbeats. Throws an {@link HttpError}. */
+  /**
+   * Hands the client's messages to the replicas that it names; an empty body acknowledges heartbeats. Throws
+   * an {@link HttpError}.
+   */
   send(name: string, body: Uint8Array): void {
     const relay = this.#relays.get(name);
     if (relay === undefined) throw new HttpError(404, "no-such-relay", "The relay has ended: open another.");

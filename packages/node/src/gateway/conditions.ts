@@ -2,8 +2,8 @@ import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
 /**
- * Throws an {@link HttpError} if a request has a condition that its route does not obey, or writes a part of a value. A request that is
- * executed without its condition could overwrite what its sender wanted to keep.
+ * Throws an {@link HttpError} if a request has a condition that its route does not obey, or writes a part of
+ * a value. A request that is executed without its condition could overwrite what its sender wanted to keep.
  */
 export function refuseConditions({ method, headers }: IncomingMessage, takesEntityTags = false): void {
   const reads = method === "GET" || method === "HEAD";

@@ -48,8 +48,8 @@ export class CrossOrigin {
   }
 
   /**
-   * Browsers send some requests of foreign pages without a preflight. Throws an {@link HttpError} unless the request comes from a
-   * program, from the gateway's own page or from a listed site.
+   * Browsers send some requests of foreign pages without a preflight. Throws an {@link HttpError} unless the
+   * request comes from a program, from the gateway's own page or from a listed site.
    */
   check({ headers }: IncomingMessage): void {
     const site = headers["sec-fetch-site"];

@@ -6,7 +6,10 @@ import { HttpError } from "./http-error.ts";
 
 export const EPOCHS = "/epochs";
 
-/** `GET /epochs?after=N`: one page of the handovers that follow epoch N, with the cluster's identity and the machine's report. */
+/**
+ * `GET /epochs?after=N`: one page of the handovers that follow epoch N, with the cluster's identity and the
+ * machine's report.
+ */
 export function epochsRoute(request: IncomingMessage, source: EpochSource): Answer {
   const query = /^[^?]*(?:\?(?:after=(\d{1,10}))?)?$/.exec(request.url ?? "");
   if (query === null)

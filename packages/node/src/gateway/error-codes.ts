@@ -2,19 +2,28 @@
 export type GatewayErrorCode =
   /** The request is not HTTP/1.1. */
   | "bad-request"
-  /** The path has bytes beyond ASCII, has a parameter that the route does not take, or does not start with a slash. Use percent-encoding, such as `%3F` for `?`. */
+  /**
+   * The path has bytes beyond ASCII, has a parameter that the route does not take, or does not start with a
+   * slash. Use percent-encoding, such as `%3F` for `?`.
+   */
   | "bad-path"
   /** A parameter of the query is invalid, missing or repeated. The message names the parameter. */
   | "bad-query"
   /** The body is not JSON. The message names the line. */
   | "bad-json"
-  /** The argument of a call does not fit its schema, or a transaction or a range is invalid. Nothing has changed. */
+  /**
+   * The argument of a call does not fit its schema, or a transaction or a range is invalid. Nothing has
+   * changed.
+   */
   | "bad-argument"
   /** `after` or `Last-Event-ID` is not a cursor of this cluster. */
   | "bad-cursor"
   /** The key is empty, or is not percent-encoded UTF-8. Write `%` as `%25`. */
   | "bad-key"
-  /** The cluster's service does not take the operation. Use `/kv/` only with the key-value store, and keep keys within their limit. */
+  /**
+   * The cluster's service does not take the operation. Use `/kv/` only with the key-value store, and keep
+   * keys within their limit.
+   */
   | "bad-operation"
   /** The path does not name a slot by a positive number. */
   | "bad-slot"
@@ -25,8 +34,9 @@ export type GatewayErrorCode =
   /** The connection broke before the body was complete. */
   | "aborted"
   /**
-   * The request has a condition that is invalid, or that its route does not obey, and nothing was executed. Only `/kv/KEY` at feature
-   * level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since` on a read is no error, and gets the full value.
+   * The request has a condition that is invalid, or that its route does not obey, and nothing was executed.
+   * Only `/kv/KEY` at feature level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since` on
+   * a read is no error, and gets the full value.
    */
   | "unsupported-condition"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
@@ -47,7 +57,9 @@ export type GatewayErrorCode =
   | "call-failed"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "limit-exceeded"
-  /** Another lease still holds the lock. Repeat the request to keep waiting, or send `DELETE` to stop waiting. */
+  /**
+   * Another lease still holds the lock. Repeat the request to keep waiting, or send `DELETE` to stop waiting.
+   */
   | "locked"
   /** The cluster was created without this feature. */
   | "unsupported"
@@ -69,7 +81,10 @@ export type GatewayErrorCode =
   | "result-too-large"
   /** The body has a `Content-Encoding`. Send the value uncompressed. */
   | "encoded"
-  /** The replica does not know the name in the `Host` header. Use its address, or list the name in `hostNames` in `replica.json`. */
+  /**
+   * The replica does not know the name in the `Host` header. Use its address, or list the name in `hostNames`
+   * in `replica.json`.
+   */
   | "host"
   /** The headers and the path are above their limit. Drop cookies and the like. */
   | "header-too-large"
@@ -81,7 +96,9 @@ export type GatewayErrorCode =
   | "internal"
   /** The cluster refuses the command for a reason that the message gives. */
   | "refused"
-  /** A limit is reached, which the message names. The command had no effect: come back after `Retry-After`. */
+  /**
+   * A limit is reached, which the message names. The command had no effect: come back after `Retry-After`.
+   */
   | "busy"
   /** The replica is starting. Come back after `Retry-After`. */
   | "starting"
@@ -89,7 +106,10 @@ export type GatewayErrorCode =
   | "stopping"
   /** The replica has no stable checkpoint from which to prove a value. Ask later, or ask another replica. */
   | "no-checkpoint"
-  /** No verified reply came in time, and the command may have executed. Read the key before you repeat the command. */
+  /**
+   * No verified reply came in time, and the command may have executed. Read the key before you repeat the
+   * command.
+   */
   | "unknown-outcome"
   /** The command could not be sent in time and will not execute. Repeat it. */
   | "not-sent";

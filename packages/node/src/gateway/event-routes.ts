@@ -9,7 +9,9 @@ import { lastEventIdOf } from "./event-streams.ts";
 import { needApplications } from "./execute.ts";
 import { queryOf } from "./target.ts";
 
-/** `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on. */
+/**
+ * `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on.
+ */
 export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw notAllowed("GET");
   needApplications(context, "Events");

@@ -12,7 +12,10 @@ const STREAMS_MAX = 128;
 export const HEARTBEAT_MILLIS = 10_000;
 /** A stream ends if its client has not read the buffered events for this long. */
 const STALL_MILLIS = 60_000;
-/** How long the response waits for a first event. An error in this time, such as a cursor that is too old, gets an HTTP status. */
+/**
+ * How long the response waits for a first event. An error in this time, such as a cursor that is too old,
+ * gets an HTTP status.
+ */
 const OPENING_MILLIS = 250;
 // `X-Accel-Buffering` stops nginx from buffering the stream.
 const HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
@@ -24,7 +27,10 @@ export interface StreamedEvent {
 
 /** The source of a stream's events, and the cursor at which they begin. */
 export interface EventFeed {
-  /** The cursor after which the events begin. A client that loses the stream before its first event resumes there. */
+  /**
+   * The cursor after which the events begin. A client that loses the stream before its first event resumes
+   * there.
+   */
   readonly after: string | undefined;
   /** Yields the events in order. The iteration must end when the signal aborts. */
   read(signal: AbortSignal): AsyncIterable<StreamedEvent>;
@@ -55,7 +61,10 @@ export function lastEventIdOf({ headers }: IncomingMessage): string | undefined 
   return headers["last-event-id"]?.toString() || undefined;
 }
 
-/** Sends events as server-sent events. A stream reads its next event only when its client has taken the earlier ones. */
+/**
+ * Sends events as server-sent events. A stream reads its next event only when its client has taken the
+ * earlier ones.
+ */
 export class EventStreams {
   readonly #options: Required<StreamOptions>;
   #count = 0;
@@ -65,7 +74,10 @@ export class EventStreams {
     this.#options = { ...usual, ...options };
   }
 
-  /** The response that streams a feed. Rejects with an {@link HttpError} at the limit of streams, and if the feed fails at once. */
+  /**
+   * The response that streams a feed. Rejects with an {@link HttpError} at the limit of streams, and if the
+   * feed fails at once.
+   */
   async answer(request: IncomingMessage, feed: EventFeed): Promise<Answer> {
     const { signal, end } = this.reserve(request);
     let opened: Opened;
@@ -85,7 +97,10 @@ export class EventStreams {
     return { status: 200, headers: HEADERS, body: "", stream };
   }
 
-  /** Takes one of the places for streams, until `end` or the end of the connection. Throws an {@link HttpError} if none is free. */
+  /**
+   * Takes one of the places for streams, until `end` or the end of the connection. Throws an
+   * {@link HttpError} if none is free.
+   */
   reserve({ socket }: IncomingMessage): Reserved {
     const { streamsMax } = this.#options;
     if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");

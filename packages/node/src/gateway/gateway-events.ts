@@ -5,7 +5,9 @@ import { readLogFacts } from "@destiny/client/events/read-log";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Digest } from "@destiny/core/kernel/ids";
 
-/** The cluster's events, as the gateway's own key may read them. The gateway verifies them as any client does. */
+/**
+ * The cluster's events, as the gateway's own key may read them. The gateway verifies them as any client does.
+ */
 export interface GatewayEvents {
   /** The cluster's identity, which is part of every cursor. */
   readonly cluster: Digest;

@@ -19,8 +19,8 @@ export interface HostOptions {
 }
 
 /**
- * Protects against DNS rebinding: a foreign site lets its own name resolve to the gateway's address, and the browser then treats the
- * gateway as that site. Such a request has the foreign name in its `Host` header.
+ * Protects against DNS rebinding: a foreign site lets its own name resolve to the gateway's address, and the
+ * browser then treats the gateway as that site. Such a request has the foreign name in its `Host` header.
  */
 export class HostCheck {
   readonly #names: ReadonlySet<string>;

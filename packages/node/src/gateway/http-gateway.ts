@@ -30,7 +30,9 @@ export interface GatewayOptions extends HostOptions {
   readonly setting: "listen.http" | "listen.status";
   /** Answers a request. May reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
-  /** Whether `answer` obeys the `If-Match` and `If-None-Match` of a request. All other conditions are refused. */
+  /**
+   * Whether `answer` obeys the `If-Match` and `If-None-Match` of a request. All other conditions are refused.
+   */
   readonly takesEntityTags?: (request: IncomingMessage) => boolean;
   readonly limits: GatewayLimits;
   /** Called once for each response, with the time taken to produce it. */
@@ -66,7 +68,10 @@ export class HttpGateway {
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
   /** Responses that stay open until their clients go. */
   readonly #streams = new Set<ServerResponse>();
-  /** Requests for data and all others are limited separately, so that an overloaded replica still reports its status. */
+  /**
+   * Requests for data and all others are limited separately, so that an overloaded replica still reports its
+   * status.
+   */
   readonly #dataLoad: LoadLimit;
   readonly #otherLoad: LoadLimit;
   readonly #dropPacer = new DropPacer();
@@ -162,8 +167,9 @@ export class HttpGateway {
   }
 
   /**
-   * Begins a stream once its response has the connection. Node reports no `close` for a response that is pipelined behind another,
-   * or whose connection has ended already, so a stream that began there would never be released.
+   * Begins a stream once its response has the connection. Node reports no `close` for a response that is
+   * pipelined behind another, or whose connection has ended already, so a stream that began there would never
+   * be released.
    */
   #stream(response: ServerResponse, begin: (response: ServerResponse) => void): void {
     if (response.socket === null) {
@@ -190,8 +196,9 @@ export class HttpGateway {
   }
 
   /**
-   * Sends the body at once, and ends the response when all of the request has come. Many clients read only after they have sent
-   * everything, and a connection that is closed with bytes unread is reset: the answer would be lost.
+   * Sends the body at once, and ends the response when all of the request has come. Many clients read only
+   * after they have sent everything, and a connection that is closed with bytes unread is reset: the answer
+   * would be lost.
    */
   #end(request: IncomingMessage, response: ServerResponse, body: Uint8Array | string): void {
     if (request.complete) {

@@ -1,7 +1,10 @@
 import type { Server } from "node:http";
 import type { Duplex } from "node:stream";
 
-/** Closes the connection that has been idle longest when a server reaches its limit, so that idle connections lock nobody out. */
+/**
+ * Closes the connection that has been idle longest when a server reaches its limit, so that idle connections
+ * lock nobody out.
+ */
 export class IdleConnections {
   /** The idle connections, in the order in which they became idle. */
   readonly #idle = new Set<Duplex>();

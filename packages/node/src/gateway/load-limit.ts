@@ -43,8 +43,8 @@ export class LoadLimit {
 }
 
 /**
- * Spaces out the reading of refused bodies. Clients that ignore `Retry-After` send their next request as soon as the last one has
- * been read, and dropping those bytes at full speed would take all of the replica's time.
+ * Spaces out the reading of refused bodies. Clients that ignore `Retry-After` send their next request as soon
+ * as the last one has been read, and dropping those bytes at full speed would take all of the replica's time.
  */
 export class DropPacer {
   #freeAtMillis = 0;

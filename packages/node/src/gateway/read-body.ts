@@ -1,7 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
-/** The body of a request, up to a size. Rejects with an {@link HttpError} above it, and if the request breaks off. */
+/**
+ * The body of a request, up to a size. Rejects with an {@link HttpError} above it, and if the request breaks
+ * off.
+ */
 export function readBody(request: IncomingMessage, bytesMax: number, what = "A value"): Promise<Uint8Array> {
   const encoding = request.headers["content-encoding"];
   if (encoding !== undefined && encoding !== "identity") {

@@ -6,7 +6,10 @@ import { decodeText } from "@destiny/system/files/read-text";
 import { HttpError } from "./http-error.ts";
 import { readBody } from "./read-body.ts";
 
-/** The body of a request as JSON, whatever its `Content-Type`; undefined if the body is empty. Rejects with an {@link HttpError}. */
+/**
+ * The body of a request as JSON, whatever its `Content-Type`; undefined if the body is empty. Rejects with an
+ * {@link HttpError}.
+ */
 export async function readJsonBody(request: IncomingMessage): Promise<unknown> {
   const body = await readBody(request, LIMITS.operationBytesMax, "A body");
   try {

@@ -6,8 +6,8 @@ import type { GatewayErrorCode } from "./error-codes.ts";
 export const HEADER_BYTES_MAX = 16_384;
 
 /**
- * How long we go on reading from a client that we have refused. A connection that is closed with bytes unread is reset, and
- * the client loses the answer that explains it.
+ * How long we go on reading from a client that we have refused. A connection that is closed with bytes unread
+ * is reset, and the client loses the answer that explains it.
  */
 const LINGER_MILLIS = 2_000;
 

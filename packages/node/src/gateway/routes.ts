@@ -60,7 +60,9 @@ async function metrics(backend: StatusBackend): Promise<Answer> {
   return { status: 200, headers: METRICS_TYPE, body: await backend.metrics() };
 }
 
-/** Answers a request to the gateway, or rejects with an {@link HttpError} or what the backend rejects with. */
+/**
+ * Answers a request to the gateway, or rejects with an {@link HttpError} or what the backend rejects with.
+ */
 export async function route(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const { backend } = context;
   const path = pathOf(request);
@@ -97,7 +99,10 @@ async function describing(request: IncomingMessage, path: string, backend: Gatew
   }
 }
 
-/** Whether a request may execute a command or reveal a value. All others show only the replica's status, its page and its routes. */
+/**
+ * Whether a request may execute a command or reveal a value. All others show only the replica's status, its
+ * page and its routes.
+ */
 export function touchesData({ method, url = "" }: IncomingMessage): boolean {
   if (method !== "GET" && method !== "HEAD") return true;
   const [path = ""] = url.split("?", 1);

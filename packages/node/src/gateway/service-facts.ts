@@ -2,10 +2,16 @@ import type { ServiceDescription } from "@destiny/core/service/service-descripti
 
 /** What a gateway tells about the cluster's service: the body of `GET /call`. */
 export interface ServiceFacts extends ServiceDescription {
-  /** `store` is the built-in key-value store, `functions` a service that `defineService` made, and `bytes` any other service. */
+  /**
+   * `store` is the built-in key-value store, `functions` a service that `defineService` made, and `bytes` any
+   * other service.
+   */
   readonly kind: "store" | "functions" | "bytes";
   /** The gateway's public key in hexadecimal, which is the caller of every call through this gateway. */
   readonly caller: string;
-  /** Whether the cluster's feature level has events, and the store's ranges, conditions, transactions and leases. */
+  /**
+   * Whether the cluster's feature level has events, and the store's ranges, conditions, transactions and
+   * leases.
+   */
   readonly hasApplications: boolean;
 }

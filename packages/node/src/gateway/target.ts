@@ -14,8 +14,9 @@ export function refuseQuery({ url = "" }: IncomingMessage): void {
 }
 
 /**
- * The parameters of a request's query. Throws an {@link HttpError} for a parameter that is unknown or repeated, since a request that
- * is executed without a mistyped parameter could do more than its sender wanted.
+ * The parameters of a request's query. Throws an {@link HttpError} for a parameter that is unknown or
+ * repeated, since a request that is executed without a mistyped parameter could do more than its sender
+ * wanted.
  */
 export function queryOf<Name extends string>(
   { url = "" }: IncomingMessage,

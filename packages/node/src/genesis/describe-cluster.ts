@@ -28,7 +28,10 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
   };
 }
 
-/** The `client.json` of the last of these consecutive epochs, with the keys that verify the proofs of the others. */
+/**
+ * The `client.json` of the last of these consecutive epochs, with the keys that verify the proofs of the
+ * others.
+ */
 export function describeEpochs(epochs: readonly Genesis[]): ClusterDescription {
   return epochs.map(describeCluster).reduce((previous, next) => withEarlier(next, previous));
 }

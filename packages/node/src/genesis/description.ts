@@ -9,8 +9,9 @@ import type { Genesis } from "./genesis.ts";
 import { parseGenesis } from "./read-genesis.ts";
 
 /**
- * The description of an epoch, as a change carries it: canonical JSON with the members `genesis` and `client`. The second has the form of
- * `client.json`, so that clients need not know the protocols. `next` has `identity` and `epoch`, and no `start`.
+ * The description of an epoch, as a change carries it: canonical JSON with the members `genesis` and
+ * `client`. The second has the form of `client.json`, so that clients need not know the protocols. `next` has
+ * `identity` and `epoch`, and no `start`.
  */
 export function encodeDescription(next: Genesis): Uint8Array {
   // `slotsBefore` is left out, because it is unknown when the change is approved. The handover supplies it.

@@ -7,11 +7,14 @@ import { type Genesis, parametersOf } from "./genesis.ts";
 /** The size of the founding data as JSON without spaces: 1 MiB. */
 const FOUNDING_BYTES_MAX = 1_048_576;
 
-/** Reads the file of `--with`. Throws a {@link ConfigurationError} unless a genesis can hold the file's value. */
+/**
+ * Reads the file of `--with`. Throws a {@link ConfigurationError} unless a genesis can hold the file's value.
+ */
 export function readFoundingFile(path: string): Json {
   const value = readJson(path, "name a JSON file with the data for the service's function initial");
   checkFoundingValue(value, path);
-  // The genesis is written by JSON.stringify, which turns -0 into 0, and the cluster's identity must be that of the written file.
+  // The genesis is written by JSON.stringify, which turns -0 into 0, and the cluster's identity must be that
+  // of the written file.
   return JSON.parse(JSON.stringify(value)) as Json;
 }
 

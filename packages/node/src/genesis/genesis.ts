@@ -8,7 +8,10 @@ import type { Preamble } from "@destiny/core/wire/statement";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** Version of the file's format. In format 1, which is still read, the addresses are part of the cluster's identity. */
+/**
+ * Version of the file's format. In format 1, which is still read, the addresses are part of the cluster's
+ * identity.
+ */
 export const GENESIS_FORMAT = 2;
 
 /** The address at which other machines reach a listener: a DNS name or IP address, and a TCP port. */
@@ -21,7 +24,10 @@ export interface HostPort {
 export interface GenesisReplica {
   /** The replica's index in `replicas`. */
   readonly id: ReplicaId;
-  /** The number by which operators, logs and stores know the replica, if it differs from `id`. It survives the removal of other replicas. */
+  /**
+   * The number by which operators, logs and stores know the replica, if it differs from `id`. It survives the
+   * removal of other replicas.
+   */
   readonly member?: number | undefined;
   /** Address for other replicas. The four addresses may change at a restart; the keys below may not. */
   readonly mesh: HostPort;
@@ -39,7 +45,10 @@ export interface GenesisReplica {
   readonly signer: {
     readonly identityKey: string;
     readonly bootEpoch: number;
-    /** Present if the signer runs under another user or on another machine. The replica then never starts a signer, and a new one needs approval. */
+    /**
+     * Present if the signer runs under another user or on another machine. The replica then never starts a
+     * signer, and a new one needs approval.
+     */
     readonly external?: true | undefined;
   };
   /** Ed25519 public key under which the replica's HTTP gateway submits commands as an ordinary client. */
@@ -85,14 +94,23 @@ export interface ProtocolFile {
   readonly fastPath?: true | undefined;
 }
 
-/** The cluster's configuration in one epoch: the genesis itself, or the description of a later epoch, which has the same format. */
+/**
+ * The cluster's configuration in one epoch: the genesis itself, or the description of a later epoch, which
+ * has the same format.
+ */
 export interface Genesis {
   readonly format: 1 | typeof GENESIS_FORMAT;
-  /** The cluster's identity in hex: in the description of a later epoch, and in format 1 once an address has changed. */
+  /**
+   * The cluster's identity in hex: in the description of a later epoch, and in format 1 once an address has
+   * changed.
+   */
   readonly identity?: string | undefined;
   /** The number of the epoch, if this is the description of a later one. */
   readonly epoch?: number | undefined;
-  /** The state with which the epoch begins, from a handover or from an export. Absent if the cluster begins empty. */
+  /**
+   * The state with which the epoch begins, from a handover or from an export. Absent if the cluster begins
+   * empty.
+   */
   readonly start?: EpochStart | undefined;
   /** The Ed25519 public keys that approve changes. If absent, n − f of the replicas' host keys approve. */
   readonly administrators?: { readonly keys: readonly string[]; readonly threshold: number } | undefined;

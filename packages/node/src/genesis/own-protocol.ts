@@ -21,8 +21,8 @@ export function protocolFileOf(protocol: Protocol, n: number, slow: number): Pro
 }
 
 /**
- * The user's protocol that a genesis names. In a process that has not loaded the file, such as `destiny status`, the protocol has
- * the facts that the genesis records and cannot be run.
+ * The user's protocol that a genesis names. In a process that has not loaded the file, such as `destiny
+ * status`, the protocol has the facts that the genesis records and cannot be run.
  */
 export function ownProtocolOf(
   name: string,
@@ -41,7 +41,9 @@ export function ownProtocolOf(
   };
 }
 
-/** Throws {@link ConfigurationError} if the record of a user's protocol does not fit the rest of the genesis. */
+/**
+ * Throws {@link ConfigurationError} if the record of a user's protocol does not fit the rest of the genesis.
+ */
 export function checkProtocolFile({ protocol, protocolFile, replicas }: Genesis): void {
   if (protocolFile === undefined) return;
   if (!/^[a-z][a-z0-9-]{0,39}$/.test(protocol) || CATALOGUE.some(({ name }) => name === protocol))

@@ -9,7 +9,9 @@ import { genesisShape } from "./shape.ts";
 
 const REMEDY = "copy the file that `destiny init` wrote, the same to all replicas";
 
-/** Reads and checks a genesis file. Throws {@link ConfigurationError} for anything that is not right in it. */
+/**
+ * Reads and checks a genesis file. Throws {@link ConfigurationError} for anything that is not right in it.
+ */
 export function readGenesis(path: string): Genesis {
   const genesis = readJsonFile(path, genesisShape, REMEDY);
   try {

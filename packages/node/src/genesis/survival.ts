@@ -3,8 +3,8 @@ import { memberOf } from "./epoch.ts";
 import type { Genesis } from "./genesis.ts";
 
 /**
- * One sentence on what the cluster of this genesis survives. A genesis does not show who has seen the keys, or how well an external
- * signer is protected, so the sentence names both as conditions.
+ * One sentence on what the cluster of this genesis survives. A genesis does not show who has seen the keys,
+ * or how well an external signer is protected, so the sentence names both as conditions.
  */
 export function survivalOf(genesis: Genesis): string {
   const { kind, n, f } = faultsOfGenesis(genesis);

@@ -18,7 +18,10 @@ import type { GenesisRecord } from "./records.ts";
 import { ScratchNodes } from "./scratch-nodes.ts";
 
 export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" | "onProgress"> {
-  /** The identity of the cluster that the auditor trusts. If absent, the auditor must compare the identity in the report. */
+  /**
+   * The identity of the cluster that the auditor trusts. If absent, the auditor must compare the identity in
+   * the report.
+   */
   readonly cluster?: Digest | undefined;
   /** Loads the cluster's program. It gets the configuration of the first epoch that is executed. */
   readonly services: (first: Genesis) => Promise<AuditedServices>;
@@ -58,9 +61,10 @@ const NOTHING: Omit<AuditReport, "finding"> = {
 };
 
 /**
- * Audits a follower's folder offline: the genesis, every handover and certificate, that nothing is missing, and that the service computes every
- * certified root. Changes nothing in the folder.
- * @throws ConfigurationError when the folder is no follower's, or the export or the program does not fit the history
+ * Audits a follower's folder offline: the genesis, every handover and certificate, that nothing is missing,
+ * and that the service computes every certified root. Changes nothing in the folder.
+ * @throws ConfigurationError when the folder is no follower's, or the export or the program does not fit the
+ * history
  */
 export async function auditHistory(options: AuditOptions): Promise<AuditReport> {
   const { dir } = options;

@@ -17,14 +17,19 @@ export interface AuditedChange {
   readonly epoch: number;
   /** The last slot before that epoch. */
   readonly after: SequenceNumber;
-  /** What has changed, in the words that the administrators saw: a heading, and an indented line for each difference. */
+  /**
+   * What has changed, in the words that the administrators saw: a heading, and an indented line for each
+   * difference.
+   */
   readonly difference: readonly string[];
   /** The public keys of the administrators whose approvals are valid, in hexadecimal. */
   readonly approvedBy: readonly string[];
   /** How many administrators the ended epoch had, and how many had to approve. */
   readonly administrators: number;
   readonly threshold: number;
-  /** Whether the audit has executed the end of the epoch before, and has found the handover's slot and state. */
+  /**
+   * Whether the audit has executed the end of the epoch before, and has found the handover's slot and state.
+   */
   readonly isExecuted: boolean;
 }
 

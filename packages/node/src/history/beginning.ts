@@ -6,7 +6,10 @@ import { fileName } from "./page-files.ts";
 import { PageReader } from "./page-reader.ts";
 import type { GenesisRecord } from "./records.ts";
 
-/** The genesis with which a follower's folder begins, which must be that of `cluster` if one is given. Throws {@link FindingError}. */
+/**
+ * The genesis with which a follower's folder begins, which must be that of `cluster` if one is given. Throws
+ * {@link FindingError}.
+ */
 export function readBeginning(dir: string, cluster: Digest | undefined): GenesisRecord {
   for (const { records } of new PageReader(dir).pages()) {
     const [stored] = records;

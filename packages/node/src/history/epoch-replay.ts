@@ -43,7 +43,10 @@ export class EpochReplay {
     return this.#epoch + Number(this.#hasEnded);
   }
 
-  /** Executes the next record, whose clients' signatures have been checked. Returns the difference, if there is one. */
+  /**
+   * Executes the next record, whose clients' signatures have been checked. Returns the difference, if there
+   * is one.
+   */
   apply(record: HistoryRecord): Finding | null {
     const difference = this.finish(record.seq - 1);
     if (difference !== null) return difference;
@@ -105,7 +108,10 @@ export class EpochReplay {
   }
 }
 
-/** An audit has no trusted subsystem. Execution does not read `own`, which only tells a replica when to ask for readmission. */
+/**
+ * An audit has no trusted subsystem. Execution does not read `own`, which only tells a replica when to ask
+ * for readmission.
+ */
 function identitiesOf(genesis: Genesis): Identities | undefined {
   const none = new Uint8Array(0);
   const own = {

@@ -5,14 +5,18 @@ import type { EpochReplayOptions } from "./epoch-replay.ts";
 import { hexOf } from "./finding.ts";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
-/** The last slot before the history that a cluster's replicas record; 0 if they record from the genesis on, or not at all. */
+/**
+ * The last slot before the history that a cluster's replicas record; 0 if they record from the genesis on, or
+ * not at all.
+ */
 export function slotsBeforeHistory(epochs: HistoryEpochs): number {
   return epochs.all.find(hasHistory)?.start?.slot ?? 0;
 }
 
 /**
  * Verifies an export, loads its tree, and finds the place of that state in a history.
- * @throws ExportError when the file is refused, and ConfigurationError when the state is no certified state of this history
+ * @throws ExportError when the file is refused, and ConfigurationError when the state is no certified state
+ * of this history
  */
 export async function loadExportedStart(
   path: string,

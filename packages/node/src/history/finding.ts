@@ -12,17 +12,21 @@ export interface FilePlace {
 /** The first thing that an audit has found wrong. */
 export interface Finding extends Partial<FilePlace> {
   /**
-   * `damaged`: bytes were changed, added or removed. `missing`: a file or the last pages are gone. `torn`: the last write is incomplete.
-   * `uncertified`: the replicas have not signed these bytes. `cluster`: the history is that of another cluster. `result` and `state`: the
-   * service computes something else than the replicas have certified. `handover`: a handover is no proof of the next epoch, or the
-   * history ends its epoch otherwise.
+   * `damaged`: bytes were changed, added or removed. `missing`: a file or the last pages are gone. `torn`:
+   * the last write is incomplete. `uncertified`: the replicas have not signed these bytes. `cluster`: the
+   * history is that of another cluster. `result` and `state`: the service computes something else than the
+   * replicas have certified. `handover`: a handover is no proof of the next epoch, or the history ends its
+   * epoch otherwise.
    */
   readonly kind: "damaged" | "missing" | "torn" | "uncertified" | "cluster" | "result" | "state" | "handover";
   /** What is wrong, in sentences. */
   readonly message: string;
   readonly slot?: SequenceNumber;
   readonly entry?: number;
-  /** The command whose result differs: its client's key in hexadecimal, its request's timestamp, and its index in that request. */
+  /**
+   * The command whose result differs: its client's key in hexadecimal, its request's timestamp, and its index
+   * in that request.
+   */
   readonly command?: {
     readonly client: string;
     readonly timestamp: number;

@@ -8,7 +8,10 @@ import { HistoryGoneError, PageFetcher } from "./page-fetcher.ts";
 import { PageWriter } from "./page-writer.ts";
 import { comparePositions, FIRST_SLOT, PAGE_BYTES_MAX, type Position } from "./questions.ts";
 
-/** The pause after a page that is not full. A trickle of commands then costs the cluster at most one certificate a second. */
+/**
+ * The pause after a page that is not full. A trickle of commands then costs the cluster at most one
+ * certificate a second.
+ */
 const PAUSE_MILLIS = 1_000;
 /** How often a follower checks whether something keeps pages from coming, to report the reason. */
 const WATCH_MILLIS = 2_000;
@@ -45,8 +48,9 @@ export interface FollowOptions {
 }
 
 /**
- * Appends a cluster's certified history to a folder, from where the folder ends and through all epochs. Rejects with `HistoryGoneError`, with `ReadRefusedError`,
- * and with `ConfigurationError` for a folder that cannot be used.
+ * Appends a cluster's certified history to a folder, from where the folder ends and through all epochs.
+ * Rejects with `HistoryGoneError`, with `ReadRefusedError`, and with `ConfigurationError` for a folder that
+ * cannot be used.
  */
 export async function followHistory(options: FollowOptions): Promise<FollowProgress> {
   const { cluster, seed, dir, signal } = options;

@@ -20,7 +20,10 @@ const ANSWER_MILLIS = 5_000;
 /** The pause after all members have been asked in vain. */
 const RETRY_MILLIS = 500;
 
-/** The handovers in a follower's folder. They lead from the genesis to the newest epoch that has signed a page of the folder. */
+/**
+ * The handovers in a follower's folder. They lead from the genesis to the newest epoch that has signed a page
+ * of the folder.
+ */
 export class FollowedEpochs {
   readonly #dir: string;
   readonly #given: ClusterDescription;
@@ -73,7 +76,10 @@ export class FollowedEpochs {
     for (const replica of replicas) if (this.#known <= epoch) await this.#ask(replica, signal);
   }
 
-  /** Stores the handovers up to the epoch of a verified description, however long its members take to give them. */
+  /**
+   * Stores the handovers up to the epoch of a verified description, however long its members take to give
+   * them.
+   */
   async reach({ replicas, epoch = 0 }: ClusterDescription, signal: AbortSignal): Promise<void> {
     for (let asked = 0; this.#known < epoch; asked += 1) {
       if (asked > 0 && asked % replicas.length === 0) {

@@ -20,7 +20,10 @@ export class HistoryGoneError extends Error {
   }
 }
 
-/** How many times all replicas must refuse a page before the page counts as gone. One round can fail because of an overload. */
+/**
+ * How many times all replicas must refuse a page before the page counts as gone. One round can fail because
+ * of an overload.
+ */
 const ROUNDS = 2;
 /** The most replicas that the text of {@link PageFetcher.obstacle} names. */
 const LISTED_MAX = 3;
@@ -64,7 +67,10 @@ export class PageFetcher {
     return { slot: Math.max(...ends), offset: 0 };
   }
 
-  /** The page that begins at a position, as soon as the cluster has executed so far. Rejects with {@link HistoryGoneError}. */
+  /**
+   * The page that begins at a position, as soon as the cluster has executed so far. Rejects with
+   * {@link HistoryGoneError}.
+   */
   async page(from: Position, signal: AbortSignal): Promise<Page> {
     this.#slot = from.slot;
     for (let rounds = 0; rounds < ROUNDS; ) {

@@ -24,7 +24,10 @@ export interface StoredPage extends Page {
   readonly isWhole: boolean;
 }
 
-/** The content of the head file: the end of the durable pages, and the number of the file that has the last of them. */
+/**
+ * The content of the head file: the end of the durable pages, and the number of the file that has the last of
+ * them.
+ */
 export interface Head {
   readonly end: Position;
   readonly file: number;

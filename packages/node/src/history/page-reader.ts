@@ -106,7 +106,9 @@ export class PageReader {
     return { ...page, place, records };
   }
 
-  /** Cuts an answer into records. In a page that is not whole, the first record that is not intact is `bad`. */
+  /**
+   * Cuts an answer into records. In a page that is not whole, the first record that is not intact is `bad`.
+   */
   #split(page: StoredPage, file: string): { records: StoredRecord[]; rest: Buffer; bad: Finding | null } {
     const bytes = Buffer.concat([this.#begun, page.answer]);
     const placeOf = (start: number, end: number): FilePlace => {

@@ -50,8 +50,10 @@ export class PageWriter {
   }
 
   /**
-   * Opens or creates a folder, and removes a torn tail. `isOurs` gets the last page, and tells whether the folder is the cluster's.
-   * @throws ConfigurationError when the folder is in use, is damaged, or has other files or the history of another cluster
+   * Opens or creates a folder, and removes a torn tail. `isOurs` gets the last page, and tells whether the
+   * folder is the cluster's.
+   * @throws ConfigurationError when the folder is in use, is damaged, or has other files or the history of
+   * another cluster
    */
   static async open(
     dir: string,
@@ -134,7 +136,10 @@ export class PageWriter {
     syncDirectory(this.#dir);
   }
 
-  /** The last whole page of a file. Throws if the bytes after that page are more than a torn tail, because they were once durable. */
+  /**
+   * The last whole page of a file. Throws if the bytes after that page are more than a torn tail, because
+   * they were once durable.
+   */
   #lastPageOf(number: number): StoredPage | null {
     if (number === 0) return null;
     const bytes = readFileSync(join(this.#dir, fileName(number)));

@@ -5,7 +5,10 @@ import { Writer } from "@destiny/core/wire/writer";
 /** The most bytes of records in one page: 1 MiB. */
 export const PAGE_BYTES_MAX = 1_048_576;
 
-/** A place in the history: `offset` bytes into the records of a slot. The end of a slot is offset 0 of the next slot. */
+/**
+ * A place in the history: `offset` bytes into the records of a slot. The end of a slot is offset 0 of the
+ * next slot.
+ */
 export interface Position {
   readonly slot: SequenceNumber;
   readonly offset: number;
@@ -23,7 +26,10 @@ export interface Span {
   readonly to: Position;
 }
 
-/** What a follower asks: the next page from a position, or an empty page at the end of what the replica has executed. */
+/**
+ * What a follower asks: the next page from a position, or an empty page at the end of what the replica has
+ * executed.
+ */
 export type HistoryRequest = Position | "end";
 
 /** Below 0 if `a` comes before `b`, above 0 if after. */

@@ -16,6 +16,10 @@ interface OpenSlot {
 /**
  * Turns the entries, assignments and checkpoints that a replica executes into records, and appends them to
  * the audit log in whole slots.
+ *
+ * From there, `HistorySource` serves the records in pages, each of which f + 1 replicas sign. A follower
+ * (`followHistory`) appends the pages to its own files, and `auditHistory` verifies those files and executes
+ * their records again.
  */
 export class Recorder implements HistoryObserver {
   readonly #log: Pick<AuditLog, "append" | "skip">;

@@ -28,7 +28,10 @@ export interface EntryRecord extends Delivery {
   readonly type: "entry";
   /** The root of the entry's results; null if it has none. */
   readonly root: Digest | null;
-  /** Two bytes of checksum for each result. Only the root proves the results: the checksums show which one differs. */
+  /**
+   * Two bytes of checksum for each result. Only the root proves the results: the checksums show which one
+   * differs.
+   */
   readonly checksums: Uint8Array;
 }
 
@@ -40,7 +43,10 @@ export interface CheckpointRecord {
   readonly root: Digest;
 }
 
-/** One step of a cluster's history. The records are equal at all correct replicas, and have the same form under every protocol. */
+/**
+ * One step of a cluster's history. The records are equal at all correct replicas, and have the same form
+ * under every protocol.
+ */
 export type HistoryRecord =
   | GenesisRecord
   | EntryRecord

@@ -30,7 +30,10 @@ export interface ReplayStart {
   readonly opensEpoch: boolean;
 }
 
-/** Executes the records of a history as a replica does, and compares the roots of the results and of the state with the recorded ones. */
+/**
+ * Executes the records of a history as a replica does, and compares the roots of the results and of the state
+ * with the recorded ones.
+ */
 export class Replay {
   readonly #nodes: ScratchNodes;
   readonly #hot: HotNodes;
@@ -67,7 +70,9 @@ export class Replay {
     return { last: this.#checkpoint, count: this.#checkpoints };
   }
 
-  /** Executes a record whose clients' signatures have been checked. Returns the difference, if there is one. */
+  /**
+   * Executes a record whose clients' signatures have been checked. Returns the difference, if there is one.
+   */
   apply(record: HistoryRecord): Finding | null {
     if (record.type === "entry") return this.#execute(record);
     if (record.type === "checkpoint") return this.#take(record);

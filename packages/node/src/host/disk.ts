@@ -142,7 +142,9 @@ export async function enterAsMember(disk: Disk, configuration: ReplicaConfigurat
   return memory;
 }
 
-/** The parameters for creating a signer that replaces a lost one; undefined if the cluster has no readmission. */
+/**
+ * The parameters for creating a signer that replaces a lost one; undefined if the cluster has no readmission.
+ */
 function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
   if (!canReadmit(genesis)) return undefined;
   const cluster = Buffer.from(fromDigest(preambleOf(genesis).cluster)).toString("hex");

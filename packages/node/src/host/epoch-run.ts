@@ -149,14 +149,20 @@ export class EpochRun {
     return this.#approvals?.lack(this.bootEpochAt(this.configuration.id)) ?? null;
   }
 
-  /** The public key with which this machine signs replies once the cluster gives up its threshold key; null if the cluster has none. */
+  /**
+   * The public key with which this machine signs replies once the cluster gives up its threshold key; null if
+   * the cluster has none.
+   */
   get standbyKey(): MultisigMember | null {
     if (this.epoch.schemes.replies.kind !== "threshold") return null;
     this.#standbyKey ??= standbyKeyOf(this.configuration.secrets, this.lasting.backend).member;
     return this.#standbyKey;
   }
 
-  /** Starts the parts in dependency order, so that no input arrives before its consumer exists. Call {@link stop} if it rejects. */
+  /**
+   * Starts the parts in dependency order, so that no input arrives before its consumer exists. Call
+   * {@link stop} if it rejects.
+   */
   async start(): Promise<void> {
     const { configuration, epoch } = this;
     const { backend, signatures, disk, port, refusals, log } = this.lasting;
@@ -197,7 +203,10 @@ export class EpochRun {
       this.#mesh?.setGuests(guestsOf(this.epoch, this.#previous, next));
   }
 
-  /** Stops at the end of the epoch. Clients are told first, so that they connect to the next epoch while this machine enters it. */
+  /**
+   * Stops at the end of the epoch. Clients are told first, so that they connect to the next epoch while this
+   * machine enters it.
+   */
   async finish(): Promise<void> {
     this.#driver?.stop();
     await this.#clients?.close();

@@ -24,7 +24,10 @@ export class StoppedWhileWaiting extends Error {
   override readonly name = "StoppedWhileWaiting";
 }
 
-/** The card of a replica's external signer. Throws {@link ConfigurationError} if it is missing, or if the cluster can never use that signer. */
+/**
+ * The card of a replica's external signer. Throws {@link ConfigurationError} if it is missing, or if the
+ * cluster can never use that signer.
+ */
 export function cardOfOwnSigner({
   externalSigner,
   directory,
@@ -55,8 +58,9 @@ export function cardOfOwnSigner({
 }
 
 /**
- * Makes one attempt to connect to a replica's external signer, which then drops its earlier connection. Rejects with `SignerUnavailable`
- * if a later attempt may succeed, and with {@link ConfigurationError} if the signer cannot serve this replica.
+ * Makes one attempt to connect to a replica's external signer, which then drops its earlier connection.
+ * Rejects with `SignerUnavailable` if a later attempt may succeed, and with {@link ConfigurationError} if the
+ * signer cannot serve this replica.
  */
 export async function connectOwnSigner(
   configuration: ReplicaConfiguration,

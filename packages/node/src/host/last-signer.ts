@@ -5,7 +5,10 @@ import { withAdvice } from "../store/opening-errors.ts";
 
 const FILE = "signer-epoch";
 
-/** The boot epoch of the signer with which this data last served. Null for new data, and for data of versions before 0.3.0. */
+/**
+ * The boot epoch of the signer with which this data last served. Null for new data, and for data of versions
+ * before 0.3.0.
+ */
 export function readLastSigner(dataDirectory: string): number | null {
   const path = join(dataDirectory, FILE);
   if (!existsSync(path)) return null;

@@ -16,9 +16,10 @@ type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
 /**
  * A replica's log: messages as records of the store, one for each instance, kind and slot.
  *
- * A proposer with a trusted counter logs each Prepare twice: as a draft before the counter moves, and with the certificate afterwards
- * (hybster.md 10.2). To write a large value only once, the second record omits the value and is stored beside the draft, under the kind
- * `PrepareCertificate`. Readers get the two records joined.
+ * A proposer with a trusted counter logs each Prepare twice: as a draft before the counter moves, and with
+ * the certificate afterwards (hybster.md 10.2). To write a large value only once, the second record omits the
+ * value and is stored beside the draft, under the kind `PrepareCertificate`. Readers get the two records
+ * joined.
  */
 export class MessageLog {
   readonly #store: LogStore;
@@ -74,7 +75,10 @@ export class MessageLog {
     this.#store.retire(watermarks);
   }
 
-  /** Notes a Prepare that is about to be logged, and returns whether it certifies the draft that its slot's record holds. */
+  /**
+   * Notes a Prepare that is about to be logged, and returns whether it certifies the draft that its slot's
+   * record holds.
+   */
   #followsDraft(instance: InstanceId, seq: SequenceNumber, prepare: Proposal): boolean {
     const drafts = this.#drafts.get(instance) ?? new Map<SequenceNumber, Proposal>();
     this.#drafts.set(instance, drafts);
@@ -85,7 +89,10 @@ export class MessageLog {
     return draft !== undefined && certifies(prepare, draft);
   }
 
-  /** The stored draft joined with its separate certificate; null if the slot has no certificate for this frame. */
+  /**
+   * The stored draft joined with its separate certificate; null if the slot has no certificate for this
+   * frame.
+   */
   #certified(instance: InstanceId, seq: SequenceNumber, frame: Uint8Array): Proposal | null {
     const [record] = this.#store.range({ instance, kind: MessageKind.PrepareCertificate }, seq, seq, 0);
     if (record === undefined) return null;

@@ -15,7 +15,9 @@ import { readLastSigner, recordLastSigner } from "./last-signer.ts";
  */
 export type SignerPast = "missing" | "never-started" | "started";
 
-/** Whether a child signer has run before, judged by its journal. Must be called before the signer is started. */
+/**
+ * Whether a child signer has run before, judged by its journal. Must be called before the signer is started.
+ */
 export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerPast {
   const journal = statSync(join(signerDirectory, "journal"), { throwIfNoEntry: false });
   if (journal === undefined) return "missing";
@@ -36,9 +38,10 @@ interface SignerFacts {
  * be missing). Exception in the hybrid model: an empty store beside an unused signer from `destiny init` is a
  * new replica, or a copy that never ran.
  *
- * A later epoch begins with an empty log, and its signer with counters at their start. A copy of the previous epoch's folder looks the
- * same, and must not believe its peers. So there the store counts as empty only if it has never served, the signer that the description
- * names is never new, and a signer that has yet to advance counts as unused.
+ * A later epoch begins with an empty log, and its signer with counters at their start. A copy of the previous
+ * epoch's folder looks the same, and must not believe its peers. So there the store counts as empty only if
+ * it has never served, the signer that the description names is never new, and a signer that has yet to
+ * advance counts as unused.
  */
 export function originOf(
   configuration: ReplicaConfiguration,
@@ -47,7 +50,8 @@ export function originOf(
 ): MemoryOrigin {
   const { genesis, id, dataDirectory } = configuration;
   const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
-  // A new signer has "started" if the replica crashed after the signer's first start and before its own first record.
+  // A new signer has "started" if the replica crashed after the signer's first start and before its own first
+  // record.
   const last = readLastSigner(dataDirectory);
   const isOtherSigner = (last ?? presumedSigner(configuration, bootEpoch)) !== bootEpoch;
   const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);

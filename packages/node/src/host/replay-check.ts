@@ -36,7 +36,8 @@ export class ReplayCheck {
   }
 
   /**
-   * To be called for each entry, before anything that follows from it leaves the replica. Returns the checksums of the results.
+   * To be called for each entry, before anything that follows from it leaves the replica. Returns the
+   * checksums of the results.
    * @throws ConfigurationError when it differs from its record, unless differences are accepted
    */
   onResults(delivery: Delivery, executed: readonly ExecutedRequest[]): readonly number[] {

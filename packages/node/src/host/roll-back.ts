@@ -21,8 +21,9 @@ export interface RolledBack {
 }
 
 /**
- * Discards the checkpoints of a stopped replica that come after its newest stable one. The log and the signer's counters stay, so the
- * replica contradicts none of its votes, and at its next start it executes the commands after that checkpoint again.
+ * Discards the checkpoints of a stopped replica that come after its newest stable one. The log and the
+ * signer's counters stay, so the replica contradicts none of its votes, and at its next start it executes the
+ * commands after that checkpoint again.
  * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
  */
 export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {

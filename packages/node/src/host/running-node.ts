@@ -37,7 +37,10 @@ import type { Ending, HostOptions, Role, RunningReplica } from "./types.ts";
  * saves it a state transfer.
  */
 const OWN_END_MILLIS = 400;
-/** For this long after the end of an epoch, an abandoned handshake is no fault: clients drop their connections when they learn of the end. */
+/**
+ * For this long after the end of an epoch, an abandoned handshake is no fault: clients drop their connections
+ * when they learn of the end.
+ */
 const QUIET_MILLIS = 5_000;
 
 const ROLE_EVENTS: Record<Role, string> = {

@@ -3,8 +3,8 @@ import { RunningNode } from "./running-node.ts";
 import type { HostOptions, RunningReplica } from "./types.ts";
 
 /**
- * Starts a replica from its folder: store, trusted signer, links to its peers, and its port for clients. Throws
- * ConfigurationError for what the operator can mend; nothing is left running then.
+ * Starts a replica from its folder: store, trusted signer, links to its peers, and its port for clients.
+ * Throws ConfigurationError for what the operator can mend; nothing is left running then.
  */
 export async function startReplica(
   configuration: ReplicaConfiguration,

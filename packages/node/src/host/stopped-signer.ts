@@ -8,15 +8,19 @@ import { cardOfOwnSigner, connectOwnSigner } from "./external-signer.ts";
 import { readLastSigner } from "./last-signer.ts";
 import { pastOfSigner } from "./old-folder.ts";
 
-/** Whether the signer in or beside a stopped replica's folder has run with that replica. Throws {@link ConfigurationError}. */
+/**
+ * Whether the signer in or beside a stopped replica's folder has run with that replica. Throws
+ * {@link ConfigurationError}.
+ */
 export function hasSignerRun(configuration: ReplicaConfiguration): boolean {
   if (configuration.externalSigner === undefined) return pastOfSigner(configuration) === "started";
   return readLastSigner(configuration.dataDirectory) === cardOfOwnSigner(configuration).bootEpoch;
 }
 
 /**
- * Opens the signer of a stopped replica, because after a crash it may have the store's newest records. Undefined if the signer keeps none.
- * The caller must hold the lock of the data folder, because an external signer drops its earlier connection. Throws {@link ConfigurationError}.
+ * Opens the signer of a stopped replica, because after a crash it may have the store's newest records.
+ * Undefined if the signer keeps none. The caller must hold the lock of the data folder, because an external
+ * signer drops its earlier connection. Throws {@link ConfigurationError}.
  */
 export async function openKeeper(
   configuration: ReplicaConfiguration,

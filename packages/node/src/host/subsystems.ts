@@ -32,7 +32,10 @@ export function membersOf(genesis: Genesis): readonly GenesisMember[] {
   }));
 }
 
-/** The identities for executing commands without a signer. Execution does not read `own`, which only says when to ask for readmission. */
+/**
+ * The identities for executing commands without a signer. Execution does not read `own`, which only says when
+ * to ask for readmission.
+ */
 export function identitiesWithoutSigner(genesis: Genesis): Identities | undefined {
   const none = new Uint8Array(0);
   const keys = { identityKey: none, shareKey: none, shareProof: none, attestation: none };

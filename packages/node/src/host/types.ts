@@ -18,10 +18,16 @@ export interface HostOptions {
   readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
 }
 
-/** What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a `Learner`. */
+/**
+ * What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a
+ * `Learner`.
+ */
 export type Role = Exclude<MachineReport["role"], "waiting">;
 
-/** Why a machine has nothing more to do. `removed`: it has left the cluster. `unnamed`: the change that it joined for is gone. */
+/**
+ * Why a machine has nothing more to do. `removed`: it has left the cluster. `unnamed`: the change that it
+ * joined for is gone.
+ */
 export type Ending = "removed" | "unnamed";
 
 /** A running replica. */

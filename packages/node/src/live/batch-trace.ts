@@ -17,7 +17,10 @@ type Trace = { -readonly [Key in keyof BatchTimes]: BatchTimes[Key] };
 
 export interface BatchTraceOptions {
   readonly self: ReplicaId;
-  /** The member numbers by position, by which the traces name coordinators. If absent, they equal the positions. */
+  /**
+   * The member numbers by position, by which the traces name coordinators. If absent, they equal the
+   * positions.
+   */
   readonly members?: readonly number[];
   /** Whether a batch is done when its results are proven, or already when it has executed. */
   readonly proven: boolean;
@@ -25,7 +28,9 @@ export interface BatchTraceOptions {
   readonly now?: () => number;
 }
 
-/** Remembers when the latest batches reached each stage at this replica. It costs about a microsecond a batch. */
+/**
+ * Remembers when the latest batches reached each stage at this replica. It costs about a microsecond a batch.
+ */
 export class BatchTrace implements BatchObserver {
   readonly #options: BatchTraceOptions;
   readonly #now: () => number;
@@ -95,7 +100,10 @@ export class BatchTrace implements BatchObserver {
     return taken;
   }
 
-  /** Returns and clears the number of commands executed since the last call, indexed by the position of the coordinator. */
+  /**
+   * Returns and clears the number of commands executed since the last call, indexed by the position of the
+   * coordinator.
+   */
   takeCounts(): number[] {
     const taken = this.#counts;
     this.#counts = [];

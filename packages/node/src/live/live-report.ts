@@ -29,7 +29,10 @@ export interface Sample {
   readonly executed: SequenceNumber;
   /** Commands executed in this second, by the position of the replica that coordinated them. */
   readonly commands: readonly number[];
-  /** From a batch's proposal here to the proof of its results: median and 99th percentile in milliseconds; null without any. */
+  /**
+   * From a batch's proposal here to the proof of its results: median and 99th percentile in milliseconds;
+   * null without any.
+   */
   readonly p50: number | null;
   readonly p99: number | null;
 }

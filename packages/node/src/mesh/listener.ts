@@ -9,12 +9,15 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { listen } from "../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 
-/** The ALPN name with which a machine only asks for a listener's certificate. The listener then closes the connection. */
+/**
+ * The ALPN name with which a machine only asks for a listener's certificate. The listener then closes the
+ * connection.
+ */
 export const PROBE_PROTOCOL = "destiny-probe/1";
 
 /**
- * Options of a {@link Listener}. The receiver of `onSecure` must call `admitted` once the peer has authenticated,
- * so that the connection no longer counts against the limits on pending connections.
+ * Options of a {@link Listener}. The receiver of `onSecure` must call `admitted` once the peer has
+ * authenticated, so that the connection no longer counts against the limits on pending connections.
  */
 export interface ListenerOptions {
   readonly listen: { readonly host: string; readonly port: number };

@@ -84,7 +84,10 @@ export class Mesh {
     return present(this.#listener, "an open mesh listens").port;
   }
 
-  /** Replaces the guests, whose ids are higher than those of all peers. The link of a guest that stays is kept. */
+  /**
+   * Replaces the guests, whose ids are higher than those of all peers. The link of a guest that stays is
+   * kept.
+   */
   setGuests(guests: readonly MeshGuest[]): void {
     for (const peer of [...this.#guests.values()]) {
       const { id, fingerprint } = peer.address;
@@ -102,8 +105,8 @@ export class Mesh {
   }
 
   /**
-   * Queues a frame for a peer or a guest, or drops it. The frame is held until it is written, so its bytes must not
-   * change any more. Never blocks, whatever the peer does.
+   * Queues a frame for a peer or a guest, or drops it. The frame is held until it is written, so its bytes
+   * must not change any more. Never blocks, whatever the peer does.
    */
   send(to: ReplicaId, frame: Uint8Array): void {
     this.#checkFrame(frame);

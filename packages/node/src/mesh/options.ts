@@ -95,8 +95,8 @@ export interface MeshOptions {
    */
   readonly cluster: Digest;
   /**
-   * For this long after the mesh opens, peers are expected at any moment: the mesh redials without backoff, and keeps frames for a peer
-   * whose first link is not up yet. No such time if absent.
+   * For this long after the mesh opens, peers are expected at any moment: the mesh redials without backoff,
+   * and keeps frames for a peer whose first link is not up yet. No such time if absent.
    */
   readonly gatherMillis?: number | undefined;
   readonly limits?: Partial<MeshLimits>;

@@ -1,4 +1,7 @@
-/** Takes the measurements that the host makes. Each call is on the hot path: it must be cheap and must not throw. */
+/**
+ * Takes the measurements that the host makes. Each call is on the hot path: it must be cheap and must not
+ * throw.
+ */
 export interface HostRecorder {
   /** This replica proposed a batch. */
   batchProposed(bytes: number): void;

@@ -28,8 +28,9 @@ export interface Log {
 }
 
 /**
- * Structured logs: one JSON object a line, with `level`, `time`, `replica`, `msg`, and `part` for what a child logger is
- * about. Writing never blocks the caller, and a reader that is too slow loses lines instead of costing memory.
+ * Structured logs: one JSON object a line, with `level`, `time`, `replica`, `msg`, and `part` for what a
+ * child logger is about. Writing never blocks the caller, and a reader that is too slow loses lines instead
+ * of costing memory.
  */
 export function openLog(options: LogOptions): Log {
   // Node makes a pipe non-blocking when its stream is first accessed. A write to a blocking pipe would occupy

@@ -9,7 +9,10 @@ import type { EpochReport } from "./epoch-facts.ts";
 /** The signer that is in force for a member, as far as the reporting replica has executed. */
 export interface SignerInForce {
   readonly bootEpoch: number;
-  /** Whether the configuration calls the signer external, so that a new one needs the administrators' approval. */
+  /**
+   * Whether the configuration calls the signer external, so that a new one needs the administrators'
+   * approval.
+   */
   readonly external: boolean;
 }
 

@@ -10,14 +10,19 @@ export interface ProgressSource {
   readonly misbehaviour: ReadonlyMap<string, number>;
 }
 
-/** Measures for how long execution and checkpoints have stood still. Must be given a status about once a second. */
+/**
+ * Measures for how long execution and checkpoints have stood still. Must be given a status about once a
+ * second.
+ */
 export class ProgressWatch {
   readonly #now: () => number;
   #executed = -1;
   #stable = -1;
   #stalledSince: number | null = null;
   #unconfirmedSince: number | null = null;
-  /** By peer: how many of its checkpoint digests had differed from ours when a checkpoint last became stable. */
+  /**
+   * By peer: how many of its checkpoint digests had differed from ours when a checkpoint last became stable.
+   */
   #mismatchesBefore: ReadonlyMap<ReplicaId, number> = new Map();
 
   /** `now` returns the time in milliseconds. */

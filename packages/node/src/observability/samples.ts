@@ -126,7 +126,10 @@ const REFUSED: readonly Reading<Refused>[] = [
   ["refused_input_total", "Input of peers and clients that was refused", ({ count }) => count],
 ];
 
-/** The count of refused input for one peer and reason. `peer` is a member number, `guest`, or `-` for unauthenticated input. */
+/**
+ * The count of refused input for one peer and reason. `peer` is a member number, `guest`, or `-` for
+ * unauthenticated input.
+ */
 interface Refused {
   readonly peer: string;
   readonly reason: string;

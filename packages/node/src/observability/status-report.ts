@@ -54,8 +54,9 @@ export interface ChangeReport {
 }
 
 /**
- * The response of `GET /status`: plain JSON, with digests in hex. Replicas are named by their positions in the epoch, and slots of the
- * global order count from the genesis. Versions without epochs lack `member`, `role`, `epoch`, `engine`, `services` and `change`.
+ * The response of `GET /status`: plain JSON, with digests in hex. Replicas are named by their positions in
+ * the epoch, and slots of the global order count from the genesis. Versions without epochs lack `member`,
+ * `role`, `epoch`, `engine`, `services` and `change`.
  */
 export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engine" | "services">> {
   readonly replica: ReplicaId;
@@ -73,7 +74,10 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly trust: TrustTier;
   /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
-  /** Whether this replica's signer is external. Versions without external signers lack this field and the next two. */
+  /**
+   * Whether this replica's signer is external. Versions without external signers lack this field and the next
+   * two.
+   */
   readonly externalSigner?: boolean;
   /** The signer in force for each position. */
   readonly signers?: readonly SignerInForce[];

@@ -15,8 +15,8 @@ import { loadService } from "./load-service.ts";
 import { interceptReplicaProgram } from "./replica-program.ts";
 
 /**
- * Loads the versions of a cluster's service as its replicas run them. Without a file the service is the key-value store. The result throws
- * `ConfigurationError` at an epoch whose version the program lacks.
+ * Loads the versions of a cluster's service as its replicas run them. Without a file the service is the
+ * key-value store. The result throws `ConfigurationError` at an epoch whose version the program lacks.
  */
 export async function loadAuditedServices(
   first: Genesis,

@@ -8,9 +8,9 @@ import { isDefinition } from "../service/program.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 
 /**
- * Loads the service of a module: the default export, or else the only export created by `defineService` that no other export follows. A
- * module that exports no service may run a replica itself by calling `replicaProgram`; this function then
- * never returns. Throws {@link ConfigurationError}.
+ * Loads the service of a module: the default export, or else the only export created by `defineService` that
+ * no other export follows. A module that exports no service may run a replica itself by calling
+ * `replicaProgram`; this function then never returns. Throws {@link ConfigurationError}.
  */
 export async function loadService(file: string): Promise<ServiceVersion> {
   const path = resolve(file);

@@ -14,10 +14,10 @@ interface Compilable {
 let isRegistered = false;
 
 /**
- * From here on this process loads TypeScript in the same way on every version of Node: types are blanked out, and syntax that is more
- * than types (`enum`, `namespace`, parameter properties) is refused. Node's own support is not used, because it refuses files under
- * `node_modules`, and `import` in a folder with `"type": "commonjs"`. A process that was started with
- * `--experimental-transform-types` keeps Node's support.
+ * From here on this process loads TypeScript in the same way on every version of Node: types are blanked out,
+ * and syntax that is more than types (`enum`, `namespace`, parameter properties) is refused. Node's own
+ * support is not used, because it refuses files under `node_modules`, and `import` in a folder with `"type":
+ * "commonjs"`. A process that was started with `--experimental-transform-types` keeps Node's support.
  */
 export function loadTypeScript(): void {
   const { typescript } = process.features as Features;

@@ -46,7 +46,9 @@ export interface NewMachineOptions {
   readonly start: (configuration: ReplicaConfiguration) => Promise<Serving>;
 }
 
-/** Runs a new machine: it waits, starts when a change names it, and waits again if that change is cancelled. */
+/**
+ * Runs a new machine: it waits, starts when a change names it, and waits again if that change is cancelled.
+ */
 export async function serveNewMachine(folder: NewFolder, options: NewMachineOptions): Promise<Serving> {
   const machine = new NewMachine(folder, options);
   await machine.wait();

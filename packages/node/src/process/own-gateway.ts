@@ -44,8 +44,8 @@ interface Submitter {
 }
 
 /**
- * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client with its own key, so it retries
- * requests, verifies replies and follows epochs like any other client.
+ * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client
+ * with its own key, so it retries requests, verifies replies and follows epochs like any other client.
  */
 export class OwnGateway {
   readonly #parts: GatewayParts;

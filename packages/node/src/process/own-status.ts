@@ -55,7 +55,10 @@ export class OwnStatus implements StatusBackend {
     };
   }
 
-  /** The replica's present status. To be called every second, so that a standstill is noticed before somebody asks. */
+  /**
+   * The replica's present status. To be called every second, so that a standstill is noticed before somebody
+   * asks.
+   */
   sample(replica: RunningReplica): NodeStatus {
     const status = replica.status();
     this.#progress.observe(status);

@@ -25,8 +25,8 @@ const STOP_TIMEOUT_MILLIS = 15_000;
 /** The options that a program's author chooses. All other settings come from the operator's configuration. */
 export interface ReplicaProgramOptions {
   /**
-   * The replicated service in its initial state, or what `defineService` returns, which also has the previous versions. The
-   * key-value store if absent. Must be the same at every replica.
+   * The replicated service in its initial state, or what `defineService` returns, which also has the previous
+   * versions. The key-value store if absent. Must be the same at every replica.
    */
   readonly service?: Program;
 }
@@ -48,7 +48,10 @@ export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<nev
 let running: Promise<never> | undefined;
 let intercept: ((service: Program) => void) | undefined;
 
-/** Makes `replicaProgram` run no replica in this process. Resolves with the service if a program then calls it. */
+/**
+ * Makes `replicaProgram` run no replica in this process. Resolves with the service if a program then calls
+ * it.
+ */
 export function interceptReplicaProgram(): Promise<Program> {
   running = new Promise(() => undefined);
   return new Promise((resolve) => {
@@ -85,9 +88,9 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
 }
 
 /**
- * Sends the id of the newest version to the parent process, or null if the service has no id, and exits. The id is used
- * to create a new cluster, so a service that cannot run at the newest feature level or with the founding data
- * throws a `ConfigurationError`.
+ * Sends the id of the newest version to the parent process, or null if the service has no id, and exits. The
+ * id is used to create a new cluster, so a service that cannot run at the newest feature level or with the
+ * founding data throws a `ConfigurationError`.
  */
 async function describe(program: Program): Promise<never> {
   const service = newestOf(program);

@@ -55,7 +55,10 @@ export const EXIT_WITH_STDIN = "exit-with-stdin";
 export const DESCRIBE_SERVICE = "describe-service";
 /** Flag that says, beside {@link DESCRIBE_SERVICE}, that the standard input has founding data as JSON. */
 export const FOUNDING_ON_STDIN = "founding-on-stdin";
-/** Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running cluster. */
+/**
+ * Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running
+ * cluster.
+ */
 export const CONTINUES_STATE = "continues-state";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
@@ -73,7 +76,10 @@ const USAGE =
 export interface ProgramParts {
   /** The versions of the service that the program has. */
   readonly services?: readonly ServiceId[];
-  /** Called when the replica cannot start. Returns whether the folder now knows a later epoch, in which the start is tried again. */
+  /**
+   * Called when the replica cannot start. Returns whether the folder now knows a later epoch, in which the
+   * start is tried again.
+   */
   readonly catchUp?: (directory: string) => Promise<boolean>;
 }
 
@@ -119,7 +125,10 @@ interface Starting extends ProgramParts {
   readonly logOf: (options: LogOptions) => Log;
 }
 
-/** Starts what the folder holds: a replica, or a new machine, which has no member number. Null for the folder of a removed machine. */
+/**
+ * Starts what the folder holds: a replica, or a new machine, which has no member number. Null for the folder
+ * of a removed machine.
+ */
 async function startFolder(
   directory: string,
   starting: Starting,
@@ -145,7 +154,10 @@ async function startFolder(
   }
 }
 
-/** Completes a rotation of keys or a removal that a crash has interrupted, and removes a machine that left more than one epoch ago. */
+/**
+ * Completes a rotation of keys or a removal that a crash has interrupted, and removes a machine that left
+ * more than one epoch ago.
+ */
 function completeSteps(directory: string): void {
   if (removalOf(directory) !== null) return deleteSecrets(directory);
   const epochs = readEpochs(directory);
@@ -184,7 +196,10 @@ async function untilTheEnd(replica: Serving, surroundings: Surroundings, log: Lo
   return ExitCode.Failed;
 }
 
-/** The line of JSON that tells the parent process that the replica is ready, and at which addresses. A new machine has no number yet. */
+/**
+ * The line of JSON that tells the parent process that the replica is ready, and at which addresses. A new
+ * machine has no number yet.
+ */
 function readyLine({ addresses }: Serving, member: number | null): string {
   return JSON.stringify({ event: "ready", replica: member, pid: process.pid, ...addresses });
 }

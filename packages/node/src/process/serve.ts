@@ -41,8 +41,8 @@ export interface ProcessTies {
 }
 
 /**
- * Starts a replica with its gateway and metrics; nothing is left running if it rejects. It replicates the key-value store
- * if no other service is given.
+ * Starts a replica with its gateway and metrics; nothing is left running if it rejects. It replicates the
+ * key-value store if no other service is given.
  */
 export async function serve(
   configuration: ReplicaConfiguration,

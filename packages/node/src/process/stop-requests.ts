@@ -9,7 +9,10 @@ const SAME_MILLIS = 1_000;
 /** The signals that request a graceful shutdown. */
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Calls `stop` at the first signal that asks this process to end, and `insist` at any that comes more than a second later. */
+/**
+ * Calls `stop` at the first signal that asks this process to end, and `insist` at any that comes more than a
+ * second later.
+ */
 export function onStopRequest(stop: (signal: string) => void, insist: () => void): void {
   let firstAt: number | undefined;
   const onSignal = (signal: string): void => {
@@ -21,7 +24,10 @@ export function onStopRequest(stop: (signal: string) => void, insist: () => void
   for (const name of STOP_SIGNALS) process.on(name, onSignal);
 }
 
-/** Removes the handlers of these signals, so that a signal ends the process while its event loop is blocked. Returns how to undo that. */
+/**
+ * Removes the handlers of these signals, so that a signal ends the process while its event loop is blocked.
+ * Returns how to undo that.
+ */
 export function releaseStopSignals(): () => void {
   const handlers = STOP_SIGNALS.map((name) => ({ name, listeners: process.listeners(name) }));
   for (const name of STOP_SIGNALS) process.removeAllListeners(name);

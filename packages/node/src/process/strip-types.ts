@@ -7,7 +7,10 @@ interface Refusal {
   readonly startLine?: number;
 }
 
-/** The JavaScript of a TypeScript file, with every line in its place. Throws a `SyntaxError` that names the file and the line. */
+/**
+ * The JavaScript of a TypeScript file, with every line in its place. Throws a `SyntaxError` that names the
+ * file and the line.
+ */
 export function readWithoutTypes(path: string): string {
   // The compiler is large, and most threads that import this module never need it.
   const { transformSync } = createRequire(import.meta.url)(

@@ -3,12 +3,16 @@ import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
 import { readWithoutTypes } from "./strip-types.ts";
 
-/** For `module.register`: gives Node the JavaScript of TypeScript files. The `type` of the nearest `package.json` has no effect. */
+/**
+ * For `module.register`: gives Node the JavaScript of TypeScript files. The `type` of the nearest
+ * `package.json` has no effect.
+ */
 export const load: LoadHook = (url, context, nextLoad) => {
   if (!/^file:[^?#]*\.[cm]?ts([?#]|$)/.test(url)) return nextLoad(url, context);
   const path = fileURLToPath(url);
   const source = readWithoutTypes(path);
-  // Without a source Node passes the file to `require`, which gives the module a complete `require` of its own.
+  // Without a source Node passes the file to `require`, which gives the module a complete `require` of its
+  // own.
   if (isCommonJs(path, source)) return { format: "commonjs", shortCircuit: true };
   return { format: "module", shortCircuit: true, source };
 };

@@ -44,8 +44,9 @@ const CALLS_MAX = 0x7fff_ffff;
 const NAME_LENGTH_MAX = 200;
 
 /**
- * Notices a function of the service that does not return. Such a function blocks the event loop, and with it the log and all signal
- * handlers, so a thread watches the calls. A call costs two writes to shared memory: the details are looked up only for a stuck call.
+ * Notices a function of the service that does not return. Such a function blocks the event loop, and with it
+ * the log and all signal handlers, so a thread watches the calls. A call costs two writes to shared memory:
+ * the details are looked up only for a stuck call.
  */
 export class WatchedService {
   readonly #call: Int32Array = new Int32Array(new SharedArrayBuffer(4));

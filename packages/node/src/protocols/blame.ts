@@ -17,7 +17,9 @@ const METHODS = [
   "status",
 ];
 
-/** The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it. */
+/**
+ * The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it.
+ */
 export const RUNNING_CALL: Int32Array = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 let calls = 0;
 

@@ -7,9 +7,9 @@ import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 const DIGITS_SHOWN = 12;
 
 /**
- * Loads the user's protocol that a replica's genesis records, if it records one. The file is the `named` one, or else the one that
- * the replica's folder or the cluster's folder around it remembers. Throws {@link ConfigurationError}, before any of the file's
- * code runs, if the file is not the cluster's.
+ * Loads the user's protocol that a replica's genesis records, if it records one. The file is the `named` one,
+ * or else the one that the replica's folder or the cluster's folder around it remembers. Throws
+ * {@link ConfigurationError}, before any of the file's code runs, if the file is not the cluster's.
  */
 export async function loadClusterProtocol(
   { directory, genesis }: { readonly directory: string; readonly genesis: Genesis },

@@ -29,8 +29,8 @@ const RANDOM = "derive the choice from the view, the slot or a digest";
 const guardedFiles: string[] = [];
 
 /**
- * Makes clocks, timers and randomness throw when code in one of these files calls them, and ends the process if a call of the
- * protocol does not return. The guard catches mistakes and is no sandbox.
+ * Makes clocks, timers and randomness throw when code in one of these files calls them, and ends the process
+ * if a call of the protocol does not return. The guard catches mistakes and is no sandbox.
  */
 export function guardSimulation(files: readonly string[]): void {
   const isFirst = guardedFiles.length === 0;

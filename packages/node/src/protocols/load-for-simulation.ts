@@ -5,8 +5,9 @@ import { guardSimulation } from "./guard-simulation.ts";
 import { loadProtocol, protocolFilesOf } from "./load-protocol.ts";
 
 /**
- * Loads a protocol for a command that simulates. The file's code may then not use clocks or randomness, and an endless loop in it
- * ends the process. Every process that this one forks loads the same protocol before its own program starts.
+ * Loads a protocol for a command that simulates. The file's code may then not use clocks or randomness, and
+ * an endless loop in it ends the process. Every process that this one forks loads the same protocol before
+ * its own program starts.
  */
 export async function loadForSimulation(file: string, compose?: Composition): Promise<Protocol> {
   guardSimulation(protocolFilesOf(file));

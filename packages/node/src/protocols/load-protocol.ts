@@ -13,8 +13,8 @@ import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 let hasHooks = false;
 
 /**
- * Loads the protocol that a file exports, and makes it known to this process under its name. Throws {@link ConfigurationError},
- * which names the file and the mistake.
+ * Loads the protocol that a file exports, and makes it known to this process under its name. Throws
+ * {@link ConfigurationError}, which names the file and the mistake.
  */
 export async function loadProtocol(path: string, composition?: Composition): Promise<Protocol> {
   const file = resolve(path);
@@ -43,7 +43,10 @@ export async function loadProtocol(path: string, composition?: Composition): Pro
   }
 }
 
-/** The file of a protocol and the files that it imports. Throws {@link ConfigurationError} if there is no such file. */
+/**
+ * The file of a protocol and the files that it imports. Throws {@link ConfigurationError} if there is no such
+ * file.
+ */
 export function protocolFilesOf(file: string): readonly string[] {
   if (isFile(file)) return sourceFilesOf(file);
   throw new ConfigurationError(`${resolve(file)}, the file of the protocol, is missing`);

@@ -1,6 +1,7 @@
 /**
- * Which code is running: the replica's own, a service's below feature level 3, or a service's that the guard applies to. Service
- * functions are synchronous, so one variable is enough, and entering a scope costs one assignment.
+ * Which code is running: the replica's own, a service's below feature level 3, or a service's that the guard
+ * applies to. Service functions are synchronous, so one variable is enough, and entering a scope costs one
+ * assignment.
  */
 export type Scope = "replica" | "unguarded service" | "guarded service";
 

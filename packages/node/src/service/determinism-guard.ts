@@ -29,9 +29,9 @@ let isInstalled = false;
 const restorers: (() => void)[] = [];
 
 /**
- * Replaces the built-in functions whose results differ between replicas. A replacement calls the original unless a guarded service is
- * running. The guard catches mistakes and is no sandbox: it does not cover files, `process.env`, or functions that were stored in
- * variables before this call.
+ * Replaces the built-in functions whose results differ between replicas. A replacement calls the original
+ * unless a guarded service is running. The guard catches mistakes and is no sandbox: it does not cover files,
+ * `process.env`, or functions that were stored in variables before this call.
  */
 export function installDeterminismGuard(): void {
   if (isInstalled) return;
@@ -55,7 +55,10 @@ export function removeDeterminismGuard(): void {
   isInstalled = false;
 }
 
-/** Runs a function with the guard installed and in UTC, and then puts back the built-in functions and the time zone. */
+/**
+ * Runs a function with the guard installed and in UTC, and then puts back the built-in functions and the time
+ * zone.
+ */
 export function withDeterminismGuard<Result>(run: () => Result): Result {
   if (isInstalled) return run();
   const zone = process.env["TZ"];

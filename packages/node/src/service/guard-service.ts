@@ -20,7 +20,10 @@ interface Origin {
   readonly continues?: boolean | undefined;
 }
 
-/** Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both. Returns whether it does. */
+/**
+ * Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both.
+ * Returns whether it does.
+ */
 export function guardProcess(parameters: Level): boolean {
   if (!hasFeature(parameters, "guardedCommands")) return false;
   installDeterminismGuard();
@@ -29,9 +32,10 @@ export function guardProcess(parameters: Level): boolean {
 }
 
 /**
- * Tells a service the feature level and the founding data of its cluster, and returns the service that the replica runs. From level 3 on,
- * `Date` and `Math.random` give the agreed values inside commands and queries; other clocks and random sources, timers and the locale throw;
- * and the process uses UTC. Throws a `ConfigurationError` if the service cannot run at this level or with this data.
+ * Tells a service the feature level and the founding data of its cluster, and returns the service that the
+ * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
+ * other clocks and random sources, timers and the locale throw; and the process uses UTC. Throws a
+ * `ConfigurationError` if the service cannot run at this level or with this data.
  */
 export function guardService(
   service: Service,
@@ -59,7 +63,10 @@ export function guardService(
   };
 }
 
-/** The service as the cluster of this genesis runs it: at its feature level, with its founding data, and guarded. Throws as {@link guardService}. */
+/**
+ * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
+ * guarded. Throws as {@link guardService}.
+ */
 export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog): Service {
   const { founding, start } = genesis;
   return guardService(service, { ...parametersOf(genesis), founding, continues: start !== undefined }, log);

@@ -6,7 +6,10 @@ import { inScope } from "./command-scope.ts";
 import { withDeterminismGuard } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 
-/** How long the trial of a conversion may read the state. A trial that is still running after twice this time is ended by force. */
+/**
+ * How long the trial of a conversion may read the state. A trial that is still running after twice this time
+ * is ended by force.
+ */
 const TRIAL_MILLIS_MAX = 1_000;
 /** Characters of an error's text that a report shows. */
 const TEXT_MAX = 500;
@@ -26,7 +29,10 @@ export function runConversion(running: Convertible, version: string): string | n
   return null;
 }
 
-/** Runs a conversion for a limited time, and discards the result. Returns why the conversion has failed, or null. */
+/**
+ * Runs a conversion for a limited time, and discards the result. Returns why the conversion has failed, or
+ * null.
+ */
 export function tryConversion(
   running: Convertible,
   version: string,

@@ -11,12 +11,17 @@ export interface AgreedValues {
 
 let running: GuardedInvocation | undefined;
 
-/** The agreed values of the command or query that is running. Undefined in `initial` and outside the service. */
+/**
+ * The agreed values of the command or query that is running. Undefined in `initial` and outside the service.
+ */
 export function agreedValues(): AgreedValues | undefined {
   return running;
 }
 
-/** Runs a command or query under the guard, which takes the agreed time and random numbers from the invocation. Only unit tests give a `callerName`. */
+/**
+ * Runs a command or query under the guard, which takes the agreed time and random numbers from the
+ * invocation. Only unit tests give a `callerName`.
+ */
 export function runGuarded<Result>(
   invocation: Invocation | undefined,
   run: (invocation: Invocation | undefined) => Result,
@@ -32,7 +37,10 @@ export function runGuarded<Result>(
   }
 }
 
-/** An invocation whose methods leave the guard: they may read the replica's store, which needs the real clock and timers. */
+/**
+ * An invocation whose methods leave the guard: they may read the replica's store, which needs the real clock
+ * and timers.
+ */
 class GuardedInvocation implements Invocation, AgreedValues {
   readonly callerName: string | undefined;
   readonly #inner: Invocation;

@@ -13,8 +13,9 @@ let log: HostLog | undefined;
 let errors = 0;
 
 /**
- * Keeps the process running when a promise of the service is rejected, or when a callback uses the state after its command. Such errors
- * are logged. Every other unhandled error still ends the process, because it may be a defect of the replica.
+ * Keeps the process running when a promise of the service is rejected, or when a callback uses the state
+ * after its command. Such errors are logged. Every other unhandled error still ends the process, because it
+ * may be a defect of the replica.
  */
 export function surviveLateErrors(hostLog: HostLog): void {
   const isInstalled = log !== undefined;

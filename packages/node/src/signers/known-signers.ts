@@ -21,14 +21,20 @@ import { entryOfSigner } from "./signer-card.ts";
 export interface KnownSigners {
   /** The configurations of all known epochs, the newest last. */
   readonly epochs: readonly Genesis[];
-  /** By position: the signer that f + 1 members report as admitted in the newest epoch. Null if the cluster was not asked. */
+  /**
+   * By position: the signer that f + 1 members report as admitted in the newest epoch. Null if the cluster
+   * was not asked.
+   */
   readonly signers: readonly (ReadmittedSigner | null)[] | null;
 }
 
 /** The fields by which a description or a member's card names a signer. */
 export type NamedSigner = Pick<Seat, "signer" | "commitKey">;
 
-/** Reads a genesis, and verifies the handovers in the folder `epochs` beside that file, if there is one. Throws {@link ConfigurationError}. */
+/**
+ * Reads a genesis, and verifies the handovers in the folder `epochs` beside that file, if there is one.
+ * Throws {@link ConfigurationError}.
+ */
 export async function readKnownSigners(genesisPath: string): Promise<KnownSigners> {
   const genesis = readGenesis(genesisPath);
   if (genesis.identity !== undefined) {
@@ -75,7 +81,10 @@ export function fingerprintOfNamed({ signer, commitKey }: NamedSigner): string {
   return fingerprintOfSigner({ ...signer, shareKey: commitKey.publicKey });
 }
 
-/** Throws {@link ConfigurationError} if a member or an administrator has or had a key of this signer, or a signer had its boot epoch. */
+/**
+ * Throws {@link ConfigurationError} if a member or an administrator has or had a key of this signer, or a
+ * signer had its boot epoch.
+ */
 export function checkUnused(known: KnownSigners, card: SignerCard): void {
   const isOwn = (key: string): boolean => key === card.identityKey || key === card.shareKey;
   const owner = everySeat(known).find(
@@ -90,7 +99,10 @@ export function checkUnused(known: KnownSigners, card: SignerCard): void {
   );
 }
 
-/** Throws {@link ConfigurationError} unless the cluster could admit the card's signer in the place of this member's. */
+/**
+ * Throws {@link ConfigurationError} unless the cluster could admit the card's signer in the place of this
+ * member's.
+ */
 export function checkReplacement(known: KnownSigners, seat: Seat, card: SignerCard): void {
   const current = newestOf(known);
   const rotation = `run destiny keys --signer on its machine, and destiny rotate ${seat.member}`;

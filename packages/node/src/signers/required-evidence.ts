@@ -10,8 +10,8 @@ export interface EvidenceFiles extends Pick<EvidenceCheck, "certificatePaths"> {
 }
 
 /**
- * The digest of the card's verified hardware report in hex, or {@link NO_EVIDENCE}. A card that says T3 needs evidence, and so does every
- * card if there is a policy. Throws {@link ConfigurationError}.
+ * The digest of the card's verified hardware report in hex, or {@link NO_EVIDENCE}. A card that says T3 needs
+ * evidence, and so does every card if there is a policy. Throws {@link ConfigurationError}.
  */
 export async function requiredEvidenceOf(card: SignerCard, files: EvidenceFiles): Promise<string> {
   const { evidencePath, policyPath, certificatePaths } = files;

@@ -18,7 +18,10 @@ export interface SignerBinding {
   readonly hostCertificate: string;
   /** The host's address for other replicas, by which operators recognise the host. */
   readonly host: HostPort;
-  /** The replica's number and the epoch that names the replica; null for a machine or keys that a change has yet to bring in. */
+  /**
+   * The replica's number and the epoch that names the replica; null for a machine or keys that a change has
+   * yet to bring in.
+   */
   readonly replica: { readonly member: number; readonly epoch: number } | null;
   /** The signer's place in epoch 0; null in a later epoch, to which the host advances the signer. */
   readonly place: { readonly position: number; readonly instances: number } | null;
@@ -27,8 +30,8 @@ export interface SignerBinding {
 }
 
 /**
- * The binding to the member that the configuration gives this signer, or to `member` if the signer is to replace another one. Throws
- * {@link ConfigurationError}.
+ * The binding to the member that the configuration gives this signer, or to `member` if the signer is to
+ * replace another one. Throws {@link ConfigurationError}.
  */
 export function bindingInCluster(known: KnownSigners, card: SignerCard, member?: number): SignerBinding {
   const [current, seats] = [newestOf(known), presentSeats(known)];
@@ -55,7 +58,10 @@ export function bindingInCluster(known: KnownSigners, card: SignerCard, member?:
   };
 }
 
-/** The binding to a new machine, or to a member's next keys. Throws {@link ConfigurationError} if the member's card names another signer. */
+/**
+ * The binding to a new machine, or to a member's next keys. Throws {@link ConfigurationError} if the member's
+ * card names another signer.
+ */
 export function bindingToMember(member: MemberCard, card: SignerCard): SignerBinding {
   const { cluster, certificate, mesh } = member;
   if (cluster === null) {

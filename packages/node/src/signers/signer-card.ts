@@ -42,8 +42,9 @@ const cardShape: z.ZodType<SignerCard> = z.discriminatedUnion(
 );
 
 /**
- * Reads a signer's card. Throws {@link ConfigurationError} if the file is no card or a signature is false. The proof of a
- * multi-signature key needs curve arithmetic, and is checked by `openSchemes` and `isAdmissibleKey`.
+ * Reads a signer's card. Throws {@link ConfigurationError} if the file is no card or a signature is false.
+ * The proof of a multi-signature key needs curve arithmetic, and is checked by `openSchemes` and
+ * `isAdmissibleKey`.
  */
 export function readSignerCard(path: string): SignerCard {
   const card = readJsonFile(path, cardShape, REMEDY);

@@ -23,8 +23,9 @@ const END_WITH_PARENT = 'process.stdin.on("close",()=>process.kill(process.pid))
 const SIGNALLED = 128;
 
 /**
- * Runs the signer's program in a process of its own, so that this process never holds the signer's keys. Passes stop signals on, and
- * resolves with the program's exit status. The program writes its errors to this process's standard error, and ends when this process does.
+ * Runs the signer's program in a process of its own, so that this process never holds the signer's keys.
+ * Passes stop signals on, and resolves with the program's exit status. The program writes its errors to this
+ * process's standard error, and ends when this process does.
  */
 export async function runSignerProgram(
   scheme: SignerCard["scheme"],

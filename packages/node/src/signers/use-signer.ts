@@ -24,8 +24,9 @@ export interface UsedSigner {
 }
 
 /**
- * Gives the replica in a folder the card of its external signer, with the approvals in `approvalPaths` if the signer has yet to be
- * admitted. Throws {@link ConfigurationError}, and changes nothing then. After a crash the same call completes the work.
+ * Gives the replica in a folder the card of its external signer, with the approvals in `approvalPaths` if the
+ * signer has yet to be admitted. Throws {@link ConfigurationError}, and changes nothing then. After a crash
+ * the same call completes the work.
  */
 export function useSigner(
   directory: string,

@@ -24,7 +24,10 @@ export function commitCompaction(dir: string): void {
   finishCompaction(dir);
 }
 
-/** Moves a complete copy into place, and deletes an incomplete one. To be called under the directory's lock, before its files are read. */
+/**
+ * Moves a complete copy into place, and deletes an incomplete one. To be called under the directory's lock,
+ * before its files are read.
+ */
 export function finishCompaction(dir: string): void {
   withAdvice(dataPath(dir), () => {
     rmSync(draftDirectory(dir), { recursive: true, force: true });

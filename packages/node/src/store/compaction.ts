@@ -20,7 +20,10 @@ import type { StoreOptions } from "./store.ts";
 
 export interface CompactionOptions
   extends Pick<StoreOptions, "dir" | "cluster" | "replica" | "keptKinds" | "keeper"> {
-  /** The slot that a live log record proves stable, or 0. Checkpoints that a stable one supersedes are dropped. */
+  /**
+   * The slot that a live log record proves stable, or 0. Checkpoints that a stable one supersedes are
+   * dropped.
+   */
   readonly stableSeqIn: (record: Uint8Array) => SequenceNumber;
 }
 
@@ -34,9 +37,10 @@ export interface Compaction {
 const PIECE_BYTES = 4_194_304;
 
 /**
- * Rewrites the store of a stopped replica without free space, history and superseded checkpoints. After a crash at any point the store
- * is either the old one or the new one.
- * @throws ConfigurationError when there is no store, or it is in use or damaged, or the disk has no room for the copy
+ * Rewrites the store of a stopped replica without free space, history and superseded checkpoints. After a
+ * crash at any point the store is either the old one or the new one.
+ * @throws ConfigurationError when there is no store, or it is in use or damaged, or the disk has no room for
+ * the copy
  */
 export async function compactStore(options: CompactionOptions): Promise<Compaction> {
   const { dir } = options;

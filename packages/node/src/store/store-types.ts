@@ -18,8 +18,8 @@ export interface StoreOptions {
   readonly failed: (failure: StoreFailure) => void;
   /**
    * Starts the keeper (the signer's journal), which makes records durable sooner than the store's file and
-   * returns the records that the file lacks after a crash. Called after the directory is locked. Without a keeper, every urgent
-   * record waits for the file.
+   * returns the records that the file lacks after a crash. Called after the directory is locked. Without a
+   * keeper, every urgent record waits for the file.
    */
   readonly keeper?: (() => Promise<RecordKeeper | undefined>) | undefined;
   /** Called after each group is synced to the file, with its number of records and its duration. */

@@ -23,7 +23,9 @@ export interface Answer extends EpochEvidence {
   readonly isOldEngine: boolean;
 }
 
-/** Asks a machine for its report, and for the handovers after an epoch. Rejects only with the signal's reason. */
+/**
+ * Asks a machine for its report, and for the handovers after an epoch. Rejects only with the signal's reason.
+ */
 export async function askMachine(machine: Machine, after: number, signal?: AbortSignal): Promise<Answer> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), TIMEOUT_MILLIS);

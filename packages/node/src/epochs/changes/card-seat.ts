@@ -39,7 +39,10 @@ export function seatOf(card: MemberCard, member: number): Seat {
   return { ...fields, member };
 }
 
-/** The fingerprint that `destiny keys` has printed for a member's keys and addresses, computed from the description. */
+/**
+ * The fingerprint that `destiny keys` has printed for a member's keys and addresses, computed from the
+ * description.
+ */
 export function fingerprintOfSeat({ member: _, ...fields }: Seat, cluster: string): string {
   return fingerprintOfCard({ format: 1, cluster, ...fields, signature: "" });
 }

@@ -37,8 +37,9 @@ export async function checkNextMembers(
 }
 
 /**
- * Submits an approved proposal unless it is pending, waits until the next epoch has a stable checkpoint, and updates `client.json`.
- * Returns all epochs. An abort leaves an accepted change pending. Throws {@link ChangeError}, or an error of the client library.
+ * Submits an approved proposal unless it is pending, waits until the next epoch has a stable checkpoint, and
+ * updates `client.json`. Returns all epochs. An abort leaves an accepted change pending. Throws
+ * {@link ChangeError}, or an error of the client library.
  */
 export async function carryOut(
   survey: Survey,

@@ -14,7 +14,10 @@ import { awaitStable, type WatchOptions } from "./watch.ts";
 
 /** Options of {@link changeCluster}. */
 export interface ChangeOptions extends Choices, CarryOutOptions {
-  /** The administrators' keys. If absent: `admin.key`, or the replicas' host keys if the cluster has no administrators. */
+  /**
+   * The administrators' keys. If absent: `admin.key`, or the replicas' host keys if the cluster has no
+   * administrators.
+   */
   readonly seeds?: readonly Uint8Array[] | undefined;
 }
 
@@ -22,6 +25,16 @@ export interface ChangeOptions extends Choices, CarryOutOptions {
  * Takes the running cluster of a folder through one change, with the keys in that folder, and updates its `client.json`. Resolves with
  * all epochs when the last one has a stable checkpoint. Waits without a limit for members that are not ready. The same call resumes a
  * change that was aborted. Rejects with `ConfigurationError` or {@link ChangeError}.
+ *
+ * The whole way of a change:
+ * 1. `surveyCluster` asks the members for the present epoch, and `draftNext` describes the next one.
+ * 2. The administrators sign the proposal, and `carryOut` submits it as a command. Once that command has
+ *    executed, the change is pending.
+ * 3. On each machine that the change requires, `Readiness` checks keys, addresses and program, and then
+ *    submits a `Ready` request. A new machine fetches the state first.
+ * 4. When all these requests have executed, the epoch ends, and f + 1 members sign the handover.
+ * 5. Each machine's `RunningNode` saves the handover and starts the next epoch. `carryOut` waits until that
+ *    epoch has a stable checkpoint.
  */
 export async function changeCluster(
   directory: string,
@@ -51,7 +64,10 @@ export async function cancelChange(directory: string, options: ChangeOptions = {
     await carryOut(survey, fullyApproved(survey, proposeCancellation(survey), options), options);
 }
 
-/** Completes the change that has begun the present epoch: waits for a stable checkpoint, and updates `client.json`. */
+/**
+ * Completes the change that has begun the present epoch: waits for a stable checkpoint, and updates
+ * `client.json`.
+ */
 export async function settle(survey: Survey, options: WatchOptions): Promise<readonly Genesis[]> {
   if (survey.current.epoch !== undefined) await awaitStable(survey.current, survey.silent, options);
   updateClientFile(survey.clientFile, survey.epochs);

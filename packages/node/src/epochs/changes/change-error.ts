@@ -1,4 +1,7 @@
-/** The cluster, as it runs now, cannot take a change or has not completed one. The message says what the operator can do. */
+/**
+ * The cluster, as it runs now, cannot take a change or has not completed one. The message says what the
+ * operator can do.
+ */
 export class ChangeError extends Error {
   override readonly name = "ChangeError";
 }

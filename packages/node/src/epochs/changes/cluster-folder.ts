@@ -25,7 +25,10 @@ export function hostSeedOf(folder: string): Uint8Array {
   return fromHex(readReplicaKey(join(folder, FILES.key)).hostSeed);
 }
 
-/** The approving keys that lie beside `client.json`: `admin.key`, or the host keys in the replicas' folders if the cluster has no administrators. */
+/**
+ * The approving keys that lie beside `client.json`: `admin.key`, or the host keys in the replicas' folders if
+ * the cluster has no administrators.
+ */
 export function seedsAtHand({ clientFile, current }: Survey): Uint8Array[] {
   const directory = dirname(clientFile);
   const own = hasFile(directory, CLUSTER_FILES.adminKey) ? [join(directory, CLUSTER_FILES.adminKey)] : [];
@@ -55,7 +58,10 @@ export function firstAdministrator({ clientFile }: Survey, file?: string): First
   };
 }
 
-/** The key that submits a change: the given one, a new one if the cluster admits anyone, or `client.key`. Throws {@link ConfigurationError}. */
+/**
+ * The key that submits a change: the given one, a new one if the cluster admits anyone, or `client.key`.
+ * Throws {@link ConfigurationError}.
+ */
 export function submitterSeed(
   { clientFile, current: { admission } }: Survey,
   given?: Uint8Array,

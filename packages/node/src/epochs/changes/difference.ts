@@ -21,8 +21,8 @@ const KEY_NAMES = {
 } as const satisfies Partial<Record<keyof Seat, string>>;
 
 /**
- * All that a proposal changes, in words: a heading with n and f, then an indented line for each difference. Administrators approve what
- * these lines say, so no field of a description may change without a line.
+ * All that a proposal changes, in words: a heading with n and f, then an indented line for each difference.
+ * Administrators approve what these lines say, so no field of a description may change without a line.
  */
 export function describeDifference(current: Genesis, { cluster, epoch, next, required }: Proposal): string[] {
   if (next === null) return [`epoch ${epoch - 1} stays: the pending change is cancelled`];

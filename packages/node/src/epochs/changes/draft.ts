@@ -34,8 +34,8 @@ export interface Basis {
 }
 
 /**
- * The description of the next epoch. `firstAdministrators` are named if the cluster has none. Throws {@link ConfigurationError} if the
- * cluster cannot be changed in this way.
+ * The description of the next epoch. `firstAdministrators` are named if the cluster has none. Throws
+ * {@link ConfigurationError} if the cluster cannot be changed in this way.
  */
 export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: AdministratorKeys): Genesis {
   const current = present(basis.epochs.at(-1), "a cluster has an epoch");

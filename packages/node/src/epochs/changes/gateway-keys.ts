@@ -2,8 +2,9 @@ import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 
 /**
- * `next` with the present epoch's admission list and access rules, in which the gateways' keys follow the members. A member's new
- * gateway gets the rights of its former one. The gateway of an added member gets the rights that all present gateways have.
+ * `next` with the present epoch's admission list and access rules, in which the gateways' keys follow the
+ * members. A member's new gateway gets the rights of its former one. The gateway of an added member gets the
+ * rights that all present gateways have.
  */
 export function withGateways(current: Genesis, next: Genesis): Genesis {
   const [before, after] = [gatewaysOf(current), gatewaysOf(next)];

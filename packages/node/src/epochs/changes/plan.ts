@@ -62,7 +62,10 @@ export function isPending({ pending }: Survey, proposal: Proposal): boolean {
   return pending !== null && digestOfProposal(pending) === digestOfProposal(proposal);
 }
 
-/** Throws unless the cluster would accept the proposal now, or has accepted it, and its members could become ready for it. */
+/**
+ * Throws unless the cluster would accept the proposal now, or has accepted it, and its members could become
+ * ready for it.
+ */
 export function checkProposal(survey: Survey, proposal: Proposal): void {
   const { cluster, epoch, serial, next, required } = proposal;
   if (cluster !== survey.cluster) throw new ConfigurationError("the change is for another cluster");
@@ -87,8 +90,8 @@ export function checkProposal(survey: Survey, proposal: Proposal): void {
 }
 
 /**
- * Throws {@link ChangeError} unless n − f next members answer, and one of them has the next epoch's service and feature level.
- * `reports` are those of the next members, by position.
+ * Throws {@link ChangeError} unless n − f next members answer, and one of them has the next epoch's service
+ * and feature level. `reports` are those of the next members, by position.
  */
 export function checkReachable(next: Genesis, reports: readonly (MachineReport | null)[]): void {
   const { available, n } = faultsOfGenesis(next);

@@ -3,7 +3,10 @@ import { nameReplicas } from "./change-error.ts";
 /** Why a next member is not ready. */
 export interface Obstacle {
   readonly member: number;
-  /** `silent`: the machine does not answer. `fetching`: no operator has to act. `readmitted`: the change must be drafted again. */
+  /**
+   * `silent`: the machine does not answer. `fetching`: no operator has to act. `readmitted`: the change must
+   * be drafted again.
+   */
   readonly kind: "silent" | "fetching" | "readmitted" | "unready";
   /** The reason as a sentence for the operator. Part of the text may come from the member's own report. */
   readonly text: string;

@@ -37,7 +37,10 @@ export function approvedChangeOf({ epoch, serial, next, required, approvals }: P
   };
 }
 
-/** The inverse of {@link approvedChangeOf}. Throws {@link ConfigurationError} if this version cannot read the description. */
+/**
+ * The inverse of {@link approvedChangeOf}. Throws {@link ConfigurationError} if this version cannot read the
+ * description.
+ */
 export function proposalOf(cluster: string, { change, approvals }: ApprovedChange): Proposal {
   const { epoch, serial, description, required } = change;
   return {

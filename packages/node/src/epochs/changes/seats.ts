@@ -10,7 +10,10 @@ import { faultsOf, protocolOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 
-/** All that a description says of one member: its entry, and its key in each scheme. The proof of a key is empty except in multi-signatures. */
+/**
+ * All that a description says of one member: its entry, and its key in each scheme. The proof of a key is
+ * empty except in multi-signatures.
+ */
 export interface Seat extends Omit<GenesisReplica, "id" | "member"> {
   readonly member: number;
   readonly commitKey: MultisigMember;
@@ -32,7 +35,10 @@ export function seatsOf({ replicas, schemes }: Genesis): Seat[] {
   });
 }
 
-/** The member with the signer that was readmitted, if there is one. The successor of an external signer is external. */
+/**
+ * The member with the signer that was readmitted, if there is one. The successor of an external signer is
+ * external.
+ */
 export function withSigner(seat: Seat, signer: ReadmittedSigner | null): Seat {
   if (signer === null) return seat;
   const { identityKey, bootEpoch, shareKey: publicKey, shareProof: proof } = signer;
@@ -47,8 +53,9 @@ export function keysOfSeat(seat: Seat): string[] {
 }
 
 /**
- * The description with these members, and with the thresholds for their number. A threshold key stays if its shares stay, and
- * otherwise becomes a multi-signature. Throws {@link ConfigurationError} if the protocol or a scheme cannot have so many members.
+ * The description with these members, and with the thresholds for their number. A threshold key stays if its
+ * shares stay, and otherwise becomes a multi-signature. Throws {@link ConfigurationError} if the protocol or
+ * a scheme cannot have so many members.
  */
 export function withSeats(genesis: Genesis, seats: readonly Seat[]): Genesis {
   const faults = faultsOf(protocolOfGenesis(genesis), seats.length, genesis.parameters.slowReplicas);

@@ -27,8 +27,8 @@ export function hasExternalSigners({ replicas }: Genesis): boolean {
 }
 
 /**
- * Throws {@link ConfigurationError} unless the administrator vouches for every new signer. A member's card is no proof, because a host
- * can write the card and mark keys of its own as external.
+ * Throws {@link ConfigurationError} unless the administrator vouches for every new signer. A member's card is
+ * no proof, because a host can write the card and mark keys of its own as external.
  */
 export function checkNewSigners(known: KnownSigners, next: Genesis | null, choices: SignerChoices): void {
   const { signerCard: card, allowChildSigner } = choices;

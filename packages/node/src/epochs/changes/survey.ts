@@ -35,7 +35,9 @@ type Member = Machine & { readonly member: number };
 
 /** A running cluster, as its verified handovers and f + 1 of its members describe it. */
 export interface Survey extends Basis {
-  /** The `client.json` that the survey began with. Keys and replicas' folders are looked for beside that file. */
+  /**
+   * The `client.json` that the survey began with. Keys and replicas' folders are looked for beside that file.
+   */
   readonly clientFile: string;
   /** The cluster's identity, in hex. */
   readonly cluster: string;
@@ -52,8 +54,9 @@ export interface Survey extends Basis {
 }
 
 /**
- * Finds the present epoch of the cluster that a `client.json` of any epoch describes. Throws {@link ChangeError} if too few members
- * answer, or one answers with a version that has no epochs. `known` stands in for the file's content.
+ * Finds the present epoch of the cluster that a `client.json` of any epoch describes. Throws
+ * {@link ChangeError} if too few members answer, or one answers with a version that has no epochs. `known`
+ * stands in for the file's content.
  */
 export async function surveyCluster(
   clientFile: string,

@@ -29,8 +29,9 @@ export interface Round {
 }
 
 /**
- * Waits until a submitted proposal has had its effect, and returns the epoch that has begun; null after a cancellation. Throws
- * {@link ChangeError} if the change has been cancelled or replaced, or its conversion has failed.
+ * Waits until a submitted proposal has had its effect, and returns the epoch that has begun; null after a
+ * cancellation. Throws {@link ChangeError} if the change has been cancelled or replaced, or its conversion
+ * has failed.
  */
 export async function awaitEnd(
   current: Genesis,
@@ -57,8 +58,8 @@ export async function awaitEnd(
 }
 
 /**
- * Waits until f + 1 members report a stable checkpoint of the epoch, after which former members are no longer needed. The other members
- * get a few seconds more, except those that are known to be `down`.
+ * Waits until f + 1 members report a stable checkpoint of the epoch, after which former members are no longer
+ * needed. The other members get a few seconds more, except those that are known to be `down`.
  */
 export async function awaitStable(
   genesis: Genesis,
@@ -90,7 +91,10 @@ export async function awaitStable(
   }
 }
 
-/** Asks every present and next member once. A member that gets new keys or a new address still answers as the present epoch names it. */
+/**
+ * Asks every present and next member once. A member that gets new keys or a new address still answers as the
+ * present epoch names it.
+ */
 export async function askBoth(
   current: Genesis,
   next: Genesis | null,

@@ -13,11 +13,17 @@ import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { readGenesis } from "../../genesis/read-genesis.ts";
 import { withAdvice } from "../../store/opening-errors.ts";
 
-/** The folder of the handovers. It lies outside `data/`, so that a replica whose data is deleted still knows its epoch. */
+/**
+ * The folder of the handovers. It lies outside `data/`, so that a replica whose data is deleted still knows
+ * its epoch.
+ */
 const FOLDER = "epochs";
 const CHECKSUM_BYTES = 32;
 
-/** The encoded handovers in a replica's folder. The one at index i ends epoch i. Throws {@link ConfigurationError} for a damaged file. */
+/**
+ * The encoded handovers in a replica's folder. The one at index i ends epoch i. Throws
+ * {@link ConfigurationError} for a damaged file.
+ */
 export function readHandovers(directory: string): Uint8Array[] {
   const handovers: Uint8Array[] = [];
   for (;;) {
@@ -37,7 +43,10 @@ export function readHandover(directory: string, epoch: number): Uint8Array | "mi
   return checksumOf(handover).equals(file.subarray(0, CHECKSUM_BYTES)) ? handover : "damaged";
 }
 
-/** The configuration of every epoch that a replica's folder knows, from the genesis on. Throws {@link ConfigurationError}. */
+/**
+ * The configuration of every epoch that a replica's folder knows, from the genesis on. Throws
+ * {@link ConfigurationError}.
+ */
 export function readEpochs(directory: string): Genesis[] {
   const settings = readSettings(join(directory, "replica.json"));
   checkAccepted(directory, settings);

@@ -56,7 +56,10 @@ export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
   return { card, cardPath: join(directory, CARD_FILE) };
 }
 
-/** Writes the `replica.json` of a machine that has no number yet, and returns the addresses under which others reach the machine. */
+/**
+ * Writes the `replica.json` of a machine that has no number yet, and returns the addresses under which others
+ * reach the machine.
+ */
 export async function writeSettings(folder: string, plan: MachinePlace): Promise<MemberAddresses> {
   const { host, basePort, http = "loopback", status, origins = [], logLevel = "info" } = plan;
   const planned = await planAddresses({ hosts: [host], basePort, http, status });
@@ -77,8 +80,9 @@ async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCa
 }
 
 /**
- * Draws a member's keys for `rotate` into `next/` of its folder, with its present addresses. Keys that are already there are kept and
- * returned, because a pending change may name them. Throws {@link ConfigurationError}.
+ * Draws a member's keys for `rotate` into `next/` of its folder, with its present addresses. Keys that are
+ * already there are kept and returned, because a pending change may name them. Throws
+ * {@link ConfigurationError}.
  */
 export async function drawNextKeys(
   folder: string,

@@ -47,8 +47,8 @@ type Kind = SchemeKeys["kind"];
 type SignerEntry = Pick<MemberCard, "signer" | "commitKey">;
 
 /**
- * Draws all keys of one member of the cluster that `genesis` describes, and writes them and their card into an existing folder. Throws
- * {@link ConfigurationError} if the cluster cannot take new keys.
+ * Draws all keys of one member of the cluster that `genesis` describes, and writes them and their card into
+ * an existing folder. Throws {@link ConfigurationError} if the cluster cannot take new keys.
  */
 export async function drawKeys(
   folder: string,
@@ -74,7 +74,10 @@ export async function drawKeys(
   return drawCard(folder, { purpose, name: genesis.name, kinds, addresses, signer });
 }
 
-/** Draws the keys of one machine, and writes them and their card into an existing folder. Throws {@link ConfigurationError}. */
+/**
+ * Draws the keys of one machine, and writes them and their card into an existing folder. Throws
+ * {@link ConfigurationError}.
+ */
 export async function drawCard(folder: string, order: KeyOrder): Promise<MemberCard> {
   const { mesh, client, http, status } = order.addresses;
   const tls = await createReplicaCertificate({ cluster: order.name, hosts: [client.host] });

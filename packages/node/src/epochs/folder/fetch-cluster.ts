@@ -25,8 +25,9 @@ interface Answer extends KnownCluster {
 }
 
 /**
- * Asks the members that a `client.json` names for the genesis and the handovers. Resolves when f + 1 of them agree, because nothing proves
- * the addresses of epoch 0. If fewer answer, the newest proven answer counts. Rejects if there is none.
+ * Asks the members that a `client.json` names for the genesis and the handovers. Resolves when f + 1 of them
+ * agree, because nothing proves the addresses of epoch 0. If fewer answer, the newest proven answer counts.
+ * Rejects if there is none.
  */
 export async function fetchCluster(
   description: ClusterDescription,
@@ -86,7 +87,10 @@ async function answerOf(
   return { genesis, handovers: chain.handovers, isProven, isPinned };
 }
 
-/** The genesis, with the members' addresses if the cluster is still in epoch 0. Later descriptions have their own addresses. */
+/**
+ * The genesis, with the members' addresses if the cluster is still in epoch 0. Later descriptions have their
+ * own addresses.
+ */
 function genesisIn({ identity, handovers, report }: EpochPage): Genesis {
   const nameless = parseIdentity(identity);
   if (nameless.format === 1) return parseGenesis(decodeJson(identity));

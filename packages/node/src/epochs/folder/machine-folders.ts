@@ -2,7 +2,10 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { FILES } from "../../configuration/replica-files.ts";
 
-/** The folders of machines that lie directly in a cluster's folder, without those that are still being written. */
+/**
+ * The folders of machines that lie directly in a cluster's folder, without those that are still being
+ * written.
+ */
 export function machineFolders(directory: string): string[] {
   const names = readdirSync(directory).filter((name) => !name.startsWith("."));
   const folders = names.sort().map((name) => join(directory, name));

@@ -27,7 +27,10 @@ export interface MachineKeys {
   readonly tlsKeyPem: string;
 }
 
-/** The keys in a folder that `destiny keys` has written; null if the folder has no card. Throws {@link ConfigurationError}. */
+/**
+ * The keys in a folder that `destiny keys` has written; null if the folder has no card. Throws
+ * {@link ConfigurationError}.
+ */
 export function readMachineKeys(folder: string): MachineKeys | null {
   if (!existsSync(join(folder, CARD_FILE))) return null;
   const remedy = "restore it from where destiny keys wrote it";
@@ -40,7 +43,10 @@ export function readMachineKeys(folder: string): MachineKeys | null {
   };
 }
 
-/** The keys in `next/` of a replica's folder; null if there are none. They stay readable until {@link promoteNextKeys} has completed. */
+/**
+ * The keys in `next/` of a replica's folder; null if there are none. They stay readable until
+ * {@link promoteNextKeys} has completed.
+ */
 export function readNextKeys(directory: string): MachineKeys | null {
   return readMachineKeys(join(directory, NEXT_FOLDER));
 }
@@ -101,8 +107,9 @@ export async function writeNextFolder<T>(
 }
 
 /**
- * The multi-signature key for replies that a member uses once its cluster has given up the threshold key. The key follows from the host
- * seed, so no file changes. It is independent of the member's share of the threshold key, because f + 1 shares reveal all others.
+ * The multi-signature key for replies that a member uses once its cluster has given up the threshold key. The
+ * key follows from the host seed, so no file changes. It is independent of the member's share of the
+ * threshold key, because f + 1 shares reveal all others.
  */
 export function standbyKeyOf(
   { hostSeed }: Pick<ReplicaSecrets, "hostSeed">,

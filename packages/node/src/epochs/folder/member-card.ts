@@ -19,8 +19,9 @@ const REMEDY = "copy the member.json that destiny keys wrote, unchanged";
 const FINGERPRINT_BYTES = 12;
 
 /**
- * The public half of a machine's keys: all that a description says of a member, except its number. A share key of a list of signatures
- * has 32 bytes and an empty proof. One of a multi-signature has 96 bytes and a proof of possession, which `openSchemes` checks.
+ * The public half of a machine's keys: all that a description says of a member, except its number. A share
+ * key of a list of signatures has 32 bytes and an empty proof. One of a multi-signature has 96 bytes and a
+ * proof of possession, which `openSchemes` checks.
  */
 export interface MemberCard
   extends MemberAddresses,
@@ -71,7 +72,10 @@ export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
   return { ...card, signature: Buffer.from(signature).toString("hex") };
 }
 
-/** Reads a `member.json`. Throws {@link ConfigurationError} if the file is no card, or was changed after it was signed. */
+/**
+ * Reads a `member.json`. Throws {@link ConfigurationError} if the file is no card, or was changed after it
+ * was signed.
+ */
 export function readMemberCard(path: string): MemberCard {
   const card = readJsonFile(path, cardShape, REMEDY);
   const [publicKey, signature] = [Buffer.from(card.hostKey, "hex"), Buffer.from(card.signature, "hex")];
@@ -82,8 +86,8 @@ export function readMemberCard(path: string): MemberCard {
 }
 
 /**
- * 96 bits of the card's digest, for operators to compare: `destiny keys` prints the same text on the machine. The digest omits the
- * administrator, because a genesis does not say which card named which administrator.
+ * 96 bits of the card's digest, for operators to compare: `destiny keys` prints the same text on the machine.
+ * The digest omits the administrator, because a genesis does not say which card named which administrator.
  */
 export function fingerprintOfCard(card: MemberCard): string {
   const digest = Buffer.from(sha256(statementOf({ ...card, administrator: undefined }))).toString(

@@ -6,7 +6,9 @@ import type { Genesis } from "../../genesis/genesis.ts";
 import type { SignerKeys } from "../change-flaws.ts";
 import { type MachineKeys, NEXT_FOLDER, readNextKeys } from "./machine-keys.ts";
 
-/** Whether an epoch in force names the keys in `next/`, so that they must take the place of the present keys. */
+/**
+ * Whether an epoch in force names the keys in `next/`, so that they must take the place of the present keys.
+ */
 export function areNextKeysInForce(directory: string, epochs: readonly Genesis[]): boolean {
   const hostKey = epochs.length > 1 ? soundNextKeys(directory)?.card.hostKey : undefined;
   return epochs.some(({ replicas }) => replicas.some((replica) => replica.hostKey === hostKey));
@@ -18,7 +20,10 @@ export function hostKeysIn({ directory, self }: ReplicaConfiguration): readonly 
   return next === null ? [self.hostKey] : [self.hostKey, next.card.hostKey];
 }
 
-/** The machine's configuration in the epoch of a pending description; null if the description names neither of its host keys. */
+/**
+ * The machine's configuration in the epoch of a pending description; null if the description names neither of
+ * its host keys.
+ */
 export function nextConfigurationOf(
   { directory, self }: ReplicaConfiguration,
   epochs: readonly Genesis[],

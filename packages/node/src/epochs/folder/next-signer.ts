@@ -9,8 +9,8 @@ import { replaceFile } from "../../files/replace-file.ts";
 import { APPROVALS_FILE } from "../../signers/approval-file.ts";
 
 /**
- * Puts the signer of the folder `next` in the place of a replica's present signer. Each of the two may be external. `childFolder` is the
- * folder of the replica's child signer. Safe to repeat after a crash.
+ * Puts the signer of the folder `next` in the place of a replica's present signer. Each of the two may be
+ * external. `childFolder` is the folder of the replica's child signer. Safe to repeat after a crash.
  */
 export function promoteNextSigner(directory: string, next: string, childFolder: string): void {
   const [card, nextCard] = [join(directory, SIGNER_CARD_FILE), join(next, SIGNER_CARD_FILE)];

@@ -28,7 +28,9 @@ export function isLongGone({ genesis, epochs }: Former): boolean {
   return (genesis.epoch ?? 0) < epochs.length - 2;
 }
 
-/** Marks a folder as that of a machine that has left the cluster, and then deletes the folder's secret keys. */
+/**
+ * Marks a folder as that of a machine that has left the cluster, and then deletes the folder's secret keys.
+ */
 export function removeMachine({ directory, member, genesis: { epoch = 0 }, self }: Former): void {
   const text =
     `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +

@@ -19,7 +19,10 @@ import { type Asked, ofType, runStep, transact } from "./ask-store.ts";
 import { alternativesOf, entityTagOf, names, type Preconditions, preconditionsOf } from "./entity-tags.ts";
 import { entryJson } from "./store-json.ts";
 
-/** `GET`, `PUT` and `DELETE` of `/kv/KEY`. Without a condition or a parameter, they are the store's plain operations. */
+/**
+ * `GET`, `PUT` and `DELETE` of `/kv/KEY`. Without a condition or a parameter, they are the store's plain
+ * operations.
+ */
 export function keyRoute(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
   // Refuse a URL that ends with "?": the question mark was probably meant as part of the key.
   if (request.url?.endsWith("?")) refuseQuery(request);

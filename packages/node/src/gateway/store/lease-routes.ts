@@ -17,7 +17,9 @@ export async function grantRoute(request: IncomingMessage, context: RouteContext
   return json(leaseJson(result), { ...headers, Location: `leases/${result.lease}` }, 201);
 }
 
-/** `/leases/ID`: `GET` tells how long the lease has left, `POST` renews the lease, and `DELETE` revokes it. */
+/**
+ * `/leases/ID`: `GET` tells how long the lease has left, `POST` renews the lease, and `DELETE` revokes it.
+ */
 export async function leaseRoute(
   request: IncomingMessage,
   id: string,

@@ -18,8 +18,9 @@ interface Place {
 }
 
 /**
- * `/locks/NAME?lease=ID`: `POST` waits for a lock, and `DELETE` releases it. The keys are those of the library's `lock`, so both exclude
- * each other: each contender puts `NAME/LEASE`, and the key that was created first holds the lock.
+ * `/locks/NAME?lease=ID`: `POST` waits for a lock, and `DELETE` releases it. The keys are those of the
+ * library's `lock`, so both exclude each other: each contender puts `NAME/LEASE`, and the key that was
+ * created first holds the lock.
  */
 export async function lockRoute(
   request: IncomingMessage,

@@ -73,7 +73,10 @@ export function transactionJsonSchema(): object {
   return schema;
 }
 
-/** Reads a transaction in the form that the library takes, with `valueBase64` for bytes. Throws an {@link HttpError}. */
+/**
+ * Reads a transaction in the form that the library takes, with `valueBase64` for bytes. Throws an
+ * {@link HttpError}.
+ */
 export function transactionOf(body: unknown): Pick<TransactionRequest, "compare" | "success" | "failure"> {
   const { data, error } = TRANSACTION.safeParse(body);
   if (data === undefined) {

@@ -13,8 +13,8 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
  */
 const DER_START = Buffer.from([0x30, 0x82]);
 
-// The table is that of the "SEV-ES Guest-Hypervisor Communication Block Standardization" (document 56421), section 4.1.8.1. An entry is a
-// GUID, an offset and a length. An entry of zeroes ends the table.
+// The table is that of the "SEV-ES Guest-Hypervisor Communication Block Standardization" (document 56421),
+// section 4.1.8.1. An entry is a GUID, an offset and a length. An entry of zeroes ends the table.
 const GUID_BYTES = 16;
 const ENTRY_BYTES = 24;
 const GUIDS: ReadonlyMap<string, string> = new Map([
@@ -23,7 +23,10 @@ const GUIDS: ReadonlyMap<string, string> = new Map([
   ["c0b406a4a803495297433fb6014cd0ae", "ARK"],
 ]);
 
-/** The VCEK, ASK and ARK in a hypervisor's table, as far as the table has them. Throws {@link EvidenceRefused}. */
+/**
+ * The VCEK, ASK and ARK in a hypervisor's table, as far as the table has them. Throws
+ * {@link EvidenceRefused}.
+ */
 export function certificatesOfTable(table: Buffer): X509Certificate[] {
   const damaged = (why: string): Error =>
     new EvidenceRefused(`the hypervisor's table of certificates ${why}: ${REMEDY} with --certificates`);

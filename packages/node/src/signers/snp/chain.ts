@@ -11,8 +11,9 @@ export interface Chain {
 }
 
 /**
- * Finds the chain from a root of the policy (ARK) through AMD's signing key (ASK) to the chip's key (VCEK) that signed the report. Of
- * two certificates for one key the earlier is used. Throws {@link EvidenceRefused}.
+ * Finds the chain from a root of the policy (ARK) through AMD's signing key (ASK) to the chip's key (VCEK)
+ * that signed the report. Of two certificates for one key the earlier is used. Throws
+ * {@link EvidenceRefused}.
  */
 export function verifyChain(
   report: Report,

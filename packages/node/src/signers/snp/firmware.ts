@@ -4,7 +4,8 @@ import { X509Certificate as ParsedCertificate } from "@peculiar/x509";
 import type { Firmware } from "./policy.ts";
 import { EvidenceRefused, isZero, type Report } from "./report.ts";
 
-// The extensions are those of AMD's "Versioned Chip Endorsement Key (VCEK) Certificate and KDS Interface Specification" (document 57230).
+// The extensions are those of AMD's "Versioned Chip Endorsement Key (VCEK) Certificate and KDS Interface
+// Specification" (document 57230).
 
 const AMD = "1.3.6.1.4.1.3704.1";
 const LAYOUT_EXTENSION = `${AMD}.1`;
@@ -36,8 +37,8 @@ const LAYOUTS: readonly Layout[] = [
 ];
 
 /**
- * Checks that the VCEK was issued for the report's chip and firmware, and that all four firmware versions in the report reach the minimum.
- * Returns the reported firmware. Throws {@link EvidenceRefused}.
+ * Checks that the VCEK was issued for the report's chip and firmware, and that all four firmware versions in
+ * the report reach the minimum. Returns the reported firmware. Throws {@link EvidenceRefused}.
  */
 export function verifyFirmware(report: Report, vcek: X509Certificate, minimum: Firmware): Firmware {
   const extensions = extensionsOf(vcek);

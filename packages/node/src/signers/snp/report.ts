@@ -1,7 +1,7 @@
 import { type KeyObject, verify } from "node:crypto";
 
-// The layout is ATTESTATION_REPORT of AMD's "SEV Secure Nested Paging Firmware ABI Specification" (document 56860). Numbers are
-// little-endian. The versions after 2 add fields only where version 2 has reserved bytes.
+// The layout is ATTESTATION_REPORT of AMD's "SEV Secure Nested Paging Firmware ABI Specification" (document
+// 56860). Numbers are little-endian. The versions after 2 add fields only where version 2 has reserved bytes.
 
 const REPORT_BYTES = 0x4a0;
 const VERSION_MIN = 2;
@@ -34,8 +34,9 @@ export interface Report {
   readonly measurement: string;
   readonly chipId: Buffer;
   /**
-   * Four versions of the firmware, of eight bytes each: the one that the signing key was derived from, the one that runs, the oldest that the
-   * machine's owner can return to, and the one under which the virtual machine started.
+   * Four versions of the firmware, of eight bytes each: the one that the signing key was derived from, the
+   * one that runs, the oldest that the machine's owner can return to, and the one under which the virtual
+   * machine started.
    */
   readonly firmware: Readonly<Record<"reported" | "current" | "committed" | "launch", Buffer>>;
 }

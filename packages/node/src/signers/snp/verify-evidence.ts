@@ -35,7 +35,10 @@ export interface EvidenceCheck {
   readonly now: Date;
 }
 
-/** Verifies that the card's signer runs where the policy demands. Returns SHA-256 of the report in hex. Throws {@link ConfigurationError}. */
+/**
+ * Verifies that the card's signer runs where the policy demands. Returns SHA-256 of the report in hex. Throws
+ * {@link ConfigurationError}.
+ */
 export function verifyEvidence(check: EvidenceCheck): string {
   return examineEvidence(check).digest;
 }

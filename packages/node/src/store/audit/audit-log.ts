@@ -27,7 +27,10 @@ export interface AuditLogOptions {
   readonly dir: string;
   /** The size above which the oldest segments are deleted. With 0 nothing is kept. */
   readonly bytesMax: number;
-  /** The slot of the checkpoint from which the replica starts. Records of later slots are deleted, because these slots execute again. */
+  /**
+   * The slot of the checkpoint from which the replica starts. Records of later slots are deleted, because
+   * these slots execute again.
+   */
   readonly restored: SequenceNumber;
   /** Called when more slots have become durable, so that a checkpoint that waits for them can be saved. */
   readonly stored: () => void;
@@ -44,9 +47,9 @@ export interface SlotExtent {
 }
 
 /**
- * The records of what a replica has executed, in append-only segments. The log is synced at checkpoints only, and the store saves a
- * checkpoint only after that sync. So a crash loses no record that the replay from the saved checkpoint does not make again.
- * All slots count from the genesis, so one log spans all epochs.
+ * The records of what a replica has executed, in append-only segments. The log is synced at checkpoints only,
+ * and the store saves a checkpoint only after that sync. So a crash loses no record that the replay from the
+ * saved checkpoint does not make again. All slots count from the genesis, so one log spans all epochs.
  */
 export class AuditLog {
   readonly #options: AuditLogOptions;
@@ -78,7 +81,10 @@ export class AuditLog {
     return this.#end;
   }
 
-  /** Appends all records of a slot, unless the log has the slot already. The slots between `end` and this slot have no records. */
+  /**
+   * Appends all records of a slot, unless the log has the slot already. The slots between `end` and this slot
+   * have no records.
+   */
   append(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     if (slot < this.#end) return;
     if (this.#options.bytesMax > 0) this.#guard(() => this.#add(slot, parts));
@@ -114,7 +120,10 @@ export class AuditLog {
     return this.#durable >= slot;
   }
 
-  /** The slots that have records, from a slot on, until the log ends or has a hole. Yields nothing if the log lacks that slot. */
+  /**
+   * The slots that have records, from a slot on, until the log ends or has a hole. Yields nothing if the log
+   * lacks that slot.
+   */
   *extents(from: SequenceNumber): Generator<SlotExtent> {
     let at = this.#segments.findLastIndex(({ first }) => first <= from);
     for (let segment = this.#segments[at]; segment !== undefined; segment = this.#segments[at]) {
@@ -128,7 +137,10 @@ export class AuditLog {
     }
   }
 
-  /** Fills `target` with bytes of a segment that `extents` has named. Returns false if the disk does not have them. */
+  /**
+   * Fills `target` with bytes of a segment that `extents` has named. Returns false if the disk does not have
+   * them.
+   */
   read(path: string, start: number, target: Uint8Array): boolean {
     this.#guard(() => this.#writers.find(({ segment }) => segment.path === path)?.writeNow());
     let fd: number | undefined;
@@ -237,7 +249,8 @@ function cutAfter(dir: string, last: SequenceNumber): Segment[] {
   const newest = kept.at(-1);
   if (newest !== undefined) {
     const { ends, mayBeCut } = scanSegment(newest, last);
-    // A replica that has crashed and then fetched a later state may have written only a part of its last slot.
+    // A replica that has crashed and then fetched a later state may have written only a part of its last
+    // slot.
     newest.bytes = ends.at(mayBeCut ? -2 : -1) ?? 0;
     const fd = openSync(newest.path, "r+");
     try {

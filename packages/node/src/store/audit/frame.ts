@@ -5,8 +5,9 @@ import type { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /**
- * A frame begins with three 32-bit little-endian numbers: the length of its fields, the length of the batch after them, and the CRC-32 of
- * the fields, computed with the batch's length as its initial value. Fields and batch are the frame's body.
+ * A frame begins with three 32-bit little-endian numbers: the length of its fields, the length of the batch
+ * after them, and the CRC-32 of the fields, computed with the batch's length as its initial value. Fields and
+ * batch are the frame's body.
  */
 export const FRAME_HEAD_BYTES = 12;
 
@@ -16,7 +17,10 @@ export function frameOf(...fields: readonly Uint8Array[]): Uint8Array[] {
   return [headOf(parts, 0), ...parts];
 }
 
-/** Makes a frame with a batch. The batch's digest is known and ends the fields, so the batch is neither read nor copied. */
+/**
+ * Makes a frame with a batch. The batch's digest is known and ends the fields, so the batch is neither read
+ * nor copied.
+ */
 export function frameWith(fields: Writer, { bytes, digest }: Value): Uint8Array[] {
   const checked = fields.digest(digest).finish();
   return [headOf([checked], bytes.length), checked, bytes];
@@ -31,7 +35,10 @@ function headOf(fields: readonly Uint8Array[], batchLength: number): Buffer {
   return head;
 }
 
-/** The body of the frame at an offset; `short` if the bytes end inside the frame, `damaged` if its checksum or digest does not match. */
+/**
+ * The body of the frame at an offset; `short` if the bytes end inside the frame, `damaged` if its checksum or
+ * digest does not match.
+ */
 export function bodyAt(bytes: Buffer, offset: number): Buffer | "short" | "damaged" {
   const start = offset + FRAME_HEAD_BYTES;
   if (start > bytes.length || frameEnd(bytes, offset) > bytes.length) return "short";

@@ -8,8 +8,8 @@ const writeParts = promisify(writev);
 const syncData = promisify(fdatasync);
 
 /**
- * Appends to one segment. Bytes wait in memory until `write` hands them to another thread. `writeNow` may be called during such a
- * write: both put the same bytes at the same offsets.
+ * Appends to one segment. Bytes wait in memory until `write` hands them to another thread. `writeNow` may be
+ * called during such a write: both put the same bytes at the same offsets.
  */
 export class SegmentWriter {
   readonly segment: Segment;

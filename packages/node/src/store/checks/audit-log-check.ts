@@ -1,7 +1,10 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { scanSegment, segmentsIn } from "../audit/segments.ts";
 
-/** What the audit log of a stopped replica holds up to its checkpoint. Later slots are recorded again at the next start. */
+/**
+ * What the audit log of a stopped replica holds up to its checkpoint. Later slots are recorded again at the
+ * next start.
+ */
 export interface InspectedAuditLog {
   readonly bytes: number;
   /** The runs of slots without a hole, oldest first. */

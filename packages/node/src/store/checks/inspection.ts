@@ -56,7 +56,8 @@ export interface Inspection {
 type SlotsBefore = (epoch: number) => SequenceNumber;
 
 /**
- * Reads the whole store of a stopped replica and verifies every checksum. Changes nothing, except that it finishes an interrupted compaction.
+ * Reads the whole store of a stopped replica and verifies every checksum. Changes nothing, except that it
+ * finishes an interrupted compaction.
  * @throws ConfigurationError when there is no store, its replica runs, or its file cannot be opened at all
  */
 export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () => 0): Promise<Inspection> {

@@ -17,8 +17,8 @@ export function releaseFilePages(path: string): number {
 }
 
 /**
- * Asks the system to read a range of a file into its cache, and returns at once. Does nothing where the addon was not built, or on a
- * system other than Linux.
+ * Asks the system to read a range of a file into its cache, and returns at once. Does nothing where the addon
+ * was not built, or on a system other than Linux.
  */
 export function prefetchFilePages(fd: number, offset: number, length: number): void {
   addon ??= loadAddon<Addon>();

@@ -7,7 +7,10 @@ import { type Change, type Unit, unitOf } from "./unit.ts";
 /** Log records deleted in one go, so that no turn of the event loop takes long. */
 const EVICTION_RECORDS = 1_024;
 
-/** Deletes, a batch at a time, the logs of earlier epochs and the history that exceeds its limit in this epoch. */
+/**
+ * Deletes, a batch at a time, the logs of earlier epochs and the history that exceeds its limit in this
+ * epoch.
+ */
 export class Eviction {
   readonly #database: SealedDatabase;
   readonly #retention: Retention;

@@ -155,7 +155,10 @@ export class GroupCommit {
     };
   }
 
-  /** Resolves when the units added so far are in the file; rejects with {@link StoreFailure} if they never will be. */
+  /**
+   * Resolves when the units added so far are in the file; rejects with {@link StoreFailure} if they never
+   * will be.
+   */
   async flush(): Promise<void> {
     const position = this.#position;
     while (this.#stored < position && this.#failure === null) await this.#nextGroup();

@@ -32,8 +32,9 @@ const SEGMENT_BYTES = 262_144;
 const ENTRIES_PER_SLOT = 65_536;
 
 /**
- * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record is written before the
- * replies leave, so it survives the process. It is not synced, so a power failure can lose the newest records.
+ * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record
+ * is written before the replies leave, so it survives the process. It is not synced, so a power failure can
+ * lose the newest records.
  */
 export class ResultLog {
   readonly #dir: string;
@@ -43,7 +44,10 @@ export class ResultLog {
   #nextNumber = 0;
   #open: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
 
-  /** Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable checkpoint, counted from the genesis. */
+  /**
+   * Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable
+   * checkpoint, counted from the genesis.
+   */
   constructor(dir: string, savedSeq: () => SequenceNumber) {
     this.#dir = dir;
     this.#savedSeq = savedSeq;
@@ -67,7 +71,10 @@ export class ResultLog {
     return record;
   }
 
-  /** Writes a record, which replaces earlier ones of its entry. Throws `ConfigurationError` if the disk refuses it. */
+  /**
+   * Writes a record, which replaces earlier ones of its entry. Throws `ConfigurationError` if the disk
+   * refuses it.
+   */
   append(record: EntryResults): void {
     withAdvice(this.#open?.segment.path ?? this.#dir, () => {
       this.#open ??= this.#startSegment();

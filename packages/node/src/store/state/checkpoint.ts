@@ -198,7 +198,10 @@ export class Checkpoints {
     return changes;
   }
 
-  /** Forgets the checkpoints after a slot. Their pages and nodes count as leftovers when the store is opened again. */
+  /**
+   * Forgets the checkpoints after a slot. Their pages and nodes count as leftovers when the store is opened
+   * again.
+   */
   discardAfter(seq: SequenceNumber): Unit {
     this.#headers = this.#headers.filter((header) => slotOf(header) <= seq);
     this.#garbage.rollBack(rangeOf(this.#headers.at(-1) ?? { seq: 0, cut: [], pageCount: 0 }));
@@ -225,8 +228,8 @@ export class Checkpoints {
   }
 
   /**
-   * What a compacted copy of the store needs: the newest checkpoint at or below the stable slot, and all later ones. This object must not
-   * be used afterwards.
+   * What a compacted copy of the store needs: the newest checkpoint at or below the stable slot, and all
+   * later ones. This object must not be used afterwards.
    */
   needed(stable: SequenceNumber): NeededCheckpoints {
     const first = this.#headers.findLastIndex((header) => slotOf(header) <= stable);

@@ -192,8 +192,9 @@ export class NodeTable implements NodeStore {
   }
 
   /**
-   * Called on opening, and before a new tree uses the table. No checkpoint refers to nodes from `end` on or to the `loose` nodes; such nodes
-   * are reported by {@link left}. New nodes are numbered above all existing ones.
+   * Called on opening, and before a new tree uses the table. No checkpoint refers to nodes from `end` on or
+   * to the `loose` nodes; such nodes are reported by {@link left}. New nodes are numbered above all existing
+   * ones.
    */
   startFrom(end: number, loose: readonly number[]): void {
     const others = [this.#inDatabase, this.#written, this.#waiting];
