@@ -16,7 +16,7 @@ import { Command, destiny } from "./support/command.ts";
 import { run } from "./support/shell.ts";
 import { until } from "./support/until.ts";
 
-// The README's ledger, with its keys and founding data, on a cluster that lists its clients.
+// The quick start's ledger, with its keys and founding data, on a cluster that lists its clients.
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
@@ -45,8 +45,8 @@ beforeAll(async () => {
   mkdirSync(at("node_modules"));
   for (const name of ["destiny", "zod"])
     symlinkSync(join(ROOT, "node_modules", name), at(`node_modules/${name}`));
-  const readme = readFileSync(join(ROOT, "README.md"), "utf8");
-  for (const [, source = "", name = ""] of readme.matchAll(/```ts\n(\/\/ (\w+\.ts).*?)```/gs))
+  const page = readFileSync(join(ROOT, "docs/quick-start.md"), "utf8");
+  for (const [, source = "", name = ""] of page.matchAll(/```ts\n(\/\/ (\w+\.ts).*?)```/gs))
     writeFileSync(at(name), source);
   const made = await Promise.all(["alice.key", "bob.key"].map((name) => destiny("key", "new", at(name))));
   writeFileSync(at("clients.txt"), made.map(({ stdout }) => stdout).join(""));

@@ -54,7 +54,7 @@ function addBuilt(name) {
   }
 }
 
-/** Each workspace stays a package of its own name: programs that import it link it (docs/clients.md). */
+/** Each workspace stays a package of its own name: programs that import it link it (docs/upgrades.md). */
 function addManifest(name) {
   const {
     name: fullName,

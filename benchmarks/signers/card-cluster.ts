@@ -10,7 +10,7 @@ const PORTS_EACH = 10;
 /** The user id of `nobody`, under which the external signers run. */
 const SIGNER_USER = 65_534;
 
-/** Three replicas on this machine, founded from cards by the commands of docs/founding.md. */
+/** Three replicas on this machine, founded from cards by the commands of docs/security.md. */
 export class CardCluster {
   readonly #folder: string;
   readonly #running: ChildProcess[] = [];

@@ -1,4 +1,5 @@
-// The commands of docs/attested-signers.md, with real processes. A stand-in takes the place of the kernel and the processor.
+// The commands for attested signers in docs/security.md, with real processes.
+// A stand-in replaces the kernel and the processor.
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createTestChip, FIRMWARE, policyOf } from "@destiny/testkit/snp/test-root";

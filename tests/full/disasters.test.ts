@@ -1,4 +1,4 @@
-// Runs the commands of docs/disasters.md on separate machines.
+// Runs the commands for disasters in docs/recovery.md on separate machines.
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -16,7 +16,7 @@ test("the manual's commands recover from each disaster, and no sale is lost", {
   timeout: 600_000,
 }, async () => {
   const hosts = openHosts();
-  const page = new ManualPage("disasters.md", hosts, ["--program", "shop.js"]);
+  const page = new ManualPage("recovery.md", hosts, ["--program", "shop.js"]);
   expect(page.titles).toHaveLength(4);
   const { admin } = hosts;
   const write = (host: Host, name: string, text: string): void => {

@@ -1,4 +1,5 @@
 import {
+  copyFileSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -67,6 +68,8 @@ beforeAll(async () => {
     mkdirSync(join(folder, file, ".."), { recursive: true });
     writeFileSync(join(folder, file), source);
   }
+  // The page on clients calls the service of the quick start.
+  copyFileSync(join(folder, "docs/quick-start/ledger.ts"), join(folder, "docs/clients/ledger.ts"));
   const destiny = [process.execPath, join(ROOT, "packages/cli/bin/destiny.mjs")];
   const started = new Program(folder, [...destiny, "up", "--replicas", "3", "--dir", "cluster"]);
   up = started;

@@ -47,4 +47,5 @@ test("the search covers the manual and its reference, and leaves out the pages f
   expect(index).toContain("/recovery.html#backups");
   expect(index).toContain("/reference/settings.html#environment-variables");
   expect(index).not.toContain("/adr/");
+  expect(index).not.toContain("/maintainers/");
 });

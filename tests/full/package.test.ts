@@ -11,9 +11,7 @@ import { until } from "../support/until.ts";
 // there. Each step is printed with its time.
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** Both pages begin with a program. */
 const MANUAL = "docs/quick-start.md";
-const README = "README.md";
 const HANG_MILLIS = 1_200_000;
 /** The version that the package has itself, so that npm installs one copy. */
 const ZOD = `zod@${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies.zod}`;
@@ -39,12 +37,12 @@ function shown(page: string, name: string): string {
   return file;
 }
 
-/** The program of a page, and the same as a CommonJS module, in a folder that has nothing else. */
-function writeProgram(path: string, page: string): void {
+/** The program of the quick start, and the same as a CommonJS module, in a folder that has nothing else. */
+function writeProgram(path: string): void {
   mkdirSync(path);
   writeFileSync(join(path, "package.json"), '{ "type": "module" }\n');
-  for (const name of ["ledger.ts", "client.ts"]) writeFileSync(join(path, name), shown(page, name));
-  const common = shown(page, "client.ts")
+  for (const name of ["ledger.ts", "client.ts"]) writeFileSync(join(path, name), shown(MANUAL, name));
+  const common = shown(MANUAL, "client.ts")
     .replace('import { connect } from "destiny";', 'const { connect } = require("destiny");')
     .replace('import ledger from "./ledger.ts";', 'const { default: ledger } = await import("./ledger.ts");');
   writeFileSync(join(path, "client.cjs"), `(async () => {\n${common}})();\n`);
@@ -85,7 +83,7 @@ beforeAll(async () => {
   await timed("git clone", () => run(folder, "git", "clone", "--quiet", ROOT, clone));
   await timed("npm pack", () => run(clone, "npm", "pack"));
   const tarball = readdirSync(clone).find((name) => name.endsWith(".tgz")) ?? "no tarball";
-  writeProgram(installed, MANUAL);
+  writeProgram(installed);
   await timed("npm install of the tarball", () =>
     run(installed, "npm", "install", join(clone, tarball), ZOD),
   );
@@ -114,7 +112,7 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
 });
 
 test("the manual's unit test of a service runs with the installed package", async () => {
-  writeFileSync(join(installed, "reminders.ts"), shown("docs/testing.md", "reminders.ts"));
+  writeFileSync(join(installed, "reminders.ts"), shown("docs/services.md", "reminders.ts"));
   expect(await run(installed, process.execPath, ...TYPESCRIPT, "reminders.ts")).toBe("");
 });
 
@@ -195,7 +193,7 @@ test(
   "the repository's git address gives the same package",
   async () => {
     const path = join(folder, "from-git");
-    writeProgram(path, README);
+    writeProgram(path);
     const address = `git+${pathToFileURL(clone).href}`;
     await timed("npm install of the git address", () => run(path, "npm", "install", address, ZOD));
     const filesOf = (home: string): readonly string[] =>

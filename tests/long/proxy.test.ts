@@ -12,7 +12,7 @@ import { CREDENTIALS, type Nginx, startNginx } from "../support/nginx.ts";
 import { TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
-const MANUAL = readFileSync(new URL("../../docs/proxy.md", import.meta.url), "utf8");
+const MANUAL = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
 const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
 /** Chromium resolves every name under localhost to this machine. */
 const NAME = "replica-0.localhost";

@@ -13,21 +13,24 @@ export class ManualPage {
   readonly #sections: readonly string[];
   readonly #hosts: Hosts;
   readonly #startOptions: readonly string[];
+  #printed = "";
 
   /** `startOptions` are the options of `destiny start` in the replicas' systemd units. */
   constructor(file: string, hosts: Hosts, startOptions: readonly string[] = []) {
     const text = readFileSync(new URL(`../../docs/${file}`, import.meta.url), "utf8");
-    this.#sections = text.split("\n## ").slice(1);
+    this.#sections = text.split(/\n###? /).filter((section) => section.includes("```console"));
     this.#hosts = hosts;
     this.#startOptions = startOptions;
   }
 
+  /** The headings of the sections that have commands. */
   get titles(): string[] {
     return this.#sections.map((section) => section.slice(0, section.indexOf("\n")));
   }
 
-  /** Runs the lines of one section in order. */
-  async run(title: string): Promise<void> {
+  /** Runs the lines of one section in order, and returns what its `node` programs have printed. */
+  async run(title: string): Promise<string> {
+    this.#printed = "";
     const section = this.#sections[this.titles.indexOf(title)] ?? "";
     const lines = [...section.matchAll(/^([\w{}]+)\$ +(.+)$/gm)];
     expect(lines.length).toBeGreaterThan(3);
@@ -38,6 +41,7 @@ export class ManualPage {
           ORGANISATIONS.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
         );
     }
+    return this.#printed;
   }
 
   async #runLine(name: string, line: string): Promise<void> {
@@ -45,6 +49,10 @@ export class ManualPage {
     const [program, ...args] = line.split(" ");
     const [first = "", second = ""] = args;
     if (program === "destiny") return this.#runDestiny(host, args.join(" "));
+    if (program === "node") {
+      this.#printed += await host.run(process.execPath, ...args).end();
+      return;
+    }
     if (program === "scp") return this.#copy(host, args);
     if (program === "mv") return renameSync(join(host.folder, first), join(host.folder, second));
     expect([program, second]).toEqual(["systemctl", "destiny@replica"]);

@@ -1,4 +1,4 @@
-# Each machine M gets a stateful set, a service and a volume, all named RELEASE-M, and needs a secret of that name (docs/containers.md).
+# Each machine M gets a stateful set, a service and a volume, all named RELEASE-M, and needs a secret of that name (docs/deployment.md).
 # A single stateful set would have to give every pod the keys of all replicas.
 machines: [0, 1, 2, 3]
 

@@ -2,7 +2,7 @@ import { loadAddon } from "@destiny/crypto/native-addon";
 
 /**
  * Node 20 has only one optimising compiler, which with its default inlining takes a sixth of a new replica's
- * processor time. Code with less inlining is compiled sooner and is about as fast (docs/performance.md).
+ * processor time. Code with less inlining is compiled sooner and is about as fast.
  */
 const LIMITED_INLINING: readonly string[] = [
   "--max-inlined-bytecode-size=60",

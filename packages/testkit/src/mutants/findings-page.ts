@@ -6,7 +6,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 const TITLE = `# Planted bugs: how each was last noticed
 
-Written by \`npm run mutants -- --write packages/testkit/src/mutants/findings.md\`, not by hand. [How it works](../../../../docs/reliability.md#planted-bugs).
+Written by \`npm run mutants -- --write packages/testkit/src/mutants/findings.md\`, not by hand. [How it works](../../../../docs/maintainers/reliability.md#planted-bugs).
 
 | Bug | What the product then does | Source | Run | Caught by | Seed | Seconds | How it showed |
 | --- | --- | --- | --- | --- | ---: | ---: | --- |`;

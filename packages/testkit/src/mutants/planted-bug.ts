@@ -9,7 +9,7 @@ export interface Edit {
   readonly replace?: string;
 }
 
-/** A bug that somebody might make, and that we make on purpose to see that it is noticed (docs/reliability.md). */
+/** A bug that somebody might make, and that we make on purpose to see that it is noticed (docs/maintainers/reliability.md). */
 export interface PlantedBug extends Edit {
   readonly id: string;
   /** What the broken product does. */
