@@ -46,6 +46,7 @@ export interface BundlerOptions {
   readonly waitMillisMax?: number;
 }
 
+/** An operation that has not settled. `since` is the time at which the operation was queued. */
 interface Waiting extends Sized {
   readonly receipt: ReceiptOption | undefined;
   readonly since: number;
@@ -215,8 +216,9 @@ export class Bundler {
   }
 
   /**
-   * The results of later bundles have displaced this bundle's reply at the replicas. Queries are sent again, unless a command was
-   * sent with or after them: a query must not see the effect of a later command.
+   * Called when the results of later bundles have displaced this bundle's reply at the replicas. A bundle of
+   * queries is sent again, unless a command was sent with or after those queries: a query must not see the
+   * effect of a later command.
    */
   #onReplyLost(bundle: readonly Waiting[], mayRepeat: boolean): void {
     this.#window.reset();
@@ -230,7 +232,10 @@ export class Bundler {
   }
 }
 
-/** The operation as it goes into a request. From now on a wish for a receipt comes too late. */
+/**
+ * Returns the bytes of an operation for its request, and marks the operation as sent. After that, the caller
+ * can no longer ask for a receipt.
+ */
 function bytesToSend({ operation, receipt }: Waiting): Uint8Array {
   if (receipt === undefined) return operation;
   receipt.isSent = true;

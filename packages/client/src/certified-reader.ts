@@ -15,7 +15,10 @@ import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
-/** A reader moves on after this time, so that a replica that answers truly but too little cannot hold the reader back. */
+/**
+ * After this time a reader asks the next replica first. A faulty replica could otherwise slow the reader down
+ * with answers that are valid but short or old.
+ */
 const STAY_MILLIS = 10_000;
 
 export interface CertifiedReaderOptions {
@@ -23,40 +26,53 @@ export interface CertifiedReaderOptions {
   /** Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that admit anyone. */
   readonly seed?: Uint8Array | undefined;
   readonly key?: Ed25519Key | undefined;
-  /** The way to the replicas. A pool has one link for each key and replica, so a `Client` of the same key offers its own `reader`. */
+  /**
+   * Opens the links to the replicas. A pool has only one link for each key and replica, so a program that has
+   * a `Client` with the same key must use that client's `reader`.
+   */
   readonly links?: LinkSource | undefined;
-  /** Verifies certificates; the caller closes it. Without one, the reader opens its own. */
+  /** A verifier for certificates, which the caller closes. If absent, the reader opens its own verifier. */
   readonly proofs?: ProofVerifier | undefined;
   /** Whether `links` lead through gateways. */
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
   readonly first?: ReplicaId | undefined;
-  /** Is given the content of a new `client.json` when the reader has followed the cluster to a later epoch. */
+  /**
+   * Called with the content of a new `client.json` when the reader has followed the cluster to a later epoch.
+   */
   readonly onEpoch?: OnEpoch | undefined;
 }
 
 export interface ReadOptions {
-  /** Gives the read up: the promise rejects with the signal's reason. */
+  /** Cancels the read: the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Whether an answer to this question serves the request. A certificate proves only that the answer fits the question, and a faulty
-   * replica may choose any question. A `DecodeError` counts as false.
+   * Returns whether the question that a replica has answered fits the caller's request. A replica turns each
+   * request, such as "the events after 7", into an exact question, such as "the events 8 to 12". The
+   * certificate proves only the answer to that question, and a faulty replica may choose any question. A
+   * `DecodeError` counts as false.
    */
   readonly accepts: (question: Uint8Array) => boolean;
   /** The replica that is asked first; by default the one that has answered last. */
   readonly first?: ReplicaId | undefined;
-  /** Is told each `ReadRefusal` of a replica. Nothing proves a refusal, and the read goes on. */
+  /** Called with each `ReadRefusal` of a replica. A single refusal has no proof, so the read continues. */
   readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
 }
 
-/** A read that has not settled. It starts anew in each epoch, so only the keys of the newest known epoch can answer it. */
+/**
+ * A read that has not settled. The read restarts in each epoch, so its answer is verified only with the keys
+ * of the newest known epoch.
+ */
 interface Reading {
   readonly start: (first: ReplicaId) => void;
   readonly stop: () => void;
   readonly fail: (error: unknown) => void;
 }
 
-/** Reads what f + 1 replicas certify, from any one replica and without a slot. The reader changes the replica by itself. */
+/**
+ * Makes certified reads: any one replica sends an answer with a certificate of f + 1 replicas, and nothing is
+ * ordered. The reader asks other replicas if one fails or is slow.
+ */
 export class CertifiedReader {
   readonly isRelayed: boolean;
   readonly #links: ReadLinks;
@@ -158,7 +174,10 @@ export class CertifiedReader {
     });
   }
 
-  /** Has `listener` called when the reader closes. Returns the function that removes the listener. */
+  /**
+   * Registers a function that is called when the reader closes. Returns the function that removes the
+   * listener.
+   */
   onClose(listener: () => void): () => void {
     this.#closeListeners.add(listener);
     return () => void this.#closeListeners.delete(listener);
@@ -205,7 +224,10 @@ interface SavedRead extends CertifiedRead {
   readonly epochs?: Lineage | undefined;
 }
 
-/** Whether f + 1 replicas of the cluster have certified this answer to this question. Works offline. `proofs` saves opening a verifier. */
+/**
+ * Verifies offline that f + 1 replicas of the cluster have certified this answer to this question. Passing
+ * `proofs` avoids opening a new verifier.
+ */
 export async function verifyRead(
   cluster: ClusterDescription,
   read: SavedRead,

@@ -1,6 +1,6 @@
 /**
- * Throws `RangeError` unless `options` is undefined or an object with known names only. An option that is ignored, such as a condition,
- * would let a call do something other than its caller asked for.
+ * Throws `RangeError` unless `options` is undefined or an object with known names only. Ignoring an unknown
+ * option is dangerous: a misspelt condition, for example, would make a write unconditional.
  */
 export function checkOptionNames(options: unknown, known: Readonly<Record<string, true>>): void {
   if (options === undefined) return;

@@ -34,7 +34,7 @@ import type { VerifiedReply } from "./verified-reply.ts";
 const SEED_BYTES = 32;
 const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
 
-/** A submission's promise. */
+/** The functions that settle a submission's promise, and that remove its abort listener. */
 interface Pending {
   readonly resolve: (reply: VerifiedReply) => void;
   readonly reject: (error: unknown) => void;
@@ -49,7 +49,10 @@ interface ClientParts {
   readonly proofs: ProofVerifier | null;
   readonly pool: LinkSource;
   readonly onEpoch: OnEpoch | undefined;
-  /** Whether other clients may use the same connections. Closing a link to a shared connection frees nothing at the replica. */
+  /**
+   * Whether other clients may use the same connections. Unneeded links then stay open, because closing a link
+   * to a shared connection frees nothing at the replica.
+   */
   readonly sharesLinks: boolean;
   /** Releases the resources that were opened for this client alone. */
   readonly release: () => Promise<void>;
@@ -99,7 +102,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
  * Session}; this class supplies the links, timers and proof verification.
  */
 export class Client {
-  /** The client's public key: its name in requests, replies and genesis. */
+  /** The client's public key, which identifies the client in requests, in replies and in the genesis. */
   readonly id: Digest;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
@@ -107,15 +110,21 @@ export class Client {
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
   #session: Session;
-  /** The present position of the coordinator that the options name. */
+  /**
+   * The id, in the current epoch, of the replica that the option `coordinator` names. Undefined if the option
+   * names no replica.
+   */
   #chosen: ReplicaId | undefined;
   readonly #hello: Uint8Array;
   readonly #links = new Map<ReplicaId, Link>();
   readonly #pending = new Map<number, Pending>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
+  /** For each replica whose link is down, the reason. */
   readonly #troubles = new Map<ReplicaId, string>();
+  /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
+  /** The number of submissions so far. Each submission is identified by its number, called its ticket. */
   #tickets = 0;
   #timer: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
@@ -123,7 +132,7 @@ export class Client {
   #closing: Promise<void> | undefined;
   readonly #closed = new AbortController();
 
-  /** For {@link connect}. */
+  /** Called only by {@link connect}, which creates the parts. */
   constructor(parts: ClientParts) {
     const { cluster, options, key, pool } = parts;
     const signer = new RequestSigner(cluster, key, new Timestamps());
@@ -154,7 +163,10 @@ export class Client {
     return this.#session.coordinator;
   }
 
-  /** Makes certified reads under this client's key and over its links. It closes with the client. */
+  /**
+   * The reader that makes certified reads under this client's key and over this client's links. The reader
+   * closes with the client.
+   */
   get reader(): CertifiedReader {
     const { cluster, key, proofs, pool } = this.#parts;
     this.#reader ??= new CertifiedReader({
@@ -196,8 +208,9 @@ export class Client {
   }
 
   /**
-   * A reply verifies against the `client.json` with which its client began, and against later ones. This gives the reply with the
-   * handovers from the genesis on, so that it verifies against every one; or unchanged, if no replica gives those.
+   * Returns the reply with all handovers from the genesis on, so that its proof verifies against the
+   * `client.json` of any epoch. Without them, the proof verifies only against the file with which this client
+   * began, and against later files. Returns the reply unchanged if no replica supplies the handovers.
    */
   async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
     const { pool } = this.#parts;
@@ -218,13 +231,16 @@ export class Client {
     return this.#closing;
   }
 
-  /** Opens the first links. For {@link connect}. */
+  /** Opens the first links. Called by {@link connect}, and at the start of each later epoch. */
   start(): void {
     this.#session.start(now());
     if (this.#chosen !== undefined) this.#session.prefer(this.#chosen, now());
   }
 
-  /** Resolves once there are enough links to get an answer. For {@link connect}, right after {@link Client.start}. */
+  /**
+   * Resolves once enough links are up to get an answer. Called by {@link connect} directly after {@link
+   * Client.start}.
+   */
   reached(): Promise<void> {
     return new Promise((resolve, reject) => {
       const { connectMillis } = this.#parts.options;
@@ -237,12 +253,16 @@ export class Client {
     });
   }
 
-  /** Chooses a coordinator as a new client does, and then looks for a nearer one now and then. For {@link connect}. */
+  /**
+   * Periodically looks for the replica with the shortest round trip, and moves to that coordinator. Called by
+   * {@link connect} for a given key; a new key is drawn to fit the nearest replica.
+   */
   seekNearest(): void {
     if (this.#parts.options.coordinator !== "nearest") return;
     keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#closed.signal);
   }
 
+  /** Called when an epoch has ended. Closes the links, because replica ids may change. */
   #leave(): void {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
@@ -250,6 +270,7 @@ export class Client {
     this.#misbehaviour.clear();
   }
 
+  /** Called when a later epoch begins. Moves the pending submissions to a new session. */
   #enter(next: ClusterDescription): void {
     const { options, onEpoch } = this.#parts;
     const chosen = positionIn(next, this.#cluster, this.#chosen);
@@ -260,7 +281,8 @@ export class Client {
     this.#proofs.enter(next);
     this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
     this.start();
-    // The keys are opened while the links are. A failure shows when a proof is verified.
+    // Load the new epoch's public keys while the links connect. An error is ignored here, because the
+    // verification of a proof meets the same error.
     if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
     tellEpoch(onEpoch, next);
   }
@@ -324,7 +346,10 @@ export class Client {
     if (up >= needed) this.#onReached?.();
   }
 
-  /** Rejects {@link Client.reached} when a correct replica must be among those that refuse the key. A relay passes on only the text. */
+  /**
+   * Rejects {@link Client.reached} when f + 1 replicas have refused the client's key. Refusals are recognised
+   * by their text, because a gateway's relay passes on only the text.
+   */
   #checkListed(): void {
     const unlisted = describeRefusal(RefusalCode.NotAdmitted);
     const refusals = [...this.#troubles.values()].filter((reason) => reason === unlisted);
@@ -346,7 +371,8 @@ export class Client {
       // The verifier failed, for example because it was closed before this client.
       return this.#session.verificationFailed(job);
     }
-    // In a later epoch, the sender's position belongs to another replica, which is not to blame.
+    // If the epoch has changed, the sender's id may now belong to another replica, which must not be blamed
+    // for the invalid proof.
     if (aggregate === null && session !== this.#session) return this.#session.verificationFailed(job);
     this.#session.verified(job, aggregate, now());
   }

@@ -27,17 +27,28 @@ export interface ReplicaAddress {
 export interface ClusterDescription {
   /** SHA-256 of the genesis. */
   readonly cluster: Digest;
-  /** Part of every statement that a client signs or verifies. It is 0 in every epoch. */
+  /**
+   * A number that is part of every statement that a client signs or verifies. The number is 0 in every epoch.
+   */
   readonly configuration: number;
-  /** The number of the epoch. This and the next two members are absent in the files of versions that had no epochs. */
+  /**
+   * The number of the epoch. `epoch`, `slotsBefore` and `administrators` are absent in files that a version
+   * without epochs has written.
+   */
   readonly epoch?: number | undefined;
   /** The number of slots before this epoch. */
   readonly slotsBefore?: number | undefined;
   /** The Ed25519 public keys, in hex, of which `threshold` must approve the next epoch. */
   readonly administrators?: { readonly keys: readonly string[]; readonly threshold: number } | undefined;
-  /** The keys that certify the end of this epoch, if replies are plain. Otherwise those of `replyScheme` do. */
+  /**
+   * The keys that certify the end of this epoch in a cluster whose replies have no certificates. Other
+   * clusters use `replyScheme` for that.
+   */
   readonly handoverScheme?: SchemeKeys | undefined;
-  /** The epochs that directly precede this one, oldest first. Their proofs are verified with these keys. */
+  /**
+   * The keys of the epochs that directly precede this one, oldest first. Proofs from those epochs are
+   * verified with these keys.
+   */
   readonly earlier?: readonly EarlierEpoch[] | undefined;
   /** The replicas, indexed by id. */
   readonly replicas: readonly ReplicaAddress[];
@@ -50,7 +61,7 @@ export interface ClusterDescription {
   readonly pipeline: number;
 }
 
-/** What is needed to verify the proofs of an ended epoch. */
+/** The fault model, the keys and the start of an ended epoch, with which that epoch's proofs are verified. */
 export type EarlierEpoch = Pick<ClusterDescription, "faults" | "replyScheme" | "checkpointScheme"> & {
   readonly slotsBefore: number;
 };
@@ -65,7 +76,7 @@ const PIPELINE_MAX = 4096;
 const CONFIGURATION_MAX = 0xffff_ffff;
 const SLOT_MAX = 2 ** 48 - 1;
 
-/** Reads a description from what `JSON.parse` gave. Throws {@link ClusterDescriptionError}. */
+/** Reads a description from parsed JSON. Throws {@link ClusterDescriptionError}. */
 export function parseClusterDescription(json: unknown): ClusterDescription {
   try {
     return readDescription(new Shape("the description", json));
@@ -144,8 +155,9 @@ function readEarlier(shape: Shape): EarlierEpoch {
 }
 
 /**
- * Completes a description that has no epoch from the genesis of its cluster, as JSON. The caller must have compared the digest of the
- * genesis with `cluster`. Throws `ShapeError`.
+ * Returns the description of epoch 0, with the first slot, the administrators and the handover keys taken
+ * from the parsed genesis. A `client.json` of a version without epochs lacks these fields. The caller must
+ * have compared the digest of the genesis with `cluster`. Throws `ShapeError`.
  */
 export function withGenesis(description: ClusterDescription, json: unknown): ClusterDescription {
   const genesis = new Shape("the genesis", json);

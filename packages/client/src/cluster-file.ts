@@ -7,8 +7,8 @@ import {
 } from "./cluster-description.ts";
 
 /**
- * The description of a cluster in its `client.json`. Throws {@link ConfigurationError} that names the file and what is wrong in it;
- * `remedy` says what to do if there is no such file.
+ * Reads a cluster's description from its `client.json`. Throws a {@link ConfigurationError} that names the
+ * file and the defect. `remedy` is the advice that the error gives if the file is missing.
  */
 export function readClusterFile(path: string, remedy: string): ClusterDescription {
   const json = readJson(path, remedy);

@@ -20,9 +20,9 @@ export interface ConnectOptions {
    * in protocols in which one replica proposes all commands.
    */
   readonly coordinator?: ReplicaId | "nearest" | "assigned";
-  /** Default for {@link SubmitOptions.deadlineMillis}: 30,000. */
+  /** The default of {@link SubmitOptions.deadlineMillis} for this client; 30,000 if absent. */
   readonly deadlineMillis?: number;
-  /** How long to try to reach the cluster before `connect` rejects: 10,000. */
+  /** How long to try to reach the cluster before `connect` rejects; 10,000 by default. */
   readonly connectMillis?: number;
   /**
    * Whether `connect` waits until enough replicas are connected to get a reply; true by default. If false,
@@ -31,19 +31,26 @@ export interface ConnectOptions {
   readonly awaitReplicas?: boolean;
   /** Maximum number of requests in flight: 8 by default, and never more than the cluster allows. */
   readonly pipeline?: number;
-  /** Submissions that may wait for their turn: 1024. */
+  /** Maximum number of submissions that wait for room in the pipeline; 1024 by default. */
   readonly queueMax?: number;
-  /** Time to wait for a reply before the first retry: 1000. */
+  /** Time to wait for a reply before the first retry; 1000 by default. */
   readonly retryMillis?: number;
-  /** Longest time between two attempts: 8000. */
+  /** Longest time between two attempts; 8000 by default. */
   readonly retryMaxMillis?: number;
-  /** Verifies proofs, shared with other clients; the caller closes it. Without one, the client opens its own. */
+  /**
+   * A proof verifier that several clients share, and that the caller closes. If absent, the client opens its
+   * own verifier.
+   */
   readonly proofs?: ProofVerifier;
-  /** Connections, shared with other clients of this process. Without it, the client has its own. */
+  /**
+   * Connections that several clients of this process share. If absent, the client opens its own connections.
+   */
   readonly links?: LinkSource;
-  /** For the client's own connections, if `links` is absent. */
+  /** Options of the connections that the client opens itself. Ignored if `links` is given. */
   readonly pool?: LinkPoolOptions;
-  /** Is given the content of a new `client.json` when the client has followed the cluster to a later epoch. */
+  /**
+   * Called with the content of a new `client.json` when the client has followed the cluster to a later epoch.
+   */
   readonly onEpoch?: OnEpoch | undefined;
   /** Called once with a warning if proof verification will be slow on this machine. */
   readonly log?: (line: string) => void;
@@ -57,8 +64,9 @@ export interface SubmitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The options that have defaults, filled in. */
+/** The options of {@link ConnectOptions} that have defaults, with the defaults filled in. */
 export interface FullOptions extends Required<Pick<ConnectOptions, keyof typeof DEFAULTS | "coordinator">> {
+  /** Whether the client leaves a working coordinator if another one is faster. */
   readonly leavesSlow: boolean;
 }
 

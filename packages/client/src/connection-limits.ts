@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { describeRefusal } from "./errors.ts";
 
-/** Clients that may say hello over one connection. Every released replica accepts this many. */
+/** Maximum number of clients that share one connection. Every released replica accepts this many. */
 export const CLIENTS_PER_CONNECTION_MAX = 256;
 
 /** The limits at which a replica refuses a hello, with their numbers on the wire. */

@@ -13,23 +13,26 @@ const HOPS_MAX = 3;
  */
 export class Coordination {
   readonly #faults: FaultModel;
+  /** For each replica, the coordinator that this replica last named for the client. */
   readonly #hints = new Map<ReplicaId, ReplicaId>();
   /** For each replica, the coordinators that it last reported as away. */
   readonly #away = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
   #coordinator: ReplicaId | null = null;
   #reassignment: AssignRequest | null = null;
+  /** The number of redirects that were followed since the last reply. */
   #hops = 0;
+  /** The number of assignment requests since the last reply. */
   #attempts = 0;
   /** Whether the pending assignment request leaves a coordinator that still works. */
   #leavesServing = false;
-  /** Replicas that say that clients may choose their coordinator. */
+  /** The replicas that have reported that clients may choose their coordinator. */
   readonly #choosable = new Set<ReplicaId>();
 
   constructor(faults: FaultModel) {
     this.#faults = faults;
   }
 
-  /** Null until a replica was asked. */
+  /** The replica that the client believes to be its coordinator; null until a replica has named one. */
   get coordinator(): ReplicaId | null {
     return this.#coordinator;
   }
@@ -56,7 +59,10 @@ export class Coordination {
     return true;
   }
 
-  /** A replica names all coordinators that serve nobody now (dqbft.md H25). */
+  /**
+   * Records which coordinators a replica reports as away, which means that they propose no commands at
+   * present (dqbft.md H25).
+   */
   hintAway(from: ReplicaId, away: readonly ReplicaId[]): void {
     this.#away.set(from, new Set(away));
   }
@@ -121,8 +127,8 @@ export class Coordination {
   }
 
   /**
-   * Like {@link requestReassignment}, when leaving a coordinator that still works. Replies to earlier requests then do
-   * not confirm the assignment.
+   * Like {@link requestReassignment}, but for leaving a coordinator that still works. The old coordinator
+   * still answers earlier requests, so those replies do not confirm the assignment.
    */
   moveBy(reassignment: AssignRequest): void {
     this.requestReassignment(reassignment);

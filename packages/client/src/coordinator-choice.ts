@@ -22,7 +22,10 @@ export class CoordinatorChoice {
     this.#comparison = comparison;
   }
 
-  /** Whether links to other replicas than the coordinator are needed for a move. */
+  /**
+   * Whether a change of coordinator is pending or being prepared, so that links to other replicas must stay
+   * open.
+   */
   isChoosing(now: Micros): boolean {
     return this.#preferred !== null || now < this.#seeksUntil;
   }
@@ -32,7 +35,7 @@ export class CoordinatorChoice {
     this.#links.dial(replica);
   }
 
-  /** The coordinator asks for fewer clients. */
+  /** Called when the coordinator reports high load. */
   crowded(): void {
     this.#comparison?.crowded();
   }
@@ -61,7 +64,7 @@ export class CoordinatorChoice {
       return this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
     };
     const next = this.#coordination.successor(may, comparison.tried);
-    // Until there are links to the others, we stay.
+    // Keep the current coordinator until a link to another replica is up.
     if (next === undefined) return this.#links.dialAll();
     comparison.try(next);
     this.#preferred = next;
@@ -114,12 +117,14 @@ export class Comparison {
   #restsUntil: Micros = 0;
   #crowded = false;
 
-  /** Clients with different seeds do not make their trials at once. */
+  /**
+   * The seed randomises the intervals, so that different clients do not make their trials at the same time.
+   */
   constructor(seed: number) {
     this.#random = new Random(seed);
   }
 
-  /** The replica that was tried last: the next trial is for one after it. */
+  /** The replica that was tried last. The next trial takes the next replica in ring order. */
   get tried(): ReplicaId | null {
     return this.#tried;
   }

@@ -4,18 +4,30 @@ export interface ServiceVersion {
   readonly version: string;
 }
 
-/** A change that the order has accepted, as one machine sees it. Keys and digests are in hex. */
+/**
+ * A change of members, keys or versions that has been ordered and is not yet in force, as one machine sees
+ * the change. Keys and digests are in hex.
+ */
 export interface PendingReport {
   /** The change with its approvals, as `encodeChange` writes it, in base64. */
   readonly change: string;
   readonly digest: string;
-  /** The host keys of the required members whose `Ready` has executed. Empty in the report of a learner. */
+  /**
+   * The host keys of the members that the change requires, and whose statement of readiness has executed.
+   * Empty if the reporting machine only fetches the state and executes nothing.
+   */
   readonly ready: readonly string[];
-  /** The host keys of the required members that have got a new signer since, and can therefore not become ready. */
+  /**
+   * The host keys of the required members whose signer was replaced after the change was accepted. These
+   * members cannot become ready for the change.
+   */
   readonly readmitted: readonly string[];
 }
 
-/** What one machine says about itself. The report has no proof, and is for operators and their commands. */
+/**
+ * A machine's report of its own role and progress in changes of the epoch. The report has no proof, and
+ * serves only operators and the command line.
+ */
 export interface MachineReport {
   /** The machine's host key. */
   readonly hostKey: string;
@@ -27,7 +39,9 @@ export interface MachineReport {
   readonly pending: PendingReport | null;
   /** Why this machine is not ready for the pending change, as a sentence for operators; null if it is ready or not required. */
   readonly unready: string | null;
-  /** Why the last change was cancelled when its conversion of the data failed. */
+  /**
+   * The error of the service's data conversion, if that error has cancelled the last change; otherwise null.
+   */
   readonly failure: string | null;
   /** The fraction of the state that has been fetched, from 0 to 1; null if none is being fetched. */
   readonly fetched: number | null;
@@ -37,11 +51,20 @@ export interface MachineReport {
   readonly engine: { readonly version: string; readonly featureLevel: number };
   /** The versions of the service that the machine's program can run. */
   readonly services: readonly ServiceVersion[];
-  /** By position: the signer that was readmitted in this epoch, or null if the member has the signer of the description. */
+  /**
+   * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
+   * or null if the member still has the signer that the epoch's description names.
+   */
   readonly signers: readonly (ReadmittedSigner | null)[];
-  /** The multi-signature key for replies that this machine uses when a threshold key is given up; null if the cluster has none. */
+  /**
+   * The multi-signature key with which this machine would sign replies after the cluster stops using its
+   * threshold key; null if there is no such key.
+   */
   readonly standbyKey: { readonly publicKey: string; readonly proof: string } | null;
-  /** By position: the members' addresses in the machine's epoch. The cluster's identity has no addresses, and the next description needs them. */
+  /**
+   * Indexed by replica id: the members' addresses in the machine's epoch. The next epoch's description needs
+   * the addresses, and the bytes from which the cluster's identity is computed omit them.
+   */
   readonly addresses: readonly MemberAddresses[];
 }
 
@@ -66,7 +89,7 @@ export interface ReadmittedSigner {
   readonly shareProof: string;
 }
 
-/** What a machine serves about epochs, on its client port and at `GET /epochs`. */
+/** The data about epochs that a machine serves on its client port and at `GET /epochs`. */
 export interface EpochSource {
   /** The bytes whose digest is the cluster's identity (`identityOf`). */
   readonly identity: Uint8Array;

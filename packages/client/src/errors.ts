@@ -2,10 +2,16 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { RefusalCode } from "@destiny/core/wire/reply";
 
-/** No reply that could be verified came before the deadline, or before the cluster forgot the request. */
+/**
+ * No verifiable reply came before the deadline, or the cluster no longer remembers whether the request has
+ * executed.
+ */
 export class DeadlineError extends Error {
   override readonly name = "DeadlineError";
-  /** Whether the request left this client. If not, it will never execute; if so, it may have, or may yet. */
+  /**
+   * Whether the request was sent. A request that was not sent never executes. A request that was sent may
+   * have executed, or may still execute.
+   */
   readonly sent: boolean;
 
   constructor(message: string, sent: boolean) {
@@ -46,7 +52,7 @@ export class ClosedError extends Error {
   override readonly name = "ClosedError";
 }
 
-/** No replica could be reached, or none proved to be the one that the description names. */
+/** Too few replicas could be reached and authenticated by the certificates in the cluster's description. */
 export class ConnectError extends Error {
   override readonly name = "ConnectError";
 }
@@ -58,7 +64,7 @@ export class UnlistedError extends ConnectError {
   }
 }
 
-/** A replica gave no proof of an entry, or one that does not hold. */
+/** A replica sent no proof of a key's value, or an invalid proof. */
 export class UnprovenError extends Error {
   override readonly name = "UnprovenError";
 }
@@ -97,7 +103,7 @@ export class BadCursorError extends Error {
   override readonly name = "BadCursorError";
 }
 
-/** The cluster runs another service than the one whose events were asked for. */
+/** The caller asked for the events of one service, and the cluster runs another service. */
 export class OtherServiceError extends Error {
   override readonly name = "OtherServiceError";
 
@@ -106,6 +112,7 @@ export class OtherServiceError extends Error {
   }
 }
 
+/** Returns the text for a `RefusalCode`, also for a code that this version does not know. */
 export function describeRefusal(code: number): string {
   return REFUSALS.get(code) ?? `refused for reason ${code}, which this client does not know`;
 }

@@ -1,9 +1,12 @@
-/** Connections that one process opens to one replica at once. A replica accepts 256 handshakes from one address. */
+/**
+ * Maximum number of concurrent handshakes of one process with one replica. A replica accepts 256 from one
+ * address.
+ */
 const HANDSHAKES_MAX = 32;
 
 /**
- * Lets the connections of one process to one replica be opened a few at a time. Thousands of simultaneous handshakes share the
- * processor, so all of them would miss their deadline and start again.
+ * Limits the concurrent TLS handshakes of one process with one replica. Thousands of concurrent handshakes
+ * would share the processor, so all of them would miss their deadline and start again.
  */
 export class HandshakeQueue {
   readonly #waiting = new Set<() => void>();

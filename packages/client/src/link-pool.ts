@@ -7,14 +7,14 @@ import { fetchEpochPage } from "./epochs/fetch-epochs.ts";
 import { clientContext } from "./open-tls.ts";
 import { type LinkUser, ReplicaLink } from "./replica-link.ts";
 
-/** For so long after a change, links redial without backing off. */
+/** For this long after a change of the epoch, links redial without backoff. */
 const HURRY_MILLIS = 3_000;
-/** Least time between two looks for handovers at an address with an unknown certificate. */
+/** Minimum time between two requests for handovers to an address that shows an unexpected certificate. */
 const STRANGER_MILLIS = 500;
 /** While no link is up, one more address is asked for handovers after each such period. */
 const SILENCE_MILLIS = 3_000;
 
-/** One client's use of a connection. */
+/** One client's handle on a connection to a replica. Other clients may share the connection. */
 export interface Link {
   /** Whether the replica has welcomed the client. */
   readonly up: boolean;
@@ -22,17 +22,25 @@ export interface Link {
   close(): void;
 }
 
-/** A client's way to the replicas. */
+/** Opens a client's links to replicas: directly (`LinkPool`), or in a browser through gateways. */
 export interface LinkSource {
-  /** Attaches a client to a connection to the replica at this position of the newest epoch. Returns null if there is no such replica. */
+  /**
+   * Attaches a client to a connection to the replica that has this id in the newest epoch. Returns null if
+   * there is no such replica.
+   */
   open(replica: ReplicaId, user: LinkUser): Link | null;
-  /** Tells when positions change. Without it, the clients stay in their epoch. */
+  /**
+   * Notifies clients of each later epoch, in which replica ids may differ. If absent, the clients stay in
+   * their first epoch.
+   */
   readonly epochs?: EpochFollower | undefined;
-  /** The machines that can be asked for handovers. */
+  /**
+   * Returns one function for each machine that can be asked for handovers, the proofs that epochs have ended.
+   */
   pageSources?(): readonly PageSource[];
 }
 
-/** What several pools of one process may have in common. */
+/** Options of a {@link LinkPool}. Several pools of one process may share them. */
 export interface LinkPoolOptions {
   readonly epochs?: EpochFollower | undefined;
   /** Gives the address at which this process reaches a replica, if that is not the one in the description. */
@@ -47,9 +55,11 @@ export class LinkPool implements LinkSource {
   readonly epochs: EpochFollower;
   readonly #locate: (address: ReplicaAddress) => ReplicaAddress;
   #links = new Map<ReplicaId, Set<ReplicaLink>>();
-  /** The epoch of the positions in `#links`. */
+  /** The epoch to which the replica ids in `#links` refer. */
   #epoch: number;
+  /** Until this value of `performance.now()`, links redial without backoff. */
   #hurriesUntil: number;
+  /** For each replica with an unexpected certificate, the earliest time of the next request for handovers. */
   readonly #strangers = new Map<ReplicaId, number>();
   #silentSince: number | undefined;
   #asked = 0;
@@ -103,7 +113,7 @@ export class LinkPool implements LinkSource {
     });
   }
 
-  /** Looks for handovers where a later epoch may be the reason. */
+  /** Called when a connection ends or fails. Asks for handovers if a later epoch may be the cause. */
   #onDown(address: ReplicaAddress, reason: Error): void {
     if (!this.epochs.isHeeded) return;
     const now = performance.now();
@@ -120,7 +130,10 @@ export class LinkPool implements LinkSource {
     if (this.epochs.isHeeded && this.epochs.epoch < epoch) this.#look(address);
   }
 
-  /** An idle client has one link, and would not hear of changes once that replica is gone. */
+  /**
+   * While no link is up, periodically asks a replica without a link for handovers. An idle client has only
+   * one link, and would otherwise never learn of a later epoch once that replica is gone.
+   */
   #lookIfSilent(now: number): void {
     const isHeard = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
     this.#silentSince = isHeard ? undefined : (this.#silentSince ?? now);
@@ -137,7 +150,10 @@ export class LinkPool implements LinkSource {
   }
 }
 
-/** Any certificate will do, since handovers prove themselves and nothing else is used. */
+/**
+ * Returns the function that asks this address for handovers. The TLS certificate is not checked, because
+ * handovers carry their own proof and the rest of the answer is not used.
+ */
 function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress): PageSource {
   return (after, signal) => fetchEpochPage({ host, port }, { after, signal });
 }

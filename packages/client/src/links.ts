@@ -6,7 +6,7 @@ type LinkState = "dialling" | "up" | "down";
 /** How long spare links stay open after they were last needed. */
 const SPARE_MICROS = 1_000_000;
 
-/** Which replicas a session has links to. */
+/** Tracks the state of a session's link to each replica, dials links, and closes the spare ones. */
 export class Links {
   readonly #n: number;
   readonly #port: Pick<SessionPort, "dial" | "hangUp">;
@@ -22,7 +22,7 @@ export class Links {
     return this.#states.get(replica) === "up";
   }
 
-  /** Whether the link broke or could not be opened; not if its first attempt is still under way. */
+  /** Whether the link broke or could not be opened. False while the first attempt is still running. */
   isDown(replica: ReplicaId): boolean {
     return this.#states.get(replica) === "down";
   }

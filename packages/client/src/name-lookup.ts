@@ -10,10 +10,10 @@ const PATIENCE_MILLIS = 500;
 const QUESTION_MILLIS = 1_000;
 const ADDRESSES_MAX = 16;
 
-/** Finds the addresses of a name, one at least, or rejects. */
+/** Resolves a host name to at least one address, or rejects. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
-/** Two ways to look a name up. */
+/** The two resolvers that a {@link NameLookup} uses, and the time to wait for the first one. */
 export interface LookupWays {
   /** The operating system's resolver. */
   readonly system: Lookup;

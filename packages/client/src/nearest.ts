@@ -50,7 +50,10 @@ interface Seeker {
   readonly coordinator: ReplicaId | null;
 }
 
-/** Has a client prefer the nearest replica, and later any nearer one, until the signal aborts. */
+/**
+ * Calls `prefer` with the nearest replica shortly after the start, and later with any replica that is clearly
+ * nearer than the client's coordinator. Stops when the signal aborts.
+ */
 export function keepNearest(client: Seeker, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
   const seek = async (isFirst: boolean): Promise<void> => {
     const { id, cluster, coordinator } = client;
@@ -65,7 +68,10 @@ export function keepNearest(client: Seeker, prefer: (replica: ReplicaId) => void
   signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
 }
 
-/** The seed of a new key whose first coordinator is this replica: no assignment is needed. */
+/**
+ * Draws random seeds until the key's default coordinator is this replica, so that the client needs no
+ * reassignment request.
+ */
 export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
   const { publicKeyFromSeed } = openEd25519();
   for (;;) {
@@ -97,7 +103,10 @@ export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
   return near.length === 0 ? undefined : near[randomInt(near.length)];
 }
 
-/** The nearest replica, if it is clearly nearer to the client than its coordinator. */
+/**
+ * Returns the nearest replica if repeated measurements show that replica to be clearly nearer than the
+ * client's coordinator; otherwise undefined.
+ */
 export async function findNearer(
   cluster: ClusterDescription,
   client: Digest,
@@ -141,8 +150,9 @@ interface Survey {
 
 /** The replicas' answers to a hello. */
 export interface Answers {
-  /** How long each replica took to answer a hello; without those that did not answer. */
+  /** The round-trip time of each replica that has answered the hello. */
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
+  /** The replicas that report high load. */
   readonly crowded: ReadonlySet<ReplicaId>;
 }
 

@@ -25,13 +25,19 @@ export function divertConnections(opener: typeof open): void {
 
 let context: SecureContext | undefined;
 
-/** The TLS context of all clients of the process. Creating a context takes milliseconds, and a context holds nothing of a cluster. */
+/**
+ * Returns the TLS context that all clients of the process share. Creating a context takes milliseconds, and a
+ * context contains nothing that is specific to a cluster.
+ */
 export function clientContext(): SecureContext {
   context ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
   return context;
 }
 
-/** The fingerprint of the peer's certificate, as a description writes it. A resumed session has none; clients offer none to resume. */
+/**
+ * Returns the SHA-256 of the peer's certificate in lower-case hex, as in `client.json`. Returns undefined for
+ * a resumed TLS session, in which the peer shows no certificate; clients never offer to resume a session.
+ */
 export function fingerprintOf(socket: TLSSocket): string | undefined {
   if (socket.isSessionReused()) return undefined;
   return socket.getPeerX509Certificate()?.fingerprint256.replaceAll(":", "").toLowerCase();

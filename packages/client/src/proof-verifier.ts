@@ -128,7 +128,10 @@ export async function openProofVerifier(
   }
 }
 
-/** Whether a quorum has certified the checkpoint of a cluster without trusted subsystems. False if the description lacks their keys. */
+/**
+ * Whether a quorum has certified this checkpoint, in a cluster without trusted subsystems. False if the
+ * description has no keys for checkpoints.
+ */
 export async function isQuorumCheckpoint(
   checkpoint: CheckpointProof,
   cluster: ClusterDescription,
@@ -139,7 +142,10 @@ export async function isQuorumCheckpoint(
   return isCertificate(cluster.checkpointScheme, { statement, certificate: checkpoint.aggregate });
 }
 
-/** A verifier that was opened for `cluster`, if `keys` describes the same epoch. */
+/**
+ * Returns `verifier`, which was opened for `cluster`, if `keys` describes the same epoch. Otherwise returns
+ * undefined, because another epoch may have other keys.
+ */
 export function verifierFor(
   keys: ClusterDescription,
   cluster: ClusterDescription,

@@ -13,10 +13,13 @@ import type { VerifiedReply } from "./verified-reply.ts";
 import { verifyEntry } from "./verify-entry.ts";
 import { verifyReply } from "./verify-reply.ts";
 
-/** How a result is encoded: four ways for the key-value store, `json` for a service of one's own. */
+/**
+ * How a result is encoded: `json` for a service that `defineService` made, and one of the other four for the
+ * key-value store.
+ */
 export type Encoding = "existed" | "text" | "bytes" | "store" | "json";
 
-/** Results as plain data. */
+/** For each encoding, the function that converts a result to JSON data. */
 const READERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
   existed: decodeExisted,
   text: (result: Uint8Array): Json => {
@@ -32,20 +35,20 @@ const READERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
 };
 
 /**
- * Evidence that a cluster executed a client's request, and what came out: plain data that goes through JSON. It does not say
- * what the request asked, so keep that with it.
+ * Evidence that a cluster executed a client's request with a certain result. A proof is plain data that can
+ * be saved as JSON. A proof does not cover the request's operations; a receipt does.
  */
 export interface Proof {
-  /** What the call gave: null for nothing, bytes in hexadecimal. */
+  /** The call's result: null if there is none, and bytes in hexadecimal. */
   readonly value: Json;
   readonly encoding: Encoding;
-  /** Which result of the reply it is. */
+  /** The index of the call's result among the results of the reply. */
   readonly position: number;
-  /** The reply that holds it, with the replicas' certificate. */
+  /** The reply that contains the result, with the replicas' certificate. */
   readonly reply: Readonly<Record<string, unknown>>;
 }
 
-/** What `destiny get --proof` prints. The certificate covers the value and the slot. It does not cover the key. */
+/** The output of `destiny get --proof`. The certificate covers the value and the slot, but not the key. */
 interface PrintedProof {
   readonly found: boolean;
   readonly value?: string;
@@ -65,7 +68,10 @@ interface EntryProof {
   readonly epochs?: Lineage;
 }
 
-/** What `verifyProof` accepts. The last form is a bare reply, as `replyToJson` of the client library returns it. */
+/**
+ * The forms of proof that `verifyProof` accepts. The last form is a bare reply, as `replyToJson` of the
+ * client library returns.
+ */
 export type AnyProof = Proof | PrintedProof | EntryProof | Readonly<Record<string, unknown>>;
 
 /** The proof of one result of a reply that has a certificate. */
@@ -96,7 +102,10 @@ async function entryHolds(
   }
 }
 
-/** The reply whose certificate remains to be checked. Null if the proof is malformed, or claims what its reply does not say. */
+/**
+ * Returns the reply inside a proof; the caller must still verify the reply's certificate. Returns null if the
+ * proof is malformed, or if its other fields disagree with the reply.
+ */
 function replyOfProof(proof: AnyProof): VerifiedReply | null {
   try {
     if (!("reply" in proof)) return hasClaims(proof) ? null : replyFromJson(proof);
@@ -113,7 +122,10 @@ function replyOfProof(proof: AnyProof): VerifiedReply | null {
   }
 }
 
-/** A bare reply proves none of these fields, so a reply that carries one is refused. */
+/**
+ * Whether a bare reply has fields that look like proven facts. The certificate covers none of these fields,
+ * so such a reply is refused.
+ */
 function hasClaims(reply: object): boolean {
   return ["value", "valueBase64", "found", "key"].some((field) => field in reply);
 }

@@ -20,18 +20,24 @@ export interface Poll {
   readonly replica: ReplicaId;
   readonly topic: number;
   readonly request: Uint8Array;
-  /** Called once, in a later event, unless the poll is cancelled. A link that is down gives `Unavailable`. */
+  /**
+   * Called once and asynchronously with the outcome, unless the poll is cancelled. The outcome is
+   * `Unavailable` if the link is down.
+   */
   readonly done: (outcome: ReadReply["outcome"]) => void;
 }
 
-/** Signs the requests of one key's reads, sends them over links that it opens when needed, and matches the replies. */
+/**
+ * Signs one client's read requests, sends them to replicas, and matches the replies to the requests. Opens
+ * links when they are needed.
+ */
 export class ReadLinks {
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
   readonly #client: string;
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Link>();
-  /** Why each link that is down is so. */
+  /** For each replica whose link is down, the reason. */
   readonly #troubles = new Map<ReplicaId, string>();
   readonly #polls = new Map<number, Poll>();
   readonly #unsent = new Set<number>();
@@ -123,7 +129,10 @@ export class ReadLinks {
   }
 }
 
-/** A replica refuses the hello of a key that the genesis does not list. A relay passes only the text of that refusal on. */
+/**
+ * Converts the reason why a link is down to the outcome of a read. A key that the genesis does not list is
+ * recognised by the text of the refusal, because a gateway's relay passes on only the text.
+ */
 function refusalFor(trouble: string): ReadRefusal {
   const isUnlisted = trouble === describeRefusal(RefusalCode.NotAdmitted);
   return isUnlisted ? ReadRefusal.Forbidden : ReadRefusal.Unavailable;

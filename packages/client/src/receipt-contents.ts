@@ -6,13 +6,14 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { toHex } from "./hex.ts";
 
-// Saved receipts are compared with what this file derives from their bytes. A change to that needs a new format of receipts.
+// A saved receipt is verified by deriving its fields again with this file's functions. Any change to their
+// output therefore needs a new version of the receipt format.
 
-/** What came of a call. */
+/** The outcome of a call, as a receipt shows it. */
 export type ReceiptOutcome =
   | {
       readonly ok: true;
-      /** What the call returned: null for nothing, `{ hex }` for bytes that are no text. */
+      /** The call's result: null if there is none, and `{ hex }` for bytes that are not text. */
       readonly value: Json;
       /** The call has executed, but its result was above the limit, so `value` is null. */
       readonly tooLarge?: true;
@@ -22,7 +23,7 @@ export type ReceiptOutcome =
       readonly ok: false;
       /** The `code` of the error with which the call rejects. */
       readonly code: string;
-      /** What the service said; empty if it said nothing. */
+      /** The service's error message; empty if there is none. */
       readonly message: string;
     };
 
@@ -41,7 +42,11 @@ interface Reading extends Pick<DescribedCall, "name" | "args"> {
   value(result: Uint8Array): Json;
 }
 
-/** Describes a call of a defined service, of the key-value store, or of any other service. No operation of the store is JSON. */
+/**
+ * Decodes an operation and its outcome. Tries the JSON format of `defineService` first, then the format of
+ * the key-value store, and otherwise shows the bytes in hex. The order is safe, because no operation of the
+ * store is valid JSON.
+ */
 export function describeCall(operation: Uint8Array, outcome: Outcome): DescribedCall {
   const body = operation.subarray(1);
   const reading = orElse(
@@ -65,7 +70,7 @@ function ofService(body: Uint8Array): Reading {
 
 function ofStore(body: Uint8Array): Reading {
   const { name, args } = describeOperation(body);
-  // The round trip drops members that are undefined, as saving the receipt would.
+  // Converting to JSON text and back drops undefined members, as saving the receipt would.
   const plain = (data: Json): Json => JSON.parse(JSON.stringify(data));
   return { name, args: plain(args), isOfStore: true, value: (result) => plain(describeResult(body, result)) };
 }
@@ -98,7 +103,7 @@ function asHex(bytes: Uint8Array): Json {
   return { hex: toHex(bytes) };
 }
 
-/** What `read` returns, or what `otherwise` returns if the bytes are not of that format. */
+/** Returns `read()`, or `otherwise()` if `read` throws a `DecodeError`. */
 function orElse<T>(read: () => T, otherwise: () => T): T {
   try {
     return read();

@@ -4,6 +4,6 @@ export interface ReceiptOption {
   readonly isWanted: boolean;
   /** If set, the operation is rejected with this error instead of being sent. */
   readonly refusal: Error | undefined;
-  /** Set by the bundler. */
+  /** Set to true when the operation goes into a request. Changing `isWanted` has no effect after that. */
   isSent: boolean;
 }

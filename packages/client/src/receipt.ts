@@ -13,7 +13,9 @@ const FORMAT = 1;
 /** Characters of an unknown field's name that an error shows. */
 const SHOWN_MAX = 40;
 
-/** What a receipt proves. Every field follows from the bytes that the replicas have certified. */
+/**
+ * The facts that a receipt proves. Every field is derived from the bytes that the replicas have certified.
+ */
 export interface VerifiedReceipt extends DescribedCall {
   /** The cluster's identity in hexadecimal, as in its `client.json`. */
   readonly cluster: string;
@@ -25,7 +27,10 @@ export interface VerifiedReceipt extends DescribedCall {
   readonly seq: number;
 }
 
-/** Evidence of who asked what, when, and what came of it: plain data that goes through JSON. Believe its fields only after `verifyReceipt`. */
+/**
+ * Evidence of one call: its caller, arguments, time and outcome. A receipt is plain data that can be saved as
+ * JSON. Trust its fields only after `verifyReceipt` has accepted the receipt.
+ */
 export interface Receipt extends VerifiedReceipt {
   /** The version of this format. */
   readonly receipt: typeof FORMAT;
@@ -35,7 +40,7 @@ export interface Receipt extends VerifiedReceipt {
   readonly reply: Readonly<Record<string, unknown>>;
 }
 
-/** A receipt does not hold. The message names the cause. */
+/** A receipt is malformed, was changed, or belongs to another cluster. The message names the cause. */
 export class InvalidReceiptError extends Error {
   override readonly name = "InvalidReceiptError";
 }
@@ -45,7 +50,10 @@ export function looksLikeReceipt(json: unknown): boolean {
   return typeof json === "object" && json !== null && ("receipt" in json || "operation" in json);
 }
 
-/** The receipt in the reply to a request that held this operation alone. `cluster` is the identity in hexadecimal. */
+/**
+ * Builds the receipt of an operation from the reply to a request that contained only this operation.
+ * `cluster` is the cluster's identity in hexadecimal.
+ */
 export function toReceipt(cluster: string, operation: Uint8Array, reply: VerifiedReply): Receipt {
   const proven = readReply(cluster, operation, reply);
   return { receipt: FORMAT, ...proven, operation: toHex(operation), reply: replyToJson(reply) };
@@ -95,7 +103,10 @@ function readReply(cluster: string, operation: Uint8Array, reply: VerifiedReply)
   return { cluster, caller: toHex(reply.client), ...describeCall(operation, outcome), time, seq: reply.seq };
 }
 
-/** People read the fields of a receipt, so each must say what the certified bytes say, and there must be no others. */
+/**
+ * Throws unless the given receipt has exactly the fields and values that follow from the certified bytes.
+ * People read those fields directly, so a changed or added field would mislead them.
+ */
 function compare(given: Record<string, unknown>, proven: Record<string, unknown>): void {
   const unknown = Object.keys(given).find((field) => !Object.hasOwn(proven, field));
   if (unknown !== undefined) {
@@ -109,7 +120,7 @@ function compare(given: Record<string, unknown>, proven: Record<string, unknown>
     throw new InvalidReceiptError(`the receipt's "${changed}" is not what the replicas have certified`);
 }
 
-/** Equality of plain data. 0 equals -0, as `JSON.stringify` drops the sign. */
+/** Deep equality of JSON values. 0 equals -0, because `JSON.stringify` drops the sign. */
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
   const [left, right] = [new Map(Object.entries(a)), Object.entries(b)];

@@ -44,7 +44,9 @@ export const CLIENT_PROTOCOLS: readonly string[] = [READ_PROTOCOL, NOTICE_PROTOC
 
 /** Timeout from the start of a connection attempt to the replica's welcome. */
 const GREETING_MILLIS = 5000;
-/** How often a client with nothing else to say sends a heartbeat, which the replica returns. */
+/**
+ * Interval between the heartbeats of a connection that sends nothing else. The replica echoes each heartbeat.
+ */
 const HEARTBEAT_MILLIS = 2000;
 /** Number of heartbeat intervals without data from the replica after which the connection is closed. */
 const SILENT_HEARTBEATS_MAX = 5;
@@ -58,18 +60,20 @@ export interface LinkEvents {
    * the time from the hello to the welcome.
    */
   up(replica: ReplicaId, coordinator: ReplicaId, roundTrip: Micros): void;
-  /** The link broke, or could not be opened. It is tried again. */
+  /** The link broke, or could not be opened. The link redials by itself. */
   down(replica: ReplicaId, reason: Error): void;
+  /** The replica sent a reply to a request, or a refusal. */
   message(replica: ReplicaId, reply: Reply): void;
+  /** The replica reported its load and this client's latest timestamp. */
   notice(replica: ReplicaId, notice: Notice): void;
-  /** The reply to a certified read, which comes only to a client that has asked. */
+  /** The replica answered a certified read. Only clients that make such reads need this method. */
   read?(replica: ReplicaId, reply: ReadReply): void;
 }
 
 /** A client that uses a link. */
 export interface LinkUser {
   readonly client: Digest;
-  /** Its hello, encoded. */
+  /** The client's encoded hello, the first message that the client sends on each connection. */
   readonly hello: Uint8Array;
   readonly events: LinkEvents;
 }
@@ -78,18 +82,21 @@ export interface LinkOptions {
   readonly address: ReplicaAddress;
   readonly context: SecureContext;
   readonly heartbeatMillis?: number | undefined;
-  /** The epoch in which the replica has this position: 0. */
+  /** The epoch in which the replica has the id `address.id`; 0 by default. */
   readonly epoch?: number;
   /** Until this value of `performance.now()`, the link redials without backing off, because the replica is entering the epoch. */
   readonly hurriesUntil?: number;
-  /** Is told why a connection or an attempt has ended, before the clients are. */
+  /**
+   * Called with the reason when a connection or an attempt has ended, before the clients get their `down`
+   * event.
+   */
   readonly onDown?: (reason: Error) => void;
 }
 
 interface Attachment {
   readonly user: LinkUser;
   welcomed: boolean;
-  /** When its hello was written, in milliseconds. */
+  /** The time in milliseconds at which the client's hello was written. */
   greetedAt: number;
 }
 
@@ -100,26 +107,33 @@ interface Attachment {
 export class ReplicaLink {
   readonly #options: LinkOptions;
   readonly #users = new Map<Digest, Attachment>();
-  /** Hellos that wait for their welcome: they are answered in order. */
+  /** The clients whose hellos are unanswered, oldest first. The replica answers hellos in order. */
   #greeting: Attachment[] = [];
   /**
-   * The users, and former users that said hello over the present connection: the replica counts a client until the connection ends.
-   * True for those that the replica has welcomed on this connection.
+   * The clients that count against the connection's limit: the attached ones, and detached ones that said
+   * hello on this connection, because the replica counts a client until the connection ends. The value is
+   * true if the replica has welcomed the client on this connection.
    */
   #known = new Map<Digest, boolean>();
-  /** Present from the check of the replica's certificate to the end of the connection. */
+  /**
+   * Writes to the connection. Defined from the check of the replica's certificate until the connection ends.
+   */
   #writer: RequestWriter | undefined;
   /** Frees this link's place in the queue of handshakes. */
   #leaveQueue: (() => void) | undefined;
-  /** Dials again, or repeats the hellos that were refused. */
+  /** The timer for the next connection attempt, or for repeating the refused hellos. */
   #timer: NodeJS.Timeout | undefined;
   #greetingEnd: Countdown | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   /** Ends the connection, or the attempt to open one; undefined if there is neither. */
   #end: ((reason: Error) => void) | undefined;
   #takesReads = false;
-  /** Whether the replica is still in an earlier epoch. What it says then is ignored. */
+  /**
+   * Whether the replica is still in an earlier epoch than this link. The replica's messages are ignored while
+   * this holds.
+   */
   #isBehind = false;
+  /** Whether a message was sent since the last heartbeat interval began. */
   #hasSpoken = false;
   #silentHeartbeats = 0;
   #welcomedAt = Number.POSITIVE_INFINITY;
@@ -129,7 +143,7 @@ export class ReplicaLink {
     this.#options = options;
   }
 
-  /** Starts to use the link. The first user makes it dial. */
+  /** Attaches a client. The link dials when the first client attaches. */
   attach(user: LinkUser): void {
     const attachment = { user, welcomed: false, greetedAt: 0 };
     this.#users.set(user.client, attachment);
@@ -163,7 +177,7 @@ export class ReplicaLink {
     return this.#known.size < CLIENTS_PER_CONNECTION_MAX;
   }
 
-  /** Whether this client has a place on the connection. */
+  /** Whether this client already counts against the connection's limit of clients. */
   knows(client: Digest): boolean {
     return this.#known.has(client);
   }
@@ -225,7 +239,10 @@ export class ReplicaLink {
     this.#writer?.offer(message);
   }
 
-  /** Answers in place of a replica of an earlier version, which would close the connection. */
+  /**
+   * Refuses a certified read locally, because the replica runs an earlier version and would close the
+   * connection on receiving the read.
+   */
   #refuseRead(frame: Uint8Array): void {
     const message = unlessMalformed(() => decodeReadMessage(frame));
     if (message?.type !== "read") return;
@@ -299,7 +316,11 @@ export class ReplicaLink {
     if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
   }
 
-  /** False for a notice of the epoch, and for what a replica says in an earlier epoch. Throws if the replica is in a later one. */
+  /**
+   * Returns whether to process the frame. Returns false for an epoch notice, which is handled here, and for
+   * all frames of a replica that is in an earlier epoch. Throws `LaterEpochError` if the replica is in a
+   * later epoch.
+   */
   #isOfEpoch(frame: Uint8Array): boolean {
     const named = decodeEpochNotice(frame);
     if (named === null) return !this.#isBehind;
@@ -309,7 +330,10 @@ export class ReplicaLink {
     return false;
   }
 
-  /** A refusal for a client that is not welcomed: it answers the client's hello, or a request of a client that has left. */
+  /**
+   * Handles a refusal for a client that the replica has not welcomed. Such a refusal answers either the
+   * client's hello, or a request of a client that has detached.
+   */
   #onRefusal(refusal: Refusal, fail: (error: Error) => void): void {
     const { client } = refusal;
     const reason = new Error(describeRefusedHello(refusal));

@@ -27,7 +27,10 @@ export class RequestSender {
     this.#coordination = coordination;
   }
 
-  /** Sends one signed request. Null stands for a coordinator that is not known yet. */
+  /**
+   * Sends one signed request to these replicas. A null in the list is a coordinator that is not known yet,
+   * and is skipped.
+   */
   sendOne({ message }: Submission, replicas: readonly (ReplicaId | null)[]): void {
     for (const replica of replicas) {
       if (replica !== null && message !== null && this.#links.isUp(replica))

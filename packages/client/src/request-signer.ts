@@ -9,7 +9,7 @@ import type { Timestamps } from "./timestamps.ts";
 
 /** Signs a client's requests and assignment requests, with strictly increasing timestamps and nonces. */
 export class RequestSigner {
-  /** The client's public key, which is its name. */
+  /** The client's public key, which identifies the client. */
   readonly client: Digest;
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;

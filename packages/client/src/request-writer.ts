@@ -4,7 +4,10 @@ import { runningMillis } from "@destiny/system/time/running-time";
 
 /** Maximum bytes buffered for a replica. Further messages are dropped, and the session resends them. */
 const BACKLOG_BYTES_MAX = 16_777_216;
-/** A message above this length costs a replica much time to read, so it is repeated rarely: a slow replica would get slower. */
+/**
+ * A message above this length is repeated rarely, because reading each copy would make a slow replica even
+ * slower.
+ */
 const LARGE_BYTES = 65_536;
 /** Least time between two copies of a large message on one connection, unless the replica has refused a request as busy. */
 const REPEAT_MILLIS = 5_000;
@@ -22,7 +25,10 @@ export class RequestWriter {
     this.#socket = socket;
   }
 
-  /** Writes a message that its sender repeats until it is answered, unless a copy is under way or too many bytes wait. */
+  /**
+   * Writes a message that the caller repeats until a reply arrives. Drops the message if a copy is still
+   * buffered, if the backlog is full, or if the message is large and was sent recently.
+   */
   offer(message: Uint8Array): void {
     if (this.#unsent.has(message)) return;
     if (this.#socket.writableLength + this.#leavingBytes > BACKLOG_BYTES_MAX) return;
@@ -35,7 +41,7 @@ export class RequestWriter {
     this.write(message);
   }
 
-  /** The replica has dropped a request, so any message may be repeated at once. */
+  /** Called when the replica has refused a request as busy. Lets every large message be repeated at once. */
   allowRepeats(): void {
     this.#largeSentAt = new WeakMap();
   }

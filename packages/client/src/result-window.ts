@@ -1,7 +1,7 @@
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { OperationKind } from "@destiny/core/service/operation";
 
-/** An operation, and the largest result that it can have. */
+/** An operation, and the maximum size of its result in bytes. */
 export interface Sized {
   readonly operation: Uint8Array;
   readonly resultBytes: number;
@@ -11,18 +11,25 @@ export function isQuery({ operation }: Sized): boolean {
   return operation[0] === OperationKind.Query;
 }
 
-/** Whether replicas may forget the oldest of these results before the client has read it. */
+/**
+ * Whether results of this total size exceed the bytes that replicas keep for one client. Replicas then
+ * discard the oldest result, possibly before the client has received that result.
+ */
 export function exceedsKeptBytes(resultBytes: number): boolean {
   return resultBytes > CLIENT_BYTES_MAX;
 }
 
 /**
- * Estimates the bytes of results that are under way. Replicas keep a client's latest reply, and earlier replies only up to
- * {@link CLIENT_BYTES_MAX}; a client that has more under way cannot ask again for a reply that it missed. The size of a result is
- * unknown until it arrives, so the estimate is the largest recent result of the same kind, query or command.
+ * Estimates the total size of the results of the requests in flight. Replicas keep a client's latest reply,
+ * and earlier replies only up to {@link CLIENT_BYTES_MAX}. A client with more results in flight cannot ask
+ * again for a reply that was lost. The size of a result is unknown until the result arrives, so the estimate
+ * is the largest recent result of the same kind, query or command.
  */
 export class ResultWindow {
-  /** By {@link isQuery}. A kind without an entry may have results of any size. */
+  /**
+   * The largest recent result of queries (key true) and of commands (key false). Without an entry, the
+   * maximum size is assumed.
+   */
   readonly #largest = new Map<boolean, number>();
 
   /** Whether replicas are expected to keep the results of all these bundles at once. */
@@ -36,7 +43,10 @@ export class ResultWindow {
     return !exceedsKeptBytes(bytes);
   }
 
-  /** A bundle was answered with results of these sizes. The estimate rises at once and falls by half for each bundle. */
+  /**
+   * Records the sizes of a bundle's results. A larger result raises the estimate at once; otherwise the
+   * estimate falls by at most half for each bundle.
+   */
   observe(bundle: readonly Sized[], sizes: readonly number[]): void {
     const seen = new Map<boolean, number>();
     for (const [position, each] of bundle.entries()) {
@@ -47,7 +57,7 @@ export class ResultWindow {
     }
   }
 
-  /** The estimate was too low: a reply was lost. */
+  /** Discards the estimates. Called when a reply was lost, which shows that the estimates were too low. */
   reset(): void {
     this.#largest.clear();
   }

@@ -3,13 +3,13 @@ import { Random } from "@destiny/core/kernel/random";
 
 /** The escalating steps that a session takes while its oldest request has no reply. */
 export const RetryStep = {
-  /** Sent to the coordinator; waiting. */
+  /** The request was sent to the coordinator once. */
   Wait: 0,
-  /** Sent to the coordinator again. */
+  /** The request was sent to the coordinator a second time. */
   Resend: 1,
   /**
-   * Sent to every replica. A replica that has the reply sends it; the others monitor that the request gets
-   * ordered.
+   * The request was sent to every replica. A replica that has the reply sends that reply; the others check
+   * that the request gets ordered.
    */
   Broadcast: 2,
   /** This step and each later step request assignment to the next coordinator. */
@@ -40,7 +40,7 @@ export class RetrySchedule {
     return this.#step;
   }
 
-  /** When to take the next step; infinity while nothing is under way. */
+  /** The time of the next step; infinity while no request is in flight. */
   get at(): Micros {
     return this.#at;
   }
@@ -65,7 +65,7 @@ export class RetrySchedule {
     this.#wait(now);
   }
 
-  /** A reply to the oldest request came: the steps begin anew. */
+  /** Returns to the first step. Called when the oldest request has been answered. */
   reset(now: Micros): void {
     this.#step = RetryStep.Wait;
     this.#wait(now);
@@ -120,7 +120,7 @@ export class BusyPause {
     this.#until = Number.POSITIVE_INFINITY;
   }
 
-  /** A reply came: the next pause is short again. */
+  /** Resets the backoff to its shortest pause. Called when a reply has arrived. */
   reset(): void {
     this.#span = FIRST_MICROS;
     this.#pauses = 0;

@@ -5,8 +5,12 @@ import { ReadRefusedError } from "./errors.ts";
 
 /** After each such period without an answer, one more replica is asked. No replica is asked twice in one period. */
 const WIDEN_MILLIS = 500;
-/** Periods after which a replica counts as silent: twice the time for which a correct replica lets a read wait. */
+/**
+ * A request is cancelled after this many periods without an answer. That is twice the time for which a
+ * correct replica keeps a read waiting.
+ */
 const SILENT_PERIODS = 20;
+/** The refusals that repeating the request cannot change. */
 const LASTING: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];
 
 export interface RunningReadOptions {
@@ -27,17 +31,19 @@ interface Asked {
 }
 
 /**
- * One read, until a replica has given a valid answer. A client cannot tell "nothing has happened" from a replica that withholds an answer,
- * so a read that waits is soon open at f + 1 replicas. A replica that fails, lies or has nothing to tell is replaced by the next one.
+ * Runs one certified read until a replica has given a valid answer. A client cannot tell a replica that has
+ * no news from a replica that withholds an answer, so a waiting read is soon sent to f + 1 replicas. A
+ * replica that refuses, stays silent or sends an invalid answer is replaced by the next replica.
  */
 export class RunningRead {
   readonly #options: RunningReadOptions;
   readonly #asked = new Map<ReplicaId, Asked>();
   readonly #askedInPeriod = new Set<ReplicaId>();
-  /** The lasting refusal that was each replica's latest reply. */
+  /** The replicas whose latest reply was a permanent refusal, each with that refusal. */
   readonly #refusals = new Map<ReplicaId, number>();
   readonly #timer: NodeJS.Timeout;
   #next: ReplicaId;
+  /** The number of replicas to ask at the same time. Grows by one in each period, up to f + 1. */
   #width = 1;
   #isStopped = false;
 
@@ -97,7 +103,10 @@ export class RunningRead {
     this.#ask();
   }
 
-  /** Throws once a correct replica must be among those that give the same lasting refusal. */
+  /**
+   * Records a replica's permanent refusal. Throws `ReadRefusedError` once f + 1 replicas have given the same
+   * one, because at least one of them is correct.
+   */
   #countRefusal(replica: ReplicaId, outcome: ReadReply["outcome"]): void {
     if (typeof outcome !== "number" || !LASTING.includes(outcome)) return void this.#refusals.delete(replica);
     this.#refusals.set(replica, outcome);

@@ -4,7 +4,10 @@ import type { ClusterDescription } from "./cluster-description.ts";
 import type { FullOptions } from "./connect-options.ts";
 import type { SessionOptions } from "./session-port.ts";
 
-/** The options of a client's session in one epoch. `first` is the replica to ask first, or the client's key, for its default coordinator. */
+/**
+ * Returns the options of a client's session in one epoch. `first` is the id of the replica to dial first; or
+ * the client's key, in which case the key's default coordinator is dialled first.
+ */
 export function sessionOptionsOf(
   cluster: ClusterDescription,
   options: FullOptions,
@@ -24,7 +27,11 @@ export function sessionOptionsOf(
   };
 }
 
-/** The position in `next` of a replica of `previous`, or of its successor. Undefined if there is neither, or `replica` is no position. */
+/**
+ * Translates a replica id of the epoch `previous` to the epoch `next`. The replica is recognised by its
+ * certificate; if that certificate is gone, the id stays the same. Returns undefined if `next` has no such
+ * id, or if `replica` is not a number.
+ */
 export function positionIn(
   next: ClusterDescription,
   previous: ClusterDescription,

@@ -23,9 +23,12 @@ export interface ProofJob {
 export interface SessionPort {
   /** Opens a link and redials whenever the link breaks. Repeated calls have no effect. */
   dial(replica: ReplicaId): void;
-  /** Closes a link that is not needed; it may be dialled again. Absent where links are shared and stay open. */
+  /**
+   * Closes a link that is not needed; the session may dial the replica again later. Absent if links are
+   * shared with other clients and stay open.
+   */
   readonly hangUp?: ((replica: ReplicaId) => void) | undefined;
-  /** Hands a message to a link that is up. It may be lost. */
+  /** Sends a message over a link that is up. The message may be lost. */
   send(replica: ReplicaId, message: Uint8Array): void;
   /** Starts verification of the job's certificate, off the event loop. */
   verify(job: ProofJob): void;
@@ -39,7 +42,7 @@ export interface SessionPort {
 
 /** Options of a session. Times are in microseconds. */
 export interface SessionOptions {
-  /** The epoch whose positions the session uses: 0. */
+  /** The epoch to which the session's replica ids refer; 0 by default. */
   readonly epoch?: number;
   readonly faults: FaultModel;
   /**
@@ -48,16 +51,16 @@ export interface SessionOptions {
   readonly plainReplies: boolean;
   /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;
-  /** Whether to leave a coordinator that serves us, if another one is faster. */
+  /** Whether the client leaves a working coordinator if another one is faster. */
   readonly leavesSlow: boolean;
   /**
    * Maximum number of requests in flight, counted from the oldest unanswered request. Must not exceed the
    * number of replies that replicas keep for a client.
    */
   readonly pipeline: number;
-  /** Submissions that may wait for their turn, at least one. */
+  /** Maximum number of submissions that wait for room in the pipeline; at least one. */
   readonly queueMax: number;
-  /** `Tc` of dqbft.md 4.1: how long to wait for a reply before the first re-send. */
+  /** How long to wait for a reply before the first retry (`Tc` in the specification dqbft.md, 4.1). */
   readonly retryMicros: Micros;
   /** Longest wait between two retry steps. */
   readonly retryMaxMicros: Micros;

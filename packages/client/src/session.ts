@@ -74,7 +74,8 @@ export class Session {
 
   /** Opens the first links. Call it once. */
   start(now: Micros): void {
-    // Requests from an earlier epoch go to every replica as soon as its link is up: all can answer those that have executed.
+    // Requests that were signed in an earlier epoch are broadcast, because any replica can answer a request
+    // that has already executed.
     this.#goAround(now);
     if (this.#options.plainReplies) this.#links.dialAll();
     else this.#links.dial(this.#options.firstReplica);
@@ -83,28 +84,22 @@ export class Session {
   }
 
   /**
-   * Ends this session, and returns the session of a later epoch, which has the same submissions and nothing that names a position. The
-   * driver closes the links of this session, and then starts the new one.
+   * Ends this session and returns one for a later epoch. Only the submissions carry over, because replica ids
+   * may change. The driver closes the old links, then starts the new session.
    */
   follow(options: SessionOptions): Session {
     this.#closed = true;
     return new Session(options, this.#signer, this.#port, this.#submissions);
   }
 
-  /**
-   * Asks to move to this coordinator, if the protocol lets clients choose. Requests in flight are still
-   * answered.
-   */
+  /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
   prefer(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#choice.prefer(replica);
     this.#advance(now);
   }
 
-  /**
-   * Queues a submission. The outcome is reported through {@link SessionPort.settle}, possibly during this
-   * call.
-   */
+  /** Queues a submission. {@link SessionPort.settle} reports the outcome, possibly during this call. */
   submit(submission: Submission, now: Micros): void {
     if (this.#closed) return this.#submissions.refuse(submission, new ClosedError("the client is closed"));
     this.#submissions.enqueue(submission);
@@ -119,13 +114,13 @@ export class Session {
     this.#advance(now);
   }
 
-  /** Settles everything with {@link ClosedError}. */
+  /** Rejects all pending submissions with {@link ClosedError}. */
   close(): void {
     this.#closed = true;
     this.#submissions.rejectAll(() => new ClosedError("the client was closed"));
   }
 
-  /** The replica proved its identity, and names our coordinator. */
+  /** Called when a replica has proved its identity and has named this client's coordinator. */
   linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#links.set(replica, "up");
@@ -150,7 +145,7 @@ export class Session {
     this.#advance(now);
   }
 
-  /** The link broke, or an attempt to open it failed. */
+  /** Called when the link to a replica broke, or an attempt to open the link failed. */
   linkDown(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#links.set(replica, "down");
@@ -159,7 +154,7 @@ export class Session {
     this.#advance(now);
   }
 
-  /** A message that came over the replica's link. */
+  /** Handles a reply or a refusal from a replica. */
   receive(replica: ReplicaId, reply: Reply, now: Micros): void {
     if (this.#closed) return;
     const submission = this.#submissions.byTimestamp(reply.timestamp);
@@ -181,7 +176,10 @@ export class Session {
     this.#advance(now);
   }
 
-  /** Ends a {@link SessionPort.verify} that gave no verdict. The replica is not blamed, and may send its proof again. */
+  /**
+   * Called when {@link SessionPort.verify} ended without a verdict. The replica is not blamed, and may send
+   * its proof again.
+   */
   verificationFailed({ submission, from }: ProofJob): void {
     submission.forgetProof(from);
   }
@@ -220,7 +218,7 @@ export class Session {
   }
 
   #onPlain(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
-    // A receipt needs the proof, which the replicas make again when the request is repeated.
+    // A receipt needs a certificate. The replicas make one when the request is repeated.
     if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
     const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
     if (equal >= this.#options.faults.oneCorrect) this.#accept(submission, reply, null, now);
@@ -234,7 +232,8 @@ export class Session {
     if (code === RefusalCode.Busy) return this.#onBusy(from, now);
     // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
     if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
-    // Anybody can send a forgery with our key and timestamp. Its refusal says nothing about the request that we signed.
+    // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
+    // signature says nothing about the genuine request.
     if (code === RefusalCode.BadSignature) return this.#goAround(now);
     if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
@@ -354,9 +353,7 @@ export class Session {
     this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
   }
 
-  /**
-   * Signs and sends the submissions that may be sent now, and sets the timer. Runs at the end of an event.
-   */
+  /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP));
@@ -378,7 +375,7 @@ export class Session {
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
   }
 
-  /** The coordinator, if the link to it is the only one that is needed now; else null. */
+  /** Returns the coordinator if no link to another replica is needed now; otherwise null. */
   #onlyLink(now: Micros): ReplicaId | null {
     const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
     if (this.#options.plainReplies || this.#choice.isChoosing(now)) return null;

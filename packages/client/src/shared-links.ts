@@ -8,13 +8,19 @@ interface Shared {
   readonly users: Set<LinkEvents>;
 }
 
-/** The newest events of a link, which a user that comes later is told. */
+/**
+ * The latest notice and the latest `up` or `down` event of a link. Both are replayed to a user that attaches
+ * later.
+ */
 interface Past {
   notice?: ((events: LinkEvents) => void) | undefined;
   state?: (events: LinkEvents) => void;
 }
 
-/** The links of one key, for several users: a client's session and its reader. A link closes when its last user has left. */
+/**
+ * Lets a client's session and its certified reader share links, because a pool has only one link for each key
+ * and replica. A link closes when its last user has closed its handle.
+ */
 export class SharedLinks {
   readonly epochs: EpochFollower | undefined;
   readonly #pool: LinkSource;
@@ -25,7 +31,10 @@ export class SharedLinks {
     this.#pool = pool;
   }
 
-  /** As `LinkPool.open`. All users must have the same key. */
+  /**
+   * Attaches a user to the link to a replica, and opens that link if necessary. Returns null if there is no
+   * such replica. All users must have the same key.
+   */
   open(replica: ReplicaId, user: LinkUser): Link | null {
     const { events } = user;
     const known = this.#links.get(replica);

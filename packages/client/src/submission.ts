@@ -14,10 +14,13 @@ export class Submission {
   readonly deadline: Micros;
   /** Index of the request among all requests that this client has signed. Not valid before signing. */
   place = 0;
-  /** The signed request, framed as a message; null while the submission waits for its turn. */
+  /** The signed request, encoded as a message; null while the submission waits for room in the pipeline. */
   message: Uint8Array | null = null;
   timestamp = 0;
-  /** The newest epoch that the client knew when it signed the request. Earlier epochs cannot vouch for the reply. */
+  /**
+   * The newest epoch that the client knew when the request was signed. A proof under the keys of an earlier
+   * epoch is not accepted, because that epoch cannot have executed the request.
+   */
   since = 0;
   /** Time at which the submission was first sent. */
   sentAt: Micros = 0;
@@ -71,8 +74,9 @@ export class Submission {
   }
 
   /**
-   * Returns true only for the first proof from each replica, which bounds the work that forged proofs cause. A call for a
-   * receipt takes two, because a correct replica may pass on a collector's forgery before it makes a proof itself.
+   * Returns whether to verify a proof from this replica. Only the first proof from each replica is verified,
+   * which bounds the work that forged proofs cause. A call for a receipt allows two, because a correct
+   * replica may forward a faulty collector's forged certificate before making a valid one itself.
    */
   admitProof(from: ReplicaId): boolean {
     const count = this.#proofsFrom.get(from) ?? 0;

@@ -11,13 +11,16 @@ const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
 
 type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch">;
 
-/** All submissions that have not settled: those under way, which are signed, and those that wait for their turn. */
+/**
+ * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
+ * wait for room in the pipeline.
+ */
 export class Submissions {
   #options: Options;
   readonly #port: Pick<SessionPort, "settle">;
-  /** By timestamp, in ascending order. */
+  /** The submissions in flight by timestamp, in ascending order. */
   readonly #signed = new Map<number, Submission>();
-  /** By ticket, in the order in which they came. */
+  /** The queued submissions by ticket, in order of arrival. */
   readonly #queued = new Map<number, Submission>();
   #signedCount = 0;
   #answered = false;
@@ -101,7 +104,10 @@ export class Submissions {
     return admitted;
   }
 
-  /** Signs a submission with a new timestamp, which makes it the youngest. Also used to sign again. */
+  /**
+   * Signs a submission with a new timestamp, higher than all earlier ones. A submission may be signed again
+   * after a refusal.
+   */
   sign(submission: Submission, signer: RequestSigner): void {
     this.#signed.delete(submission.timestamp);
     submission.sign(signer.request(submission.operations), this.#signedCount);

@@ -22,7 +22,10 @@ export class Timestamps {
   readonly #nowMillis: () => number;
   #last = 0;
   #leap = FIRST_LEAP;
-  /** Ticks that are added to a clock that is behind the cluster. */
+  /**
+   * Ticks that are added to the clock, if the cluster has seen timestamps of this key that are ahead of the
+   * clock.
+   */
   #offset = 0;
 
   /** `nowMillis` is the wall clock, in milliseconds since 1970. */
@@ -50,15 +53,19 @@ export class Timestamps {
   }
 
   /**
-   * Marks all timestamps up to this one as used. A clock that is behind is shifted forward to this timestamp,
-   * so that the client table's floor does not overtake the clock.
+   * Marks all timestamps up to this one as used. If the clock is behind this timestamp, the clock is shifted
+   * forward permanently. Merely counting on would be too slow: replicas refuse timestamps below a floor,
+   * which rises as they forget old clients.
    */
   pass(timestamp: number): void {
     if (timestamp > this.upcoming) this.#offset += timestamp - this.#clock();
     this.#last = Math.max(this.#last, timestamp);
   }
 
-  /** The cluster is ahead of us: skip 16 ms worth of timestamps, then four times as many each time, up to 18 hours. */
+  /**
+   * Skips timestamps, because the cluster has seen later ones of this key and has not said which. The first
+   * skip is 16 ms of ticks; each further skip is four times as long, up to 18 hours.
+   */
   leap(): void {
     const leapt = Math.min(Math.max(this.#last, this.#clock()) + this.#leap, COUNTER_MAX - LEAP_MAX);
     this.#last = Math.max(this.#last, leapt);

@@ -23,15 +23,20 @@ export interface VerifiedReply {
   readonly timestamp: number;
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** One per operation, in order. */
+  /** One outcome for each operation of the request, in order. */
   readonly outcomes: readonly Outcome[];
   /** Null if the reply was accepted because of f + 1 matching replies instead of a certificate. */
   readonly proof: ReplyProof | null;
-  /** The handovers that lead to the keys of the proof, if the keys have changed. */
+  /**
+   * The proofs of the changes of epoch that lead to the keys of `proof`. Absent if the keys have not changed.
+   */
   readonly epochs?: Lineage | undefined;
 }
 
-/** The reply to a request that held an operation, and which of its results is the operation's. */
+/**
+ * The reply to the request that contained an operation, and the index of that operation's outcome in the
+ * reply.
+ */
 export interface Executed {
   readonly reply: VerifiedReply;
   readonly position: number;

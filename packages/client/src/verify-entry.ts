@@ -14,7 +14,7 @@ import { isQuorumCheckpoint, type ProofVerifier, verifierFor, withProofs } from 
 const DEADLINE_MILLIS = 30_000;
 
 export interface FetchEntryOptions {
-  /** How long the replica may take: 30,000. */
+  /** The time in milliseconds that the replica may take; 30,000 by default. */
   readonly deadlineMillis?: number;
   /** An open verifier to use instead of a temporary one. */
   readonly verifier?: ProofVerifier;
@@ -22,7 +22,7 @@ export interface FetchEntryOptions {
 
 /** The value of a key after a slot of the global order. */
 export interface ProvenValue {
-  /** Counted from the genesis. */
+  /** The number of the slot, counted from the genesis over all epochs. */
   readonly seq: number;
   /** Undefined if the key had no value. */
   readonly value: Uint8Array | undefined;
@@ -45,7 +45,8 @@ export async function verifyEntry(
   });
   if (opened === null) return null;
   const { checkpoint, value } = opened;
-  // A checkpoint counts the slots of its epoch, and its certificate names that epoch.
+  // A checkpoint's sequence number restarts in each epoch, so the slots of earlier epochs are added. The
+  // certificate names the epoch, so only that epoch's keys verify the certificate.
   const slotIn = ({ slotsBefore }: Voucher): number => slotsBefore + checkpoint.seq;
   const voucher = await findVoucher(cluster, slotIn, (keys) =>
     isCertified(checkpoint, keys, verifierFor(keys, cluster, verifier)),
@@ -64,9 +65,10 @@ function isCertified(
 }
 
 /**
- * Reads a key from one replica's gateway and verifies the proof, with the gateway's handovers if it needs them. The replica need not be trusted, and
- * executes nothing. Throws {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if
- * the proof is missing or invalid.
+ * Reads a key from one replica's gateway and verifies the proof. If the proof is from a later epoch, fetches
+ * and verifies the gateway's handovers first. The replica need not be trusted, and executes nothing. Throws
+ * {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if the proof is missing or
+ * invalid.
  */
 export async function fetchEntry(
   gateway: string | URL,

@@ -24,7 +24,10 @@ export async function verifyReply(
   return (await voucherOfReply(reply, cluster, verifier)) !== null;
 }
 
-/** The epoch whose keys prove a reply: one of the description, or one to which the reply's handovers lead. Null if the proof does not hold. */
+/**
+ * Returns the epoch under whose keys the reply's proof is valid, or null if there is none. The candidates are
+ * the epochs in the description, and those to which the reply's handovers lead.
+ */
 export async function voucherOfReply(
   reply: VerifiedReply,
   cluster: ClusterDescription,

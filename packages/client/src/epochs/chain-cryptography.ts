@@ -11,17 +11,20 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 
-/** The cryptography that a chain of epochs needs. A simulation gives its own. */
+/**
+ * The cryptography with which an `EpochChain` verifies handovers, the proofs that epochs have ended.
+ * Simulations substitute their own.
+ */
 export interface ChainCryptography {
   readonly hash: Hash;
   /**
-   * Performs the checks of a handover as a replica's driver does: returns whether the certificate holds under the keys of the epoch
-   * that has `ended`, and stores the verdict on each approval in its `subject`.
+   * Performs the checks of a handover. Returns whether the certificate is valid under the keys of the epoch
+   * `ended`. Also verifies each administrator's approval, and stores that verdict in the check's `subject`.
    */
   verify(checks: readonly Check[], ended: ClusterDescription): boolean | Promise<boolean>;
 }
 
-/** SHA-256, Ed25519 and BLS. */
+/** The cryptography of real clusters: SHA-256, Ed25519 and BLS. */
 export const REAL_CRYPTOGRAPHY: ChainCryptography = {
   hash: digestOf,
   async verify(checks, ended) {
@@ -44,7 +47,7 @@ function isApproval({ client, statement, signature }: ClientCheck, preamble: Pre
   return openEd25519().verify({ publicKey: fromDigest(client), message, signature });
 }
 
-/** Verifies one certificate under keys that are opened for this purpose alone. Throws `ConfigurationError` for invalid keys. */
+/** Verifies one certificate with a temporary BLS backend. Throws `ConfigurationError` for invalid keys. */
 export async function isCertificate(keys: SchemeKeys, claim: Claim): Promise<boolean> {
   const backend = openBls(() => undefined);
   try {

@@ -20,7 +20,7 @@ import { type ChainCryptography, REAL_CRYPTOGRAPHY } from "./chain-cryptography.
 import { HandoverError } from "./errors.ts";
 import { vouchersOf, withEarlier } from "./vouching.ts";
 
-/** What leads from one epoch to later ones. Nothing in it is trusted. */
+/** Unverified data that claims to prove later epochs. */
 export interface EpochEvidence {
   /** The bytes whose digest is the cluster's identity. Needed only for a description that names no administrators. */
   readonly identity?: Uint8Array | undefined;
@@ -29,13 +29,17 @@ export interface EpochEvidence {
 }
 
 /**
- * The epochs that follow from one trusted description. Each handover is verified against the epoch before it: the next number, f + 1
- * shares under that epoch's keys, and the approvals of that epoch's administrators. The chain has no IO.
+ * The epochs that follow from one trusted cluster description. Each epoch is proven by a handover, which is
+ * verified against the previous epoch: the handover must have the next epoch number, a certificate of f + 1
+ * replicas under that epoch's keys, and the approvals of that epoch's administrators. The chain does no IO.
  */
 export class EpochChain {
   readonly #cryptography: ChainCryptography;
   readonly #first: number;
-  /** By epoch, from the first. Only the newest keeps its list of earlier epochs. */
+  /**
+   * The description of each epoch, oldest first. Only the newest description keeps its list of earlier
+   * epochs.
+   */
   readonly #descriptions: ClusterDescription[];
   readonly #handovers: Uint8Array[] = [];
   #identity: Uint8Array | undefined;
@@ -71,14 +75,17 @@ export class EpochChain {
     return this.#descriptions[epoch - this.#first];
   }
 
-  /** The epoch that has ordered a slot, which is counted from the genesis; undefined if the slot is before all known epochs. */
+  /**
+   * Returns the epoch that ordered this slot, which is counted from the genesis. Undefined if the slot
+   * precedes all known epochs.
+   */
   epochOfSlot(slot: number): number | undefined {
     return vouchersOf(this.current).findLast(({ slotsBefore }) => slot > slotsBefore)?.epoch;
   }
 
   /**
-   * Verifies and appends the handovers, and skips those of known epochs. Rejects with {@link HandoverError} at the first handover that
-   * does not hold; the chain keeps those before it. Calls may overlap.
+   * Verifies and appends the handovers, and skips those of known epochs. Rejects with {@link HandoverError}
+   * at the first invalid handover; the chain keeps the handovers before that one. Calls may overlap.
    */
   async extend({ identity, handovers }: EpochEvidence): Promise<void> {
     if (
@@ -105,8 +112,8 @@ export class EpochChain {
   }
 
   /**
-   * Appends a handover whose `handoverChecks` have held under the keys of {@link current}. For drivers that perform checks themselves.
-   * Throws {@link HandoverError}.
+   * Appends a handover whose signatures the caller has verified itself, by performing `handoverChecks` under
+   * the keys of {@link current}. Throws {@link HandoverError}.
    */
   append(handover: Handover, bytes: Uint8Array): void {
     const { current, epoch } = this;
@@ -122,7 +129,10 @@ export class EpochChain {
     this.#handovers.push(bytes);
   }
 
-  /** Takes what a `client.json` of a version without epochs lacks from the genesis. */
+  /**
+   * Completes the first description from the genesis. A `client.json` that a version without epochs has
+   * written names no administrators, and a handover cannot be verified without them.
+   */
   #complete(): void {
     const { current, identity } = this;
     try {

@@ -4,26 +4,36 @@ import { EpochChain } from "./epoch-chain.ts";
 import type { EpochPage } from "./epoch-page.ts";
 import { HandoverError } from "./errors.ts";
 
-/** How long one machine may take for one page of handovers. */
+/** Timeout for fetching one page of handovers from one machine. */
 const PAGE_MILLIS = 10_000;
 
 /** Asks one machine, which need not be trusted, for the handovers after an epoch. */
 export type PageSource = (after: number, signal: AbortSignal) => Promise<EpochPage>;
 
-/** Whoever holds positions of replicas. All listeners leave the ended epoch before the first enters the next, since they share links. */
+/**
+ * An object that holds replica ids, which may change with the epoch. Listeners share links, so `leave` is
+ * called on all listeners before `enter` is called on any.
+ */
 export interface EpochListener {
   leave(): void;
   enter(cluster: ClusterDescription): void;
 }
 
-/** The newest epoch that some clients know. Their links say where to look for handovers; the follower verifies those, and tells the clients. */
+/**
+ * Tracks the newest epoch for the clients that share this follower. Their links call `look` or `offer` on a
+ * sign of a later epoch. The follower then verifies the handovers, which prove that epochs have ended, and
+ * notifies its listeners.
+ */
 export class EpochFollower {
   readonly #listeners = new Set<EpochListener>();
-  /** The running looks, by the name of the machine. */
+  /** The running fetches of handovers, by the name of the machine that is asked. */
   readonly #looks = new Map<string, { readonly done: Promise<void>; readonly abort: AbortController }>();
   #chain: EpochChain;
   #cluster: ClusterDescription;
-  /** Pages are verified one after the other, so that a handover that several machines send is verified once. */
+  /**
+   * Settles when all pages received so far are verified. Pages are verified one at a time, so that a handover
+   * that several machines send is verified only once.
+   */
   #turn: Promise<unknown> = Promise.resolve();
   #trouble: string | undefined;
 
@@ -41,22 +51,28 @@ export class EpochFollower {
     return this.#cluster.epoch ?? 0;
   }
 
-  /** The handovers that have been followed. */
+  /** The chain of the epochs that have been verified. */
   get chain(): EpochChain {
     return this.#chain;
   }
 
-  /** Why the latest handover that a machine has sent was not followed. */
+  /**
+   * The reason why the latest handover from a machine was rejected; undefined if none was rejected in this
+   * epoch.
+   */
   get trouble(): string | undefined {
     return this.#trouble;
   }
 
-  /** Whether anybody would enter a later epoch. */
+  /** Whether any listener is registered. Without a listener, fetching handovers is useless. */
   get isHeeded(): boolean {
     return this.#listeners.size > 0;
   }
 
-  /** The newer of the follower's description and one that a program trusts, which the follower then adopts. */
+  /**
+   * Returns the newer of the follower's description and a description that the program trusts. If the trusted
+   * description is newer, the follower adopts it. A description of another cluster is returned unchanged.
+   */
   newerOf(trusted: ClusterDescription): ClusterDescription {
     const { epoch = 0 } = trusted;
     if (trusted.cluster !== this.#cluster.cluster) return trusted;
@@ -65,7 +81,10 @@ export class EpochFollower {
     return epoch < this.epoch ? this.#cluster : trusted;
   }
 
-  /** Returns the function that removes the listener. The looks end with the last listener. */
+  /**
+   * Adds a listener, and returns the function that removes the listener. Removing the last listener aborts
+   * the running fetches.
+   */
   listen(listener: EpochListener): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -75,7 +94,10 @@ export class EpochFollower {
     };
   }
 
-  /** Follows the handovers that a machine has, unless a look at that machine is running. Never rejects. */
+  /**
+   * Fetches, verifies and follows a machine's handovers, or joins a running fetch from that machine. Never
+   * rejects.
+   */
   look(machine: string, source: PageSource): Promise<void> {
     const running = this.#looks.get(machine);
     if (running !== undefined) return running.done;
@@ -87,9 +109,10 @@ export class EpochFollower {
     return done;
   }
 
-  /** Follows a handover that a machine has sent unasked, if it proves the next epoch. Never rejects. */
+  /** Verifies and follows a handover that a machine has sent without being asked. Never rejects. */
   async offer(handover: Uint8Array): Promise<void> {
-    // A look at that machine follows a failure, and records the trouble.
+    // An error is ignored here: the caller then fetches that machine's handovers with `look`, which records
+    // the reason.
     await this.#inTurn(() => this.#chain.extend({ handovers: [handover] })).catch(() => undefined);
     this.#tell();
   }
@@ -98,14 +121,15 @@ export class EpochFollower {
     try {
       await extendFrom(this.#chain, source, { abort, inTurn: (work) => this.#inTurn(work) });
     } catch (error) {
-      // A machine that does not answer is no news: its link reports that.
+      // Network errors are not recorded here, because the link to the machine reports them.
       if (error instanceof HandoverError || error instanceof DecodeError) this.#trouble = error.message;
     }
     this.#tell();
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
-    // Each page is told at once, so that a machine cannot hold the clients back by promising more.
+    // Listeners are notified after each page. Otherwise a faulty machine could delay them by announcing
+    // further pages that never come.
     const done = this.#turn.then(work).then(() => queueMicrotask(() => this.#tell()));
     this.#turn = done.catch(() => undefined);
     return done;
@@ -127,7 +151,10 @@ interface Extending {
   readonly inTurn?: (work: () => Promise<void>) => Promise<void>;
 }
 
-/** Extends a chain by all that one machine has. Every page must bring the chain forward. Rejects as the source and the chain do. */
+/**
+ * Extends a chain by all handovers that one machine has, page by page. Stops at a page that adds no epoch.
+ * Rejects with the errors of `source` and of `EpochChain.extend`.
+ */
 export async function extendFrom(
   chain: EpochChain,
   source: PageSource,
@@ -141,7 +168,7 @@ export async function extendFrom(
   }
 }
 
-/** One page, for which the machine has a limited time. */
+/** Fetches one page of handovers, and aborts `abort` if the machine takes too long. */
 export function pageInTime(source: PageSource, after: number, abort: AbortController): Promise<EpochPage> {
   const late = setTimeout(() => abort.abort(), PAGE_MILLIS);
   return source(after, abort.signal).finally(() => clearTimeout(late));

@@ -2,18 +2,27 @@ import { Reader } from "@destiny/core/wire/reader";
 import { PROTOCOL_VERSION } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 
-/** The client protocol that also has notices of the epoch. */
+/** The ALPN name of the version of the client protocol in which replicas send an {@link EpochNotice}. */
 export const FOLLOWING_PROTOCOL = "destiny-client/4";
-/** The kind of the frame. It differs from all kinds of `client-protocol.ts`, `client-link.ts`, `client-reads.ts` and `relayed.ts`. */
+/**
+ * The byte that identifies an epoch notice. The value differs from all frame kinds in `client-protocol.ts`,
+ * `client-link.ts`, `client-reads.ts` and `relayed.ts` of `core/wire`.
+ */
 const KIND = 32;
 
 /** A longer handover is left out of a notice, because a replica writes the notice to all its connections at once. */
 const HANDOVER_BYTES_MAX = 32_768;
 
-/** A machine names its epoch before any welcome, and when an epoch has ended. Nothing in the notice is trusted. */
+/**
+ * A replica's message that names the replica's epoch. The replica sends one at the start of each connection,
+ * and when an epoch has ended. Clients trust nothing in the notice.
+ */
 export interface EpochNotice {
   readonly epoch: number;
-  /** The handover that begins the epoch, which saves the client a connection; or no bytes. */
+  /**
+   * The handover that proves the start of the epoch, so that the client need not fetch it over another
+   * connection. Empty if the replica has left the handover out.
+   */
   readonly handover: Uint8Array;
 }
 
@@ -22,7 +31,7 @@ export function encodeEpochNotice(epoch: number, handover: Uint8Array = new Uint
   return (handover.length > HANDOVER_BYTES_MAX ? out : out.raw(handover)).finish();
 }
 
-/** Null for any other frame. Throws `DecodeError`. */
+/** Decodes an epoch notice. Returns null for a frame of another kind. Throws `DecodeError`. */
 export function decodeEpochNotice(frame: Uint8Array): EpochNotice | null {
   if (frame[0] !== PROTOCOL_VERSION || frame[1] !== KIND) return null;
   const input = new Reader(frame.subarray(2));

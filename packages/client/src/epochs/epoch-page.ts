@@ -11,7 +11,10 @@ export const PAGE_BYTES_MAX: number = 16 * 1_048_576;
 /** A page ends with the handover that brings its handovers above this size. */
 const HANDOVER_BYTES_PER_PAGE = 262_144;
 
-/** What a machine says about epochs. Nothing in it is verified. */
+/**
+ * A machine's answer to a request for handovers, the proofs that epochs have ended. Nothing in the page has
+ * been verified.
+ */
 export interface EpochPage {
   /** The bytes whose digest is the cluster's identity. */
   readonly identity: Uint8Array;
@@ -22,7 +25,7 @@ export interface EpochPage {
   readonly report: MachineReport;
 }
 
-/** The page with the handovers that follow the epoch `after`, as JSON with bytes in base64. */
+/** Encodes the page with the handovers that follow the epoch `after`, as JSON with bytes in base64. */
 export function writeEpochPage(source: EpochSource, after: number): string {
   const all = source.handovers();
   const handovers: string[] = [];
@@ -36,7 +39,7 @@ export function writeEpochPage(source: EpochSource, after: number): string {
   return `${JSON.stringify({ epoch: all.length, report: source.report(), handovers, identity })}\n`;
 }
 
-/** Reads what {@link writeEpochPage} wrote. Throws `DecodeError`. */
+/** Decodes the output of {@link writeEpochPage}. Throws `DecodeError`. */
 export function readEpochPage(text: string): EpochPage {
   const { epoch, report, handovers, identity } = parse(text) ?? {};
   const isList = Array.isArray(handovers) && handovers.every((each) => typeof each === "string");

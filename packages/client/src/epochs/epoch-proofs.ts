@@ -9,10 +9,13 @@ interface Shared {
   users: number;
 }
 
-/** The open verifiers of this process, by cluster and keys. Thousands of clients enter an epoch at once. */
+/**
+ * The open verifiers of this process, by cluster and keys. Clients share them, because thousands of clients
+ * may enter an epoch at once and opening a verifier is expensive.
+ */
 const shared = new Map<string, Shared>();
 
-/** The verifiers of one client, for the keys of each epoch. They are opened when they are first needed. */
+/** One client's proof verifiers, one for the keys of each epoch. Each verifier is opened on first use. */
 export class EpochProofs {
   readonly #byEpoch = new Map<number, Promise<ProofVerifier | null>>();
   readonly #names: string[] = [];
@@ -20,14 +23,14 @@ export class EpochProofs {
   #vouchers: readonly Voucher[];
   #isClosed = false;
 
-  /** `given` has the keys of `first`, and its owner closes it. */
+  /** `given` is an optional verifier for the epoch `first`. The caller closes that verifier. */
   constructor(first: ClusterDescription, given?: ProofVerifier | null) {
     this.#cluster = first;
     this.#vouchers = vouchersOf(first);
     if (given !== undefined && given !== null) this.#byEpoch.set(first.epoch ?? 0, Promise.resolve(given));
   }
 
-  /** Takes note of the newest epoch, and so of the ends of the earlier ones. */
+  /** Records the description of the newest epoch, which also says at which slot each earlier epoch ended. */
   enter(cluster: ClusterDescription): void {
     this.#cluster = cluster;
     this.#vouchers = vouchersOf(cluster);
@@ -40,7 +43,11 @@ export class EpochProofs {
     return verifier;
   }
 
-  /** As `ProofVerifier.prove`, under the keys of the epochs that may vouch for a request that was first sent in the epoch `since`. */
+  /**
+   * Returns a certificate that proves the reply's result root, or null. Tries the keys of each epoch from the
+   * newest back to `since`, the epoch in which the request was signed. Skips epochs that ended before the
+   * reply's slot.
+   */
   async prove(
     reply: Pick<ProvenReply, "seq" | "entry" | "aggregate">,
     root: Digest,

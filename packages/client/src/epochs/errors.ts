@@ -1,6 +1,9 @@
 import type { EpochNotice } from "./epoch-notice.ts";
 
-/** A handover does not prove the next epoch, or cannot be verified with what the client knows. */
+/**
+ * A handover, the proof that an epoch has ended, is invalid or cannot be verified with the client's
+ * description of the cluster.
+ */
 export class HandoverError extends Error {
   override readonly name = "HandoverError";
 }
@@ -23,7 +26,7 @@ export class OtherCertificateError extends Error {
   }
 }
 
-/** A machine says that it is in a later epoch than the link to it. */
+/** A machine reports a later epoch than the one for which the link was opened. */
 export class LaterEpochError extends Error {
   override readonly name = "LaterEpochError";
   readonly notice: EpochNotice;

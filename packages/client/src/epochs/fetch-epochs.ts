@@ -22,7 +22,10 @@ const HANDOVER_BYTES_MAX = 256 * 1_048_576;
 export interface FetchEpochsOptions {
   /** The epoch that the caller knows. The first handover of the answer ends this epoch. */
   readonly after: number;
-  /** The certificate that the machine must have. Handovers prove themselves, but a report is worth nothing without this. */
+  /**
+   * The fingerprint of the TLS certificate that the machine must show. Handovers carry their own proof, but
+   * the machine's report can be trusted only with this check.
+   */
   readonly fingerprint?: string | undefined;
   readonly signal: AbortSignal;
 }
@@ -51,7 +54,7 @@ export async function fetchEpochs(address: Target, options: FetchEpochsOptions):
 export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
   const tls = {
     secureContext: clientContext(),
-    // An engine without epochs chooses the second protocol, and is recognised by that choice.
+    // A version of Destiny without epochs selects the second protocol, and is recognised by that choice.
     ALPNProtocols: [EPOCH_PROTOCOL, CLIENT_PROTOCOL],
     rejectUnauthorized: false,
     ...(isIP(address.host) === 0 && { servername: address.host }),

@@ -2,7 +2,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import type { PageSource } from "./epoch-follower.ts";
 import { PAGE_BYTES_MAX, readEpochPage } from "./epoch-page.ts";
 
-/** The handovers at `GET /epochs` of a gateway. */
+/** Returns the function that fetches pages of handovers from `GET /epochs` of a gateway. */
 export function pagesOfGateway(gateway: string): PageSource {
   return async (after, signal) => {
     const response = await fetch(`${gateway.replace(/\/+$/, "")}/epochs?after=${after}`, { signal });

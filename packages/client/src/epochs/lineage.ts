@@ -5,7 +5,10 @@ import { fromBase64 } from "./epoch-page.ts";
 import { HandoverError } from "./errors.ts";
 import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
 
-/** What leads from an earlier `client.json` to the keys of a proof: plain data with bytes in base64, as in the answer to `GET /epochs`. */
+/**
+ * The handovers (proofs that epochs have ended) that lead from an earlier `client.json` to the keys of a
+ * proof. Bytes are in base64, as in the answer to `GET /epochs`.
+ */
 export interface Lineage {
   /** The genesis, for a `client.json` that names no administrators. */
   readonly identity?: string | undefined;
@@ -21,7 +24,10 @@ export function readLineage(json: unknown): Lineage {
   return { ...(identity !== undefined && { identity }), handovers };
 }
 
-/** The newest description to which a lineage leads from a trusted one. Handovers that do not hold lead nowhere. */
+/**
+ * Verifies a lineage against a trusted description, and returns the description of the newest proven epoch.
+ * An invalid handover and all later ones are ignored.
+ */
 export async function descend(
   cluster: ClusterDescription,
   lineage: Lineage | undefined,
@@ -39,7 +45,11 @@ export async function descend(
   return chain.current;
 }
 
-/** The oldest epoch of a description that may vouch for a slot, and under whose keys a saved proof `holds`; null if there is none. */
+/**
+ * Returns the oldest epoch in the description under whose keys a saved proof is valid, or null if there is
+ * none. `holds` verifies the proof under one epoch's keys. An epoch that ended before the proof's slot
+ * (`slotIn`) is skipped.
+ */
 export async function findVoucher(
   cluster: ClusterDescription,
   slotIn: (voucher: Voucher) => number,

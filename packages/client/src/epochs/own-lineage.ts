@@ -8,12 +8,13 @@ import { HandoverError } from "./errors.ts";
 import type { Lineage } from "./lineage.ts";
 import { vouchersOf } from "./vouching.ts";
 
-/** Each lineage is encoded once, and all replies share it. */
+/** Caches the encoded lineage of each epoch, which all replies of that epoch share. */
 const lineages = new WeakMap<ClusterDescription, Lineage | undefined>();
 
 /**
- * The handovers that lead from the first epoch of a chain to its newest keys for replies; undefined if these are the first keys. A
- * handover has kilobytes for each member, so those that have left the keys unchanged at the end of the chain are left out.
+ * Returns the handovers that lead from the chain's first epoch to the current keys for replies, or undefined
+ * if those keys have never changed. Handovers after the last change of keys are left out, because each has
+ * kilobytes for every member.
  */
 export function lineageOf(chain: EpochChain): Lineage | undefined {
   const { current, handovers, identity } = chain;
@@ -25,7 +26,10 @@ export function lineageOf(chain: EpochChain): Lineage | undefined {
   return lineages.get(current);
 }
 
-/** The first epoch from which on the keys for replies have been the present ones, as far as the description knows. */
+/**
+ * Returns the epoch in which the current keys for replies came into force, or else the oldest epoch that the
+ * description knows.
+ */
 function epochOfKeys(cluster: ClusterDescription): number {
   const vouchers = vouchersOf(cluster);
   const keys = JSON.stringify(cluster.replyScheme);
@@ -34,8 +38,9 @@ function epochOfKeys(cluster: ClusterDescription): number {
 }
 
 /**
- * The lineage from the genesis, for a client that began in a later epoch: from the first machine that has a chain that holds. Undefined if
- * none is needed, or if the description lacks the first epoch. Rejects if no machine gives one.
+ * Fetches the handovers from the genesis on, for a client that began in a later epoch. Asks all machines, and
+ * takes the first valid chain. Returns undefined if the keys have never changed, or if the description lacks
+ * the keys of epoch 0. Rejects if no machine has a valid chain.
  */
 export async function fetchLineage(
   cluster: ClusterDescription,
@@ -62,7 +67,10 @@ export async function fetchLineage(
   }
 }
 
-/** `origin` has the keys of epoch 0, and the number of the epoch that the chain must reach. */
+/**
+ * Fetches and verifies one machine's handovers from epoch 0 on. `origin` has the keys of epoch 0, and
+ * `origin.epoch` is the epoch that the chain must reach.
+ */
 async function fetchChain(
   origin: ClusterDescription,
   source: PageSource,

@@ -42,7 +42,10 @@ const REPORT = objectOf({
   ),
 });
 
-/** Whether a value from another machine has the types of a report. Its strings may hold anything. */
+/**
+ * Whether parsed JSON from another machine has the fields and types of a report. The content of strings is
+ * not checked.
+ */
 export function isMachineReport(value: unknown): value is MachineReport {
   return REPORT(value);
 }

@@ -7,7 +7,10 @@ const CLUSTER_BYTES = 8;
 const DIGITS = 15;
 const FORM = /^([0-9a-f]{16})-(\d{15})$/;
 
-/** The cursor of the event with this number; 0 stands for the place before the first event. Later cursors of a cluster sort later. */
+/**
+ * Returns the cursor of the event with this number; 0 is the position before the first event. The cursors of
+ * one cluster sort as text in the order of their events.
+ */
 export function cursorOf({ cluster }: { readonly cluster: Digest }, number: number): string {
   return `${toHex(cluster.slice(0, CLUSTER_BYTES))}-${String(number).padStart(DIGITS, "0")}`;
 }

@@ -14,9 +14,11 @@ import type { EventStreamOptions } from "./stream-options.ts";
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
 /**
- * The events of a cluster in order: verified, with no gap and none twice. The stream holds one page, and asks for the next one when its
- * consumer has taken all. It ends on `return`, by its signal, and when its reader closes. It throws `CursorTooOldError` if its next event
- * has expired, and `ReadRefusedError`. This is no generator, which would cost several times more for each event and could not be left while it waits.
+ * Iterates over a cluster's events in order: verified, with no gap and no duplicate. The stream holds one
+ * page of events, and fetches the next page when the consumer has taken all of them. The stream ends on
+ * `return`, when its signal aborts, and when its reader closes. `next` rejects with `CursorTooOldError` if
+ * the next event has expired, and with `ReadRefusedError`. The class is not a generator, because a generator
+ * costs several times more for each event and cannot be ended while it waits.
  */
 export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #reader: CertifiedReader;
@@ -25,12 +27,21 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   #pages: SharedPages | undefined;
   /** The number of the last event that the present page covers. */
   #position: number;
+  /**
+   * True until the first page of a stream without a start position. Such a stream begins at the oldest kept
+   * event.
+   */
   #maySkipExpired: boolean;
   #events: readonly NumberedEvent[] = [];
   #index = 0;
-  /** Settles when the call of `next` that waits for a page has settled. */
+  /**
+   * Defined while a call of `next` waits for a page, and settles with that call. Later calls wait for this
+   * promise.
+   */
   #turn: Promise<unknown> | undefined;
+  /** Ends the current wait for a page. */
   #interrupt: (() => void) | undefined;
+  /** Removes the stream's listeners from its signal and its reader. */
   #release: (() => void) | undefined;
   #hasEnded = false;
 
@@ -108,7 +119,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     }
   }
 
-  /** Every stream begins with a read under its own key, so no stream gets shared pages that its key may not read. */
+  /**
+   * Reads the service's name and whether the events are public, and chooses the cache of pages. This read
+   * uses the stream's own key, so that no stream gets cached pages that its key may not read.
+   */
   async #begin(): Promise<void> {
     const reader = this.#reader;
     const { signal, service } = this.#options;
@@ -127,7 +141,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     if (facts === undefined || this.#hasEnded) return;
     if (service !== undefined && facts.service !== service)
       throw new OtherServiceError(service, facts.service);
-    // A reader behind gateways of its own must not depend on the gateways of another reader.
+    // A reader that connects through gateways does not share pages with other readers, because a shared fetch
+    // would depend on the other reader's gateways.
     this.#pages = facts.isPublic && !reader.isRelayed ? SharedPages.ofCluster(reader) : own;
   }
 

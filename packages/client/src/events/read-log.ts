@@ -15,18 +15,19 @@ import type { CertifiedReader } from "../certified-reader.ts";
 
 type Reader = Pick<CertifiedReader, "read">;
 
-/** What f + 1 replicas have certified about the events `after` + 1 to `last`. */
+/** The events numbered `after` + 1 to `last`, as certified by f + 1 replicas. */
 export interface EventPage {
   readonly after: number;
   readonly last: number;
-  /** Those that pass the filter; null if the events have expired. */
+  /** The events that pass the filter; null if the events have expired. */
   readonly events: readonly NumberedEvent[] | null;
   readonly bytes: number;
 }
 
 /**
- * The facts about the log, and the number of an event that exists: the newest, unless the replica that answers is behind or lies. Rejects
- * as `CertifiedReader.read`, also if this client may not read with this filter.
+ * Reads the certified facts about the event log, such as the service's name. `newest` is the number of the
+ * newest event, or of an older one if the answering replica is behind or faulty. Rejects like
+ * `CertifiedReader.read`, also if this client may not read with this filter.
  */
 export async function readLogFacts(
   reader: Reader,
@@ -41,13 +42,16 @@ export async function readLogFacts(
   return { ...decodeLogFacts(read.answer), newest: decodeEventQuestion(read.question).last };
 }
 
-/** Asks for the events after the one with the number `after` that pass the filter. */
+/** A request for the events that pass the filter and have a number above `after`. */
 interface PageRequest {
   readonly filter: EventFilter;
   readonly after: number;
 }
 
-/** The page that begins exactly after the event `after`, as soon as there is one. */
+/**
+ * Resolves with the page that begins directly after the event numbered `after`. Waits until such a page
+ * exists.
+ */
 export async function readEventPage(
   reader: Reader,
   request: PageRequest,
@@ -66,7 +70,7 @@ export function isQuestionFor({ filter, after }: PageRequest, bytes: Uint8Array)
   return question.after === after && isPrefix === filter.isPrefix && sameBytes(key, filter.key);
 }
 
-/** The page in a verified read for which {@link isQuestionFor} holds. */
+/** Decodes the page in a verified read. {@link isQuestionFor} must have accepted the read's question. */
 export function eventPageOf(after: number, { question, answer }: CertifiedRead): EventPage {
   const { type, last } = decodeEventQuestion(question);
   return { after, last, events: type === "page" ? decodeEventPage(answer) : null, bytes: answer.length };

@@ -11,7 +11,7 @@ const LARGE_PAGE = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 
-/** A filter with a name that equal filters share. */
+/** An event filter with a name that serves as its key in maps. Equal filters have equal names. */
 export interface NamedFilter extends EventFilter {
   readonly name: string;
 }
@@ -31,18 +31,21 @@ const byCluster = new Map<string, WeakRef<SharedPages>>();
 export class SharedPages {
   readonly #facts = new SharedWork<Facts>();
   readonly #fetches = new SharedWork<EventPage>();
-  /** Newest first. */
+  /** The cached pages, newest first. */
   readonly #kept: Kept[] = [];
   #keptBytes = 0;
 
-  /** The pages of the streams that use this reader, and so the same key. */
+  /** Returns the cache for the streams that use this reader, and therefore the same client key. */
   static ofReader(reader: CertifiedReader): SharedPages {
     const pages = byReader.get(reader) ?? new SharedPages();
     byReader.set(reader, pages);
     return pages;
   }
 
-  /** The pages of all streams in this process that trust the same description. Only for events that every client may read. */
+  /**
+   * Returns the cache for all streams in this process that trust the same cluster description. Use this cache
+   * only for events that every client may read.
+   */
   static ofCluster({ cluster }: CertifiedReader): SharedPages {
     const name = JSON.stringify(clusterDescriptionToJson(cluster));
     const known = byCluster.get(name)?.deref();
@@ -53,19 +56,25 @@ export class SharedPages {
     return pages;
   }
 
-  /** Asks for the facts about the log. Returns the function that ends the wait. */
+  /**
+   * Reads the facts about the event log (see `readLogFacts`) once for all concurrent waiters. Returns the
+   * function that cancels this waiter's wait.
+   */
   awaitFacts(reader: CertifiedReader, filter: NamedFilter, waiter: Waiter<Facts>): () => void {
     return this.#facts.join(filter.name, (signal) => readLogFacts(reader, filter, signal), waiter);
   }
 
-  /** A kept page that covers the event `after` + 1. */
+  /** Returns a cached page that covers the event numbered `after` + 1, if there is one. */
   find(filter: NamedFilter, after: number): EventPage | undefined {
     const covers = ({ filter: name, page }: Kept) =>
       after < page.last && page.after <= after && name === filter.name;
     return this.#kept.find(covers)?.page;
   }
 
-  /** Asks for the page after an event, through this reader unless another one is asking already. Returns the function that ends the wait. */
+  /**
+   * Fetches the page after an event through this reader, or joins a fetch of the same page that is already
+   * running. Returns the function that cancels this waiter's wait.
+   */
   awaitPage(
     reader: CertifiedReader,
     filter: NamedFilter,

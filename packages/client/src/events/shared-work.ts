@@ -1,4 +1,4 @@
-/** Gets the result of shared work. */
+/** The callbacks that receive the result or the error of a shared task. */
 export interface Waiter<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
@@ -9,11 +9,17 @@ interface Work<T> {
   readonly controller: AbortController;
 }
 
-/** Runs work of one name once for all who wait for it at the same time, and aborts the work when the last of them has left. */
+/**
+ * Runs one asynchronous task for all concurrent callers that give the same name, and aborts the task when the
+ * last caller stops waiting.
+ */
 export class SharedWork<T> {
   readonly #running = new Map<string, Work<T>>();
 
-  /** Calls `start` unless work of this name is running. Returns the function by which the waiter leaves. */
+  /**
+   * Adds a waiter to the task with this name, and calls `start` if no such task is running. Returns the
+   * function that removes the waiter.
+   */
   join(name: string, start: (signal: AbortSignal) => Promise<T>, waiter: Waiter<T>): () => void {
     const work = this.#running.get(name) ?? this.#start(name, start);
     work.waiters.add(waiter);
