@@ -2,16 +2,19 @@ import type { Digest } from "../../kernel/ids.ts";
 import type { AssignRequest } from "../../wire/messages.ts";
 import type { OrderList } from "./order-value.ts";
 
-/** Assignments that may wait, for all clients together. */
+/** Maximum number of pending reassignment requests, for all clients together. */
 const ASSIGNMENTS_MAX = 1024;
 
 interface Pending {
   readonly request: AssignRequest;
-  /** Whether the request is in an O-value that this replica has accepted. */
+  /** Whether the request is in a proposal of the ordering instance that this replica has accepted. */
   proposed: boolean;
 }
 
-/** Pending requests of clients for another coordinator: the newest request of each client (dqbft.md 4.2). */
+/**
+ * Clients' requests for another coordinator that have not executed yet: the newest request of each client.
+ * They take effect as entries of O-values, the values of DQBFT's ordering instance (dqbft.md 4.2).
+ */
 export class Assignments {
   readonly #byClient = new Map<Digest, Pending>();
   #waiting = 0;
@@ -49,8 +52,8 @@ export class Assignments {
   }
 
   /**
-   * Marks the assignments of an accepted O-value as proposed. Returns the clients whose requests were
-   * waiting.
+   * Marks the requests in an accepted O-value as proposed. Returns the clients whose requests were not marked
+   * before.
    */
   onAccepted(list: OrderList): readonly Digest[] {
     const served: Digest[] = [];

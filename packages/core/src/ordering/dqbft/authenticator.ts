@@ -22,15 +22,18 @@ import { orderListOf } from "./order-value.ts";
 import { lowIn } from "./orderer-part.ts";
 
 /**
- * The agreement protocols of the D-instances and the O-instance. The paper's four variants differ only in
- * these.
+ * The agreement protocols of the dissemination instances (D-instances) and of the ordering instance
+ * (O-instance). The four variants in the DQBFT paper differ only in this choice.
  */
 export interface DqbftRecipe {
   readonly disseminate: AgreementProtocol;
   readonly order: AgreementProtocol;
 }
 
-/** Says what must hold for a message of any instance to be authentic, evidence and client signatures included. */
+/**
+ * Lists the checks that authenticate a DQBFT message of any instance, including the signatures of clients and
+ * of the evidence in a proposal. The driver performs the checks.
+ */
 export class Authenticator {
   readonly #recipe: DqbftRecipe;
   readonly #hash: Hash;
@@ -54,12 +57,15 @@ export class Authenticator {
     }));
   }
 
-  /** Instances 0 to n − 1 disseminate, n orders; replica 0 is the O-instance's first primary. */
+  /**
+   * The address of an instance. Instances 0 to n − 1 are the D-instances. Instance n is the O-instance, whose
+   * first primary is replica 0.
+   */
   address(instance: InstanceId): InstanceAddress {
     return present(this.#addresses[instance], "an instance of this cluster");
   }
 
-  /** Null if the message is none for this instance. */
+  /** The checks that authenticate a message, or null if the message is not valid for this instance. */
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     if (instance < this.#n) {
       return batchChecks(this.#recipe.disseminate, this.address(instance), message, this.#hash);
@@ -73,7 +79,7 @@ export class Authenticator {
     return this.#recipe.disseminate.checks(this.address(0), new Pull(1, 1, true)) !== null;
   }
 
-  /** The checks for the composition's own messages, other than complaints. */
+  /** The checks for DQBFT's own messages, which belong to no instance. Complaints are checked elsewhere. */
   #ownChecks(message: Message): readonly Check[] | null {
     if (message instanceof AssignRequest) return [assignCheck(message)];
     if (message instanceof HeaderRelay) {
@@ -119,7 +125,11 @@ export class Authenticator {
   }
 }
 
-/** `P0 * 2^min(cap, count - 1)` D-slots after view changes, none before the first (dqbft.md 4.2). */
+/**
+ * The length of a D-instance's probation after `count` view changes, in slots: 0 before the first, then
+ * doubling with each view change up to a cap. Slots on probation are ordered only once they are committed
+ * (dqbft.md 4.2).
+ */
 function probation(count: number, parameters: Pick<Parameters, "probationSlots" | "probationCap">): number {
   const { probationSlots, probationCap } = parameters;
   return count === 0 ? 0 : probationSlots * 2 ** Math.min(probationCap, count - 1);

@@ -4,15 +4,17 @@ import type { Micros, TimerId } from "../../kernel/ids.ts";
 const DOUBLINGS_MAX = 10;
 
 /**
- * Exponential back-off (dqbft.md 6). Each `start` begins a pause and doubles the next one. Each undisturbed
- * period after a pause halves the number of doublings.
+ * Exponential back-off (dqbft.md 6). Each `start` begins a pause and doubles the length of the next pause.
+ * After a pause, each period without a call of `disturb` halves the number of doublings.
  */
 export class BackOff {
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
   #count = 0;
-  /** A pause is followed by periods of probation until the count is 0, and then by rest. */
+  /**
+   * After a pause come periods of probation, in which `#count` (the doublings) decays. At 0 the timer rests.
+   */
   #phase: "rest" | "pause" | "probation" = "rest";
   #disturbed = false;
 

@@ -1,16 +1,19 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 
-/** Deadlines in a row that a late D-instance must meet to count as punctual again, after it was late for the first time. */
+/**
+ * The number of consecutive deadlines that a D-instance must meet to count as punctual again, after it was
+ * late for the first time.
+ */
 export const RECOVERY_MIN = 32;
-/** The number doubles with each relapse, up to this limit. */
+/** The number of deadlines to meet doubles each time the D-instance is late again, up to this limit. */
 const RECOVERY_MAX = 1024;
 
 export interface DecisionDeadlinesOptions {
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
-  /** The timer of D-instance j is this timer plus j. */
+  /** The id of the timer for D-instance 0. D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
-  /** Time from the header of a slot to its decision, above which the slot is late. */
+  /** A slot is late if more than this time passes between the arrival of its header and its decision. */
   readonly deadline: Micros;
 }
 
@@ -20,20 +23,23 @@ class Timing {
   slot: SequenceNumber = 0;
   expired = false;
   late = false;
-  /** Deadlines met in a row. */
+  /** The number of consecutive deadlines met. */
   met = 0;
-  /** Deadlines that the D-instance must meet in a row after its latest relapse. */
+  /** The number of consecutive deadlines that the D-instance must meet to count as punctual again. */
   recovery: number = RECOVERY_MIN / 2;
 }
 
 /**
- * The O-primary times one slot of each D-instance at a time, from its header to its decision (dqbft.md H35). Where a coordinator
- * collects the votes for its own slots, a slow coordinator decides late, and execution waits for every slot that was ordered by its
- * header. `LagDetector` cannot see this delay if clients wait for their replies, because other decisions then stop too.
+ * Finds dissemination instances (D-instances) that decide late. The primary of the ordering instance times
+ * one slot of each D-instance at a time, from its header to its decision (dqbft.md H35).
+ *
+ * If a coordinator collects the votes for its own slots, a slow coordinator decides late, and execution waits
+ * for every slot that was ordered before its decision. `LagDetector` counts other decisions instead of time,
+ * so it cannot see this delay when clients wait for their replies: the other decisions then stop too.
  */
 export class DecisionDeadlines {
   readonly #options: DecisionDeadlinesOptions;
-  /** Only D-instances that have been timed. */
+  /** The measurements by D-instance, created when a D-instance is first timed. */
   readonly #timings = new Map<ReplicaId, Timing>();
   #late = 0;
 
@@ -41,7 +47,10 @@ export class DecisionDeadlines {
     this.#options = options;
   }
 
-  /** Whether the D-instance is late while at least as many others are punctual as are late. In an overloaded cluster none is slow. */
+  /**
+   * Whether the D-instance is late while at least half of the timed D-instances are punctual. If most are
+   * late, the whole cluster is overloaded and no D-instance counts as slow.
+   */
   isSlow(instance: ReplicaId): boolean {
     if (this.#late === 0 || this.#late > this.#timings.size - this.#late) return false;
     return this.#timings.get(instance)?.late === true;
@@ -58,7 +67,9 @@ export class DecisionDeadlines {
     this.#options.port.setTimer(this.#options.firstTimer + instance, this.#options.deadline);
   }
 
-  /** Every slot of the D-instance up to `decided` is decided. */
+  /**
+   * Called when all slots of the D-instance up to `decided` are decided. Ends the measurement of such a slot.
+   */
   onDecided(instance: ReplicaId, decided: SequenceNumber): void {
     const timing = this.#timings.get(instance);
     if (timing === undefined || timing.slot === 0 || timing.slot > decided) return;
@@ -82,7 +93,10 @@ export class DecisionDeadlines {
     if (!timing.expired) this.#options.port.cancelTimer(this.#options.firstTimer + instance);
   }
 
-  /** The timer of this D-instance has expired. */
+  /**
+   * Called when the D-instance's timer expires: the timed slot has missed its deadline, so the instance is
+   * late.
+   */
   expire(instance: ReplicaId): void {
     const timing = this.#timings.get(instance);
     if (timing === undefined || timing.slot === 0) return;

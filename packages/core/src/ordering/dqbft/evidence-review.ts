@@ -8,16 +8,17 @@ export interface EvidenceReviewOptions {
   readonly timer: TimerId;
   readonly delay: Micros;
   readonly instances: InstanceTable;
-  /** Shows the O-primary that a D-instance has entered a view. */
+  /** Sends the O-primary proof of the view that a D-instance has entered. */
   readonly show: (instance: ReplicaId) => void;
   /** Accuses the primary of this view of an instance of violating the protocol. */
   readonly accuse: (instance: number, view: number) => void;
 }
 
 /**
- * Inspects the headers that the O-primary gives as evidence (dqbft.md 4.3). A header that contradicts its
- * view's NewView incriminates the D-primary that certified it, never the O-primary. A header of an ended view
- * is accepted (H3), but an O-primary that still uses such headers after a grace period is accused.
+ * Inspects the headers of D-proposals that the O-primary (the primary of the ordering instance) attaches as
+ * evidence (dqbft.md 4.3). If a header contradicts the NewView of its view, the D-instance's primary that
+ * signed it is accused, never the O-primary. A header of an ended view is accepted (dqbft.md H3), but an
+ * O-primary that still uses such headers after a grace period is accused.
  */
 export class EvidenceReview {
   readonly #options: EvidenceReviewOptions;

@@ -4,7 +4,10 @@ import type { Request } from "../../wire/request.ts";
 /** Maximum number of awaited clients per coordinator. */
 const CLIENTS_MAX = 4096;
 
-/** The newest request of each client that its coordinator has yet to propose, as far as this replica has seen (dqbft.md 8, first row). */
+/**
+ * The newest request of each client that this replica has received and that the client's coordinator has yet
+ * to execute or propose (the first row of the table in dqbft.md 8).
+ */
 export class Expectations {
   /** The expected timestamps by coordinator and client. Each map is allocated on first use. */
   readonly #byCoordinator: (Map<Digest, number> | null)[];
@@ -51,13 +54,15 @@ export class Expectations {
     return (this.#byCoordinator[coordinator]?.size ?? 0) > 0;
   }
 
-  /** Whether a batch that contains the request meets what is expected of its coordinator. */
+  /** Whether a batch with this request is what the coordinator owes: the expected request or a later one. */
   isMet(coordinator: ReplicaId, { client, timestamp }: Request): boolean {
     const expected = this.#byCoordinator[coordinator]?.get(client);
     return expected !== undefined && timestamp >= expected;
   }
 
-  /** The newest request of this client that is expected of the coordinator; 0 if none is. */
+  /**
+   * The timestamp of this client's newest request that is expected of the coordinator; 0 if there is none.
+   */
   expected(coordinator: ReplicaId, client: Digest): number {
     return this.#byCoordinator[coordinator]?.get(client) ?? 0;
   }

@@ -13,18 +13,19 @@ export interface GapFillingOptions {
   readonly faults: FaultModel;
   readonly hash: Hash;
   readonly port: Port;
-  /** The port of the replica layer, through which anchors are sent. */
+  /** The port of the replica layer, through which stable checkpoints (anchors) are sent. */
   readonly rootPort: Port;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
-  /** Slots of a D-instance between its watermarks. */
+  /** The number of slots between the watermarks of a D-instance. */
   readonly window: number;
 }
 
 /**
- * Fills slots that are ordered but have no proposal (dqbft.md 4.5, H2): the primary of the D-instance, home
- * or substitute, proposes no-ops in them. The primary acts on its own decided O-log, or on `Need` messages
- * from f + 1 replicas. A single `Need` only makes it catch up on the O-log.
+ * Fills slots that are ordered but have no proposal, which would block execution (dqbft.md 4.5, H2). The
+ * current primary of the dissemination instance (D-instance) proposes no-ops in them. That primary acts on
+ * the decided log of the ordering instance, or on `Need` messages from f + 1 replicas. A single `Need` only
+ * makes it catch up on that log.
  */
 export class GapFilling {
   readonly #options: GapFillingOptions;
@@ -39,12 +40,15 @@ export class GapFilling {
     this.#led.add(options.self);
   }
 
-  /** Records the newest anchor, which is the answer to a `Need` for a slot that is already discarded. */
+  /**
+   * Records the newest stable checkpoint, which is the answer to a `Need` for a slot that is already
+   * discarded.
+   */
   onAnchor(anchor: Anchor): void {
     if (anchor.seq > (this.#anchor?.seq ?? 0)) this.#anchor = anchor;
   }
 
-  /** A D-instance has entered a view, or left one. */
+  /** Called when a D-instance enters or leaves a view. Records whether this replica is now its primary. */
   onView(instance: ReplicaId): void {
     const { active, primary } = this.#options.instances.of(instance);
     if (active && primary === this.#options.self) this.#led.add(instance);
@@ -63,7 +67,7 @@ export class GapFilling {
     }
   }
 
-  /** Tells the primary that a slot of its D-instance is waited for. */
+  /** Sends the D-instance's primary a `Need`, if this replica waits for an ordered slot of that instance. */
   ask(instance: ReplicaId): void {
     const { port, instances, log, self } = this.#options;
     const { primary, decided } = instances.of(instance);

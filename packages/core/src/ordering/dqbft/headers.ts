@@ -8,8 +8,8 @@ interface Accepted {
 }
 
 /**
- * The headers and values of the D-proposals accepted in each D-instance's current view, above the low
- * watermark.
+ * The headers and values of the proposals that each dissemination instance (D-instance) has accepted in its
+ * current view, above its low watermark.
  */
 export class Headers {
   /** One map per D-instance, allocated on first use. */
@@ -29,7 +29,7 @@ export class Headers {
     return this.#of(instance).get(seq)?.header;
   }
 
-  /** Headers above this slot, the lowest first. */
+  /** The D-instance's headers above slot `seq`, in ascending order. */
   above(instance: ReplicaId, seq: SequenceNumber): readonly Proposal[] {
     const headers: Proposal[] = [];
     for (const { header } of this.#of(instance).values()) if (header.seq > seq) headers.push(header);
@@ -49,7 +49,7 @@ export class Headers {
     this.#bySlot[instance] = null;
   }
 
-  /** Forgets what is below the low watermark, or at it. */
+  /** Discards the D-instance's headers up to and including its new low watermark. */
   advance(instance: ReplicaId, low: SequenceNumber): void {
     const accepted = this.#bySlot[instance];
     for (const seq of accepted?.keys() ?? []) if (seq <= low) accepted?.delete(seq);

@@ -19,12 +19,12 @@ export class InstanceProgress {
     this.#views[instance] = standing.view;
   }
 
-  /** Whether this instance had decided all up to this slot. */
+  /** Whether the instance had decided all slots up to `seq` at the last call of {@link note}. */
   hasDecided(instance: InstanceId, seq: SequenceNumber): boolean {
     return seq <= (this.#decided[instance] ?? 0);
   }
 
-  /** Whether this instance had entered a later view than this one. */
+  /** Whether the instance had entered a view above `view` at the last call of {@link note}. */
   isPast(instance: InstanceId, view: View): boolean {
     return view < (this.#views[instance] ?? 0);
   }

@@ -25,7 +25,7 @@ export interface InstancesOptions {
   readonly context: OrdererContext;
   readonly authenticator: Authenticator;
   readonly limits: OrderLimits;
-  /** The header of a slot in its D-instance's present view, if it is here. */
+  /** The header of the referenced slot in its D-instance's current view, if this replica has it. */
   readonly header: (reference: Reference) => Proposal | undefined;
 }
 
@@ -33,13 +33,13 @@ export interface InstancesOptions {
 export type InstanceTable = Pick<Instances, "of" | "order" | "orderInstance" | "port" | "all">;
 
 /**
- * The n D-instances and the O-instance. Their callbacks are queued as notices, which are processed after the
- * call into the instance has returned.
+ * The n dissemination instances (D-instances) and the ordering instance (O-instance). Their callbacks are
+ * queued as notices, which are processed after the call into the instance has returned.
  */
 export class Instances {
   readonly order: Agreement;
   readonly orderInstance: InstanceId;
-  /** D-instances in the order of their homes, then the O-instance. */
+  /** All instances, indexed by id: the D-instance of each replica, then the O-instance. */
   readonly all: readonly Agreement[];
   readonly #options: InstancesOptions;
   #notices: Notice[] = NONE;
@@ -60,7 +60,7 @@ export class Instances {
     this.all = [...disseminators, this.order];
   }
 
-  /** The instance in which this replica is at home. */
+  /** The D-instance in which this replica proposes its clients' commands. */
   get own(): Agreement {
     return this.of(this.#options.context.self);
   }
@@ -87,8 +87,8 @@ export class Instances {
   }
 
   /**
-   * Lists the options field by field, because objects built by spreading get different hidden classes, which
-   * slows access.
+   * Creates one instance. The context is written field by field, because objects built by spreading get
+   * different hidden classes in V8, which slows every access.
    */
   #create(
     instance: InstanceId,
@@ -196,7 +196,7 @@ const NONE: Notice[] = [];
 
 /** A callback of an instance, queued until the call into the instance has returned. */
 export type Notice =
-  /** A proposal that can come to be decided was accepted by a D-instance. */
+  /** A D-instance has stored a proposal that correct backups will vote for. */
   | { readonly type: "disseminating"; readonly instance: ReplicaId; readonly proposal: Proposal }
   | {
       readonly type: "disseminated";
@@ -204,7 +204,7 @@ export type Notice =
       readonly seq: SequenceNumber;
       readonly value: Value;
     }
-  /** A fresh O-proposal with this evidence was judged. */
+  /** This replica has judged a new proposal of the O-instance, which carried this evidence. */
   | { readonly type: "judged"; readonly evidence: readonly Evidence[] }
   | { readonly type: "ordering" | "ordered"; readonly seq: SequenceNumber; readonly list: OrderList }
   | { readonly type: "contradicted"; readonly proof: Contradiction }

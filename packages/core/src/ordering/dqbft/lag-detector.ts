@@ -6,16 +6,16 @@ const FACTOR = 8;
 const WEIGHT = 1 / 8;
 
 /**
- * Detects D-instances that decide much later than the others, so that their slots are ordered only when
- * decided (dqbft.md 4.2, H35). No clock is used: a slot's latency is the number of slots that all D-instances
- * decide between its header and its decision.
+ * Detects dissemination instances (D-instances) that decide much later than the others, so that their slots
+ * are ordered only when decided (dqbft.md 4.2, H35). No clock is used: a slot's latency is the number of
+ * slots that all D-instances decide between the arrival of its header and its decision.
  */
 export class LagDetector {
   readonly #n: number;
   /** The value of `#now` at the arrival of each undecided header. At most one window per D-instance. */
   readonly #seenAt: (Map<SequenceNumber, number> | null)[];
   readonly #average: Float64Array;
-  /** D-slots decided here, all D-instances together. */
+  /** The logical clock: the number of slots that all D-instances together have decided at this replica. */
   #now = 0;
   #threshold: number;
   #reviewAt: number;
@@ -54,7 +54,7 @@ export class LagDetector {
 
   isSlow(instance: ReplicaId): boolean {
     if ((this.#average[instance] ?? 0) > this.#threshold) return true;
-    // Maps keep the order of insertion: the first is the oldest that is not decided.
+    // A map keeps the order of insertion, so its first entry is the oldest undecided header.
     const oldest = this.#seenAt[instance]?.values().next();
     return oldest?.done === false && this.#now - oldest.value > this.#threshold;
   }

@@ -11,13 +11,18 @@ interface Slot {
 }
 
 /**
- * Applies the execution rule to the O-log ahead of execution, in two ways. The accepted slots give `simNext`
- * of dqbft.md 3, from which the O-primary chooses its next references. The decided slots give `simDec`, which
- * determines the slots that D-primaries must fill.
+ * Predicts which slots of the dissemination instances (D-instances) the log of the ordering instance will
+ * execute, by applying the execution rule ahead of execution. There are two predictions. That from the
+ * accepted O-slots (slots of the ordering instance) tells the primary which references to propose next. That
+ * from the decided O-slots tells which slots the D-instances must decide (`simNext` and `simDec` in dqbft.md
+ * 3).
  */
 export class OrderLog {
   readonly #limits: OrderLimits;
-  /** Slots above the decided prefix that are accepted or decided; as many as the O-window holds. */
+  /**
+   * The accepted or decided O-slots above the decided prefix. The ordering instance's window bounds their
+   * number.
+   */
   readonly #slots = new Map<SequenceNumber, Slot>();
   #accepted: ReferenceRule;
   #acceptedSeq: SequenceNumber = 0;
@@ -43,20 +48,22 @@ export class OrderLog {
     return this.#decidedSeq;
   }
 
-  /** `simNext`: next slot of a D-instance that the accepted O-log has no effective reference to. */
+  /** The next slot of a D-instance to be ordered: the first that the accepted O-slots will not execute. */
   next(instance: InstanceId): SequenceNumber {
     return this.#accepted.next(instance);
   }
 
   /**
-   * `simDec` minus one: the last slot of a D-instance that is irrevocably ordered, and so must eventually be
-   * decided.
+   * The last slot of a D-instance that the decided O-slots will execute. The D-instance must eventually
+   * decide all slots up to this one.
    */
   owed(instance: InstanceId): SequenceNumber {
     return this.#decided.next(instance) - 1;
   }
 
-  /** D-instances of which {@link next} or {@link owed} may have changed since it was last asked. */
+  /**
+   * The D-instances whose {@link next} or {@link owed} may have changed since the last call of this method.
+   */
   takeMoved(): readonly InstanceId[] {
     if (this.#moved.size === 0) return NONE;
     const moved = [...this.#moved];
@@ -64,7 +71,7 @@ export class OrderLog {
     return moved;
   }
 
-  /** An O-proposal of the present view was accepted. */
+  /** Records an accepted proposal of the ordering instance's current view. */
   accept(seq: SequenceNumber, list: OrderList): void {
     if (seq <= this.#decidedSeq || this.#slots.get(seq)?.decided === true) return;
     this.#slots.set(seq, { list, decided: false });
@@ -81,7 +88,10 @@ export class OrderLog {
     this.#foldDecided();
   }
 
-  /** The O-instance enters a view: proposals that are not decided are gone, unless that view proposes them again (dqbft.md 6). */
+  /**
+   * Discards the undecided proposals when the ordering instance enters a view. Those that the new view
+   * proposes again are accepted again (dqbft.md 6).
+   */
   reopen(): void {
     for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);
     this.#refold();
@@ -92,7 +102,7 @@ export class OrderLog {
     return [...this.#slots.values()].map(({ list }) => list);
   }
 
-  /** Goes on from a state that was transferred or loaded, if that is further. */
+  /** Resumes from a saved or transferred state, unless the decided prefix already reaches that far. */
   restore({ executed, cut }: OrdererPart): void {
     if (executed <= this.#decidedSeq) return;
     this.#decidedSeq = executed;

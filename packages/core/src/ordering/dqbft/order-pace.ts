@@ -2,15 +2,21 @@ import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
 
-/** A slot is a sample only if its decision takes at most a pull delay divided by this number. */
+/** A slot is used as a sample only if its decision takes at most `pullDelay` divided by this number. */
 const DECISIONS_PER_PULL = 2;
-/** A decided slot may wait for its place in the order for a pull delay divided by this number: one period. */
+/**
+ * A decided slot is late if it waits to be ordered for more than one period: `pullDelay` divided by this
+ * number.
+ */
 const PERIODS_PER_PULL = 3;
 /** The period is at least this many times the O-primary's batching delay. */
 const BATCH_DELAYS_MIN = 4;
-/** Late samples in a row that a complaint needs at least, so that one pause of the O-primary causes none. */
+/**
+ * A complaint needs at least this many consecutive late samples, so that one pause of the O-primary causes
+ * none.
+ */
 const SAMPLES_MIN = 3;
-/** Punctual samples in a row after which a doubled period is halved. */
+/** After this many consecutive punctual samples, one doubling of the period is undone. */
 const SAMPLES_TO_FORGIVE = 1024;
 const DOUBLINGS_MAX = 6;
 
@@ -18,22 +24,26 @@ export interface OrderPaceOptions {
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
   readonly timer: TimerId;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
-  /** Asks for another O-primary. */
+  /** Complains about the O-primary, so that a view change may replace it. */
   readonly complain: () => void;
 }
 
 /**
- * An O-backup finds an O-primary that is slow, but not slow enough for a time-out (dqbft.md H35). The backup samples one D-slot at a
- * time. A sample is late if its D-instance decides it quickly and the order then takes more than a period. The backup complains when
- * late samples in a row have waited for half a suspicion delay in total. A slowly decided sample shows that the cluster is slow as
- * a whole, and ends the series.
+ * Lets a backup detect an O-primary (the primary of the ordering instance) that is slow, but not slow enough
+ * for a timeout (dqbft.md H35). The backup samples one slot of a dissemination instance (D-instance) at a
+ * time. A sample is late if its D-instance decides it quickly and ordering it then takes more than one
+ * period. The backup complains when consecutive late samples have waited for half a suspicion delay in total.
+ * A sample that is decided slowly shows that the whole cluster is slow, and ends the series of late samples.
  */
 export class OrderPace {
   readonly #options: OrderPaceOptions;
   #stage: "idle" | "deciding" | "ordering" = "idle";
   #instance: ReplicaId = 0;
   #seq: SequenceNumber = 0;
-  /** Periods that the present sample has waited, and that all late samples in a row have waited. */
+  /**
+   * The periods that the current sample has waited, and (`#periodsInSeries`) the sum over the consecutive
+   * late samples.
+   */
   #periods = 0;
   #periodsInSeries = 0;
   #punctualSamples = 0;
@@ -64,7 +74,10 @@ export class OrderPace {
     this.#options.port.setTimer(this.#options.timer, this.#period);
   }
 
-  /** The decided order has grown. `log.owed` is the last ordered slot of a D-instance. */
+  /**
+   * Called when more of the order is decided. Ends the sample if its slot is now ordered. `log.owed` gives
+   * the last ordered slot of a D-instance.
+   */
   onOrdered(log: { owed(instance: ReplicaId): SequenceNumber }): void {
     if (this.#stage === "idle" || log.owed(this.#instance) < this.#seq) return;
 
@@ -76,19 +89,22 @@ export class OrderPace {
     if (this.#punctualSamples === 0) this.#doublings = Math.max(0, this.#doublings - 1);
   }
 
-  /** A D-instance has left or entered a view, which may have dropped the sample. */
+  /** Called when a D-instance leaves or enters a view. Abandons its sample, whose slot may have been lost. */
   onDisseminatorView(instance: ReplicaId): void {
     if (instance === this.#instance) this.#endSample();
   }
 
-  /** The O-instance has entered a view. */
+  /** Called when the ordering instance enters a view. Doubles the period if this replica had complained. */
   onOrderView(): void {
     if (this.#complained) this.#doublings = Math.min(DOUBLINGS_MAX, this.#doublings + 1);
     this.#complained = false;
     this.reset();
   }
 
-  /** Forgets the sample and the series: the O-primary is not the cause of the present delay. */
+  /**
+   * Discards the current sample and the series of late samples. Called when the O-primary is not the cause of
+   * the delay.
+   */
   reset(): void {
     this.#endSample();
     this.#periodsInSeries = 0;

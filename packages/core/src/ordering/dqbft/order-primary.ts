@@ -22,7 +22,8 @@ export interface OrderPrimaryOptions {
 }
 
 /**
- * The role of the O-primary (dqbft.md 4.2). Every replica has this object, but only the O-primary proposes.
+ * Proposes references to the slots of the dissemination instances (D-instances) while this replica is the
+ * O-primary, the primary of the ordering instance (dqbft.md 4.2). Every replica has this object.
  */
 export class OrderPrimary {
   readonly #options: OrderPrimaryOptions;
@@ -60,8 +61,8 @@ export class OrderPrimary {
   propose(): OrderList | null {
     const { context, instances, log } = this.#options;
     const { order } = instances;
-    // The proposals that a new view repeats must be accepted first, as `log.next` depends on them (dqbft.md
-    // 6).
+    // Wait until the proposals that a new view repeats are accepted, because `log.next` depends on them
+    // (dqbft.md 6).
     if (!order.mayPropose || log.accepted < order.nextSlot - 1) return null;
     const available = this.#queue.available();
     const idle = order.decided >= order.nextSlot - 1;

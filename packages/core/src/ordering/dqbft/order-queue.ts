@@ -5,7 +5,7 @@ import type { Assignments } from "./assignments.ts";
 import { isPessimistic } from "./gate.ts";
 import type { Entry } from "./order-value.ts";
 
-/** What the O-primary proposes next: entries, and one item of evidence per reference. */
+/** The next proposal of the ordering instance: its entries, and one item of evidence per reference. */
 export interface OrderProposal {
   readonly entries: readonly Entry[];
   readonly evidence: readonly Evidence[];
@@ -20,13 +20,13 @@ export interface OrderQueueLimits {
   readonly ordering: "optimistic" | "pessimistic";
 }
 
-/** What the queue asks about a D-instance. */
+/** The state of the dissemination instances (D-instances), as the queue needs it. */
 export interface Disseminators {
-  /** Next slot that the O-log has no reference to. */
+  /** The D-instance's first slot that has not been ordered yet. */
   next(instance: ReplicaId): SequenceNumber;
-  /** The header of a slot, of its present view. */
+  /** The header of the slot's proposal in the D-instance's current view, if this replica has it. */
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
-  /** Proof that the slot is decided, if it is here. */
+  /** The proof that the slot is decided, if this replica has it. */
   certificate(instance: ReplicaId, seq: SequenceNumber): Evidence | null;
   /** Every slot up to this one is decided here. */
   decided(instance: ReplicaId): SequenceNumber;
@@ -34,7 +34,10 @@ export interface Disseminators {
   isSlow(instance: ReplicaId): boolean;
 }
 
-/** The O-primary's queue (dqbft.md 4.2): round robin over the D-instances, with no priority for its own. */
+/**
+ * Selects the entries that the primary of the ordering instance proposes next (dqbft.md 4.2). The D-instances
+ * take turns, and the primary's own D-instance has no priority.
+ */
 export class OrderQueue {
   readonly #limits: OrderQueueLimits;
   readonly #disseminators: Disseminators;
@@ -56,7 +59,9 @@ export class OrderQueue {
     return Math.min(count, this.#limits.entriesMax);
   }
 
-  /** Takes what goes into the next O-value. */
+  /**
+   * Builds the next proposal: first reassignment requests, then references to the slots that may be ordered.
+   */
   take(): OrderProposal {
     const { n, entriesMax, assignmentsMax } = this.#limits;
     const moves = this.#assignments.take(Math.min(assignmentsMax, entriesMax));
@@ -75,7 +80,7 @@ export class OrderQueue {
     return { entries, evidence };
   }
 
-  /** References of this instance that may be proposed now, up to `b`. */
+  /** The number of this D-instance's slots that may be ordered now, at most `referencesPerInstanceMax`. */
   #ready(instance: ReplicaId): number {
     const first = this.#disseminators.next(instance);
     let count = 0;
@@ -89,9 +94,10 @@ export class OrderQueue {
   }
 
   /**
-   * The evidence for a reference, or null if the slot may not be ordered yet. A header suffices outside
-   * probation, for slots at most `qOpt` ahead of the D-instance's decided prefix. Otherwise a certificate of
-   * dissemination is needed. Being more pessimistic than required is always allowed.
+   * The evidence for a reference, or null if the slot may not be ordered yet. The proposal's header suffices
+   * if the slot is not on probation after a view change, is at most `optimisticMax` slots beyond the
+   * D-instance's decided prefix, and the D-instance is not slow. Otherwise the commit certificate is needed.
+   * Backups always accept a certificate.
    */
   #evidence(instance: ReplicaId, seq: SequenceNumber): Evidence | null {
     const header = this.#disseminators.header(instance, seq);

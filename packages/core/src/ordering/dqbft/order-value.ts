@@ -10,7 +10,8 @@ const SIGNATURE_BYTES = 64;
 const ENTRY_BYTES_MIN = 9;
 
 /**
- * A reference to one slot of one D-instance. The O-instance orders the slot, never its value (dqbft.md 2).
+ * A reference to one slot of a dissemination instance (D-instance). The ordering instance orders the slot's
+ * position, not its value: whichever value is decided in that slot executes (dqbft.md 2).
  */
 export interface Reference {
   readonly type: "reference";
@@ -18,7 +19,7 @@ export interface Reference {
   readonly seq: SequenceNumber;
 }
 
-/** A client moves to another coordinator (DQBFT 3.2.6). */
+/** An entry that moves a client to another coordinator (DQBFT paper, 3.2.6). */
 export interface Assign {
   readonly type: "assign";
   readonly request: AssignRequest;
@@ -26,11 +27,14 @@ export interface Assign {
 
 export type Entry = Reference | Assign;
 
-/** The O-value's limits: a pure function of the bytes, checked by the gate and enforced by execution (dqbft.md 2, H21). */
+/**
+ * The limits on an O-value, a value of the ordering instance. Backups check them before voting, and execution
+ * enforces them again, because values that a view change proposes again are not checked (dqbft.md 2, H21).
+ */
 export interface OrderLimits {
-  /** Maximum entries in one O-value: `B_O`. */
+  /** Maximum number of entries in one O-value (`B_O` in dqbft.md). */
   readonly entriesMax: number;
-  /** Maximum references to one D-instance in one O-value: `b`. */
+  /** Maximum number of references to one D-instance in one O-value (`b` in dqbft.md). */
   readonly referencesPerInstanceMax: number;
   /** Number of D-instances. */
   readonly n: number;
@@ -61,7 +65,7 @@ export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
   return value;
 }
 
-/** The entries of an O-value, read once. */
+/** Decodes the entries of an O-value and caches the result in the value. */
 export function orderListOf(value: Value): OrderList {
   if (value.meaning instanceof OrderList) return value.meaning;
   const list = parse(value.bytes);
@@ -69,7 +73,10 @@ export function orderListOf(value: Value): OrderList {
   return list;
 }
 
-/** Whether the static limits hold: no more entries than allowed, none twice, known instances, slots from 1. */
+/**
+ * Whether an O-value is well formed and keeps the limits: not too many entries, no duplicates, and references
+ * only to existing instances and to slots from 1 on.
+ */
 export function withinLimits(list: OrderList, limits: OrderLimits): boolean {
   const { entries } = list;
   if (!list.wellFormed || entries.length > limits.entriesMax) return false;

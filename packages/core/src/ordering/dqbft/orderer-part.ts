@@ -4,10 +4,13 @@ import { DecodeError, Reader } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
-/** The composition's part of the replicated state (dqbft.md 5): how far the order and each D-instance are executed. */
+/**
+ * DQBFT's part of the replicated state: the last executed slot of the ordering instance and of each
+ * dissemination instance (dqbft.md 5).
+ */
 export interface OrdererPart {
   readonly executed: SequenceNumber;
-  /** Last executed slot of every D-instance. */
+  /** The last executed slot of each dissemination instance. */
   readonly cut: readonly SequenceNumber[];
 }
 
@@ -17,7 +20,7 @@ export function encodePart({ executed, cut }: OrdererPart): Uint8Array {
   return out.finish();
 }
 
-/** Reads the part of a cluster of n. Throws {@link DecodeError}. */
+/** Decodes DQBFT's part of the state for a cluster of n replicas. Throws {@link DecodeError}. */
 export function decodePart(part: Uint8Array, n: number): OrdererPart {
   const input = new Reader(part);
   const executed = input.u48();
@@ -29,8 +32,8 @@ export function decodePart(part: Uint8Array, n: number): OrdererPart {
 }
 
 /**
- * The low watermark of an instance according to an anchor; instance n is the O-instance. Null if the anchor
- * is invalid.
+ * The last slot of an instance that a stable checkpoint (the anchor) covers; null if the anchor is invalid.
+ * Instance n is the ordering instance.
  */
 export function lowIn(anchor: Anchor, instance: InstanceId, n: number, hash: Hash): SequenceNumber | null {
   return readAnchor(anchor, hash, (part) => {

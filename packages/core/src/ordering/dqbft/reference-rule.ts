@@ -3,13 +3,14 @@ import { present } from "../../kernel/invariant.ts";
 import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
 
 /**
- * The execution rule for references: a reference counts if `s == cut[j] + 1` and it is among the first `b` of
- * its D-instance in the O-slot; all others are skipped (dqbft.md 4.4, H7, H21). Execution and the O-primary's
- * prediction (`simNext` of dqbft.md 3) both use this class.
+ * The rule that says which references execute. A reference to a dissemination instance (D-instance) executes
+ * if it names that instance's next slot, and is among the first `referencesPerInstanceMax` references to that
+ * instance in its O-slot (slot of the ordering instance). All others are skipped (dqbft.md 4.4, H7, H21).
+ * Execution and its prediction in `OrderLog` both use this class.
  */
 export class ReferenceRule {
   readonly #limits: OrderLimits;
-  /** Last reference taken, for each D-instance. */
+  /** For each D-instance, the slot of the last reference that was taken. */
   readonly #cut: SequenceNumber[];
   readonly #taken: number[];
 
@@ -41,7 +42,10 @@ export class ReferenceRule {
     return (this.#taken[instance] ?? 0) < this.#limits.referencesPerInstanceMax;
   }
 
-  /** Whether the rule takes this reference of the present O-slot; counts it against `b` either way. */
+  /**
+   * Whether this reference of the current O-slot executes. The reference counts towards
+   * `referencesPerInstanceMax` even if it is skipped.
+   */
   admits(reference: Reference): boolean {
     const taken = this.#taken[reference.instance];
     if (taken === undefined) return false; // A D-instance that does not exist (dqbft.md H12).
@@ -50,12 +54,12 @@ export class ReferenceRule {
     return room && reference.seq === this.next(reference.instance);
   }
 
-  /** Advances the cut to an admitted reference. */
+  /** Records that a reference which {@link admits} accepted has been taken. */
   take(reference: Reference): void {
     this.#cut[reference.instance] = reference.seq;
   }
 
-  /** Folds a whole O-slot. */
+  /** Applies the rule to all entries of one O-slot. */
   fold(list: OrderList): void {
     this.begin();
     for (const entry of list.entries.slice(0, this.#limits.entriesMax)) {

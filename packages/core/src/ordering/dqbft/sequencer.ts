@@ -8,16 +8,20 @@ import { ReferenceRule } from "./reference-rule.ts";
 
 export interface SequencerOptions {
   readonly limits: OrderLimits;
-  /** `K`, in O-slots. */
+  /** A checkpoint is due after this many slots of the ordering instance. */
   readonly checkpointPeriod: number;
-  /** `W_D`. A checkpoint is also due when one D-instance has executed half this many slots (dqbft.md H5). */
+  /**
+   * The window of a D-instance. A checkpoint is also due when one D-instance has executed half this many
+   * slots, because its window could otherwise fill up before the next checkpoint (dqbft.md H5).
+   */
   readonly disseminationWindow: number;
   readonly superior: Pick<OrdererSuperior, "execute" | "assign" | "checkpoint" | "isCheckpointDue">;
 }
 
 /**
- * Runs ordered entries in order (dqbft.md 4.4; DQBFT 3.2.2): a slot is ready only after every earlier O-slot has executed,
- * and a reference waits until its D-slot is decided.
+ * Executes the decided slots of the ordering instance (O-slots) in order (dqbft.md 4.4; DQBFT paper, 3.2.2).
+ * Each reference in an O-slot executes one batch of a dissemination instance (D-instance), and waits until
+ * that batch's slot is decided.
  */
 export class Sequencer {
   readonly #options: SequencerOptions;
@@ -25,13 +29,13 @@ export class Sequencer {
   /** The decided batches that have not executed, by D-instance. Each map is allocated on first use. */
   readonly #disseminated: (Map<SequenceNumber, Value> | null)[];
   #rule: ReferenceRule;
-  /** Last O-slot executed to its end. */
+  /** The last O-slot whose entries have all executed. */
   #executed: SequenceNumber = 0;
-  /** The reference that everything waits for, until its slot is decided. */
+  /** The reference that blocks execution because its slot is undecided; null if there is none. */
   #blocked: Reference | null = null;
-  /** Entries of the next O-slot that are done. */
+  /** The number of entries of the next O-slot that have executed or were skipped. */
   #done = 0;
-  /** The last checkpoint taken, stable or not: part of the replicated state. */
+  /** The position of the last checkpoint taken, stable or not. It is the same at all correct replicas. */
   #checkpoint: { readonly seq: SequenceNumber; readonly cut: readonly SequenceNumber[] };
 
   constructor(options: SequencerOptions) {
@@ -60,7 +64,7 @@ export class Sequencer {
     if (this.#blocked?.instance === instance && this.#blocked.seq === seq) this.#blocked = null;
   }
 
-  /** Executes all that is ready. Returns the reference that it waits for, if any. */
+  /** Executes as many entries as possible. Returns the reference that blocks execution, if there is one. */
   run(): Reference | null {
     if (this.#blocked !== null) return this.#blocked;
     for (;;) {
@@ -76,13 +80,13 @@ export class Sequencer {
     }
   }
 
-  /** The sequencer's part of the replicated state. Only right after a slot's end. */
+  /** Encodes the sequencer's part of the replicated state. Call only directly after the end of an O-slot. */
   snapshot(): Uint8Array {
     invariant(this.#done === 0, "a checkpoint is taken between slots");
     return encodePart({ executed: this.#executed, cut: this.cut });
   }
 
-  /** Takes over a state that a checkpoint vouches for, from the start or while running. */
+  /** Resumes from a checkpoint's state, at startup or after a state transfer. */
   restore({ executed, cut }: OrdererPart): void {
     this.#executed = executed;
     this.#rule = new ReferenceRule(this.#options.limits, cut);
@@ -95,7 +99,10 @@ export class Sequencer {
     }
   }
 
-  /** Stops at the first reference whose D-slot is not decided here; goes on from there when called again. */
+  /**
+   * Executes the remaining entries of an O-slot. Returns the first reference whose slot is undecided, at
+   * which the next call continues, or null if the O-slot is finished.
+   */
   #runSlot(list: OrderList): Reference | null {
     const end = Math.min(list.entries.length, this.#options.limits.entriesMax);
     while (this.#done < end) {
@@ -113,7 +120,7 @@ export class Sequencer {
     const value = expected ? this.#of(reference.instance).get(reference.seq) : undefined;
     // Checked before `admits`, which counts the reference, because a blocked reference is retried.
     if (expected && value === undefined && this.#rule.hasRoom(reference.instance)) return false;
-    if (!this.#rule.admits(reference)) return true; // Skipped, the same everywhere: H7, H12, H21.
+    if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).
     invariant(value !== undefined, "an admitted reference is decided here");
     const [seq, entry] = [this.#executed + 1, this.#done];
     this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value });

@@ -5,13 +5,13 @@ import { DecisionDeadlines } from "./decision-deadlines.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
-/** A slot is late if its decision takes more than a pull delay divided by this number. */
+/** A slot is late if its decision takes more than `pullDelay` divided by this number. */
 const DEADLINES_PER_PULL = 5;
 
 export interface SlowCoordinatorsOptions {
   readonly self: ReplicaId;
   readonly port: Port;
-  /** The timer of D-instance j is this timer plus j. */
+  /** The id of the timer for D-instance 0. D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
   readonly pullDelay: Micros;
   readonly instances: InstanceTable;
@@ -19,8 +19,9 @@ export interface SlowCoordinatorsOptions {
 }
 
 /**
- * Keeps a slow coordinator from delaying execution, in protocols whose primary collects the votes. The O-primary orders that
- * coordinator's slots only when they are decided, and itself collects the votes for the slots that it has already ordered.
+ * Keeps a slow coordinator from delaying execution, in protocols whose primary collects the votes. The
+ * primary of the ordering instance orders the slots of that coordinator's dissemination instance (D-instance)
+ * only when they are decided, and itself collects the votes for the slots that it has already ordered.
  */
 export class SlowCoordinators {
   readonly #options: SlowCoordinatorsOptions;
@@ -37,7 +38,10 @@ export class SlowCoordinators {
     return this.#deadlines.isSlow(instance);
   }
 
-  /** The D-instance has accepted a proposal, decided a slot, or moved its low watermark. */
+  /**
+   * Called when a D-instance accepts a proposal, decides a slot or moves its low watermark. On the primary of
+   * the ordering instance, ends and starts the timing of a slot.
+   */
   onProgress(instance: ReplicaId): void {
     const { self, instances } = this.#options;
     if (instances.order.primary !== self) return;
@@ -47,12 +51,16 @@ export class SlowCoordinators {
     if (active && known > decided) this.#deadlines.start(instance, known);
   }
 
-  /** The D-instance has left or entered a view. */
+  /** Called when a D-instance leaves or enters a view. Abandons the timing of its slot. */
   onView(instance: ReplicaId): void {
     this.#deadlines.cancel(instance);
   }
 
-  /** Peers answer a Pull with their votes, and a replica that receives votes collects them. */
+  /**
+   * Handles a missed deadline. If the D-instance is slow, broadcasts a Pull for its ordered but undecided
+   * slots. Peers answer with their votes, and this replica then builds the certificates in the coordinator's
+   * place.
+   */
   expire(timer: TimerId): void {
     const { self, firstTimer, instances, log } = this.#options;
     const instance = timer - firstTimer;

@@ -2,7 +2,8 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Value } from "../../wire/value.ts";
 
 /**
- * This replica's undecided proposals in its own D-instance: at most a window of values (dqbft.md 4.1, H25).
+ * This replica's undecided proposals in its own instance, at most one window of them. They are kept so that
+ * the commands of a lost proposal can be proposed again (dqbft.md 4.1, H25).
  */
 export class Submissions {
   readonly #values = new Map<SequenceNumber, Value>();

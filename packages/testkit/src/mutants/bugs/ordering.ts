@@ -36,7 +36,7 @@ export const ORDERING_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "waits at a reference out of turn instead of skipping it: the order stops for good",
     source: "dqbft.md 14, waiting instead of skipping (H7)",
     file: SEQUENCER,
-    find: "if (!this.#rule.admits(reference)) return true; // Skipped, the same everywhere: H7, H12, H21.",
+    find: "if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).",
     replace: "if (!this.#rule.admits(reference)) return false;",
     test: [NEW_VIEW, "H12"],
   },

@@ -23,7 +23,7 @@ const RESEND_TIMER: TimerId = 3;
 export interface Installer<C extends Change> {
   /** Installs the NewView's re-proposals in the slots. The instance's standing is already updated. */
   install(newView: PbftNewView, opening: Opening<C>): void;
-  /** A view was left. */
+  /** Called when this replica leaves its view and begins a view change. */
   left(): void;
 }
 
@@ -45,7 +45,10 @@ export class ViewChanger<C extends Change> {
   readonly #help: ViewHelp<C>;
   readonly #timer: ViewChangeTimer;
   #resends = 0;
-  /** This replica's NewView, while it waits to be agreed as the only one of its view. */
+  /**
+   * The NewView that this replica made as primary, until the replicas agree that it is the only one of its
+   * view.
+   */
   #opened: PbftNewView | null = null;
 
   constructor(instance: Instance<UntrustedSlot>, rules: ChangeRules<C>, installer: Installer<C>) {
@@ -105,7 +108,8 @@ export class ViewChanger<C extends Change> {
   }
 
   /**
-   * Tells the timer of a decision, which shortens the timeout after failed view changes (pbft.md 11, C10).
+   * Tells the timer of a decision, which shortens the timeout after failed view changes (pbft.md 11, dqbft.md
+   * C10).
    */
   delivered(): void {
     this.#timer.decided();
@@ -210,12 +214,12 @@ export class ViewChanger<C extends Change> {
     this.#advance();
   }
 
-  /** The layer above may have agreed on a NewView. */
+  /** Tries again to enter a view, because the layer above may have agreed on a NewView. */
   reconsider(): void {
     this.#advance();
   }
 
-  /** A peer is in a view that we are not in. */
+  /** Requests the NewView from a peer that is in a view that this replica has not entered. */
   ahead(from: ReplicaId, view: View): void {
     this.#help.ahead(from, view);
   }
@@ -395,7 +399,9 @@ export class ViewChanger<C extends Change> {
     this.#advance();
   }
 
-  /** Adopts a NewView's anchor and sets the instance's standing from the NewView. */
+  /**
+   * Adopts a NewView's stable checkpoint, and derives the view's slot bounds and leaders from the NewView.
+   */
   #stand({ view, anchor, selections, count, extension, changes }: PbftNewView): void {
     if (anchor !== null) this.#instance.adopt(anchor);
     const low = anchor === null ? 0 : (this.#instance.context.lowOf(anchor) ?? 0);
@@ -405,7 +411,7 @@ export class ViewChanger<C extends Change> {
     this.#instance.proposed = Math.max(maximum, this.#instance.low);
   }
 
-  /** Our own view change is not signed yet. */
+  /** Whether this replica's own view change still waits for its signature. */
   get #isDraft(): boolean {
     return this.#rules.signed && this.#own?.signature.length === 0;
   }
