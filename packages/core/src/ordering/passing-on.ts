@@ -28,13 +28,13 @@ export function chosenFor(seed: number, self: ReplicaId, n: number, fanout: numb
   const random = new Random(Math.imul(seed, n) + self);
   const chosen: ReplicaId[] = [];
   /** The excluded replicas, in ascending order. */
-  const taken = [self];
+  const excluded = [self];
   while (chosen.length < Math.min(fanout, n - 1)) {
     // Draws a rank among the remaining replicas, and converts it to an id by skipping the excluded ones.
-    const rank = random.below(n - taken.length);
+    const rank = random.below(n - excluded.length);
     let before = 0;
-    while ((taken[before] ?? n) <= rank + before) before += 1;
-    taken.splice(before, 0, rank + before);
+    while ((excluded[before] ?? n) <= rank + before) before += 1;
+    excluded.splice(before, 0, rank + before);
     chosen.push(rank + before);
   }
   return chosen;

@@ -11,7 +11,7 @@ const Tag = { Prepare: 0x4850, Commit: 0x4843 } as const; // "HP", "HC"
  * the counter value (view, slot). The Prepare also counts as the primary's commit (hybster.md 2).
  */
 export function prepareClaim(instance: InstanceId, content: SlotContent): UniqueClaim {
-  return at(instance, content, begin(52, Tag.Prepare, content).u48(content.extension));
+  return claimAtSlot(instance, content, writeHeader(52, Tag.Prepare, content).u48(content.extension));
 }
 
 /**
@@ -19,13 +19,13 @@ export function prepareClaim(instance: InstanceId, content: SlotContent): Unique
  * value (view, slot). It omits the extension, because only one proposal can exist per view and slot.
  */
 export function commitClaim(instance: InstanceId, content: SlotDigest): UniqueClaim {
-  return at(instance, content, begin(46, Tag.Commit, content));
+  return claimAtSlot(instance, content, writeHeader(46, Tag.Commit, content));
 }
 
-function begin(length: number, tag: number, { view, seq, digest }: SlotDigest): Writer {
+function writeHeader(length: number, tag: number, { view, seq, digest }: SlotDigest): Writer {
   return new Writer(length).u16(tag).u48(view).u48(seq).digest(digest);
 }
 
-function at(instance: InstanceId, { view, seq }: SlotDigest, message: Writer): UniqueClaim {
+function claimAtSlot(instance: InstanceId, { view, seq }: SlotDigest, message: Writer): UniqueClaim {
   return { type: "unique", instance, value: { view, seq }, message: message.finish() };
 }

@@ -16,7 +16,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
    * The rank of the collector that gets the next share: a collector that recently sent a certificate. Rank r
    * is the r-th replica after the primary.
    */
-  #lead = 0;
+  #preferredRank = 0;
 
   constructor(context: AgreementContext, position: { readonly baseView: View }) {
     this.#context = context;
@@ -28,7 +28,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
    * collectors.
    */
   rebase(): void {
-    this.#lead = 0;
+    this.#preferredRank = 0;
   }
 
   /**
@@ -40,12 +40,12 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     // If two shares are a quorum, only the primary needs the share: backups build their own certificates.
     if (pairDecides || view !== this.#position.baseView) return;
     const rank = (from - primaryOf(this.#context, view) + n) % n;
-    if (rank < this.#lead || (first && rank <= f)) this.#lead = rank;
+    if (rank < this.#preferredRank || (first && rank <= f)) this.#preferredRank = rank;
   }
 
   /** Sends this replica's share to the preferred collector. */
   sendShare(slot: Slot): void {
-    this.#sendShare(slot, this.#lead);
+    this.#sendShare(slot, this.#preferredRank);
   }
 
   /** Sends the share to the collector of this rank, unless this replica is that collector. */
@@ -86,7 +86,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
       const collector = this.#collector(rank);
       if (collector === this.#context.self) continue;
       // If the share first went to another collector, rank 0 has not had it yet.
-      const due = rank >= first || (age === 1 && rank === 0 && this.#lead > 0);
+      const due = rank >= first || (age === 1 && rank === 0 && this.#preferredRank > 0);
       if (slot.share !== null && due) this.#sendShare(slot, rank);
       this.#context.port.send(collector, pull);
     }
@@ -99,7 +99,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
 }
 
 function ownVote({ proposal, share }: Slot): Vote {
-  invariant(proposal !== null && share !== null, "a share of ours");
+  invariant(proposal !== null && share !== null, "this replica must have signed a share for the slot");
   const { view, seq, digest } = proposal;
   return new Vote({ kind: MessageKind.CommitSig, view, seq, digest, share });
 }

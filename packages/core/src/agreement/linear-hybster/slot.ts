@@ -12,8 +12,8 @@ export class Slot extends TrustedSlot {
   /** The first share of each sender, not yet verified. */
   readonly #shares = new ShareCollection();
 
-  override rebase(proposal: Proposal | null, onTheWay: boolean): void {
-    super.rebase(proposal, onTheWay);
+  override rebase(proposal: Proposal | null, isChangingView: boolean): void {
+    super.rebase(proposal, isChangingView);
     this.collecting = false;
     this.#shares.clear();
   }

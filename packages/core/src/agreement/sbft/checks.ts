@@ -10,7 +10,7 @@ import { fastClaim, preparedClaim, proposalClaim, viewChangeClaim } from "./clai
 import { SbftShare, SbftViewChange, SbftViewChangeForward } from "./messages.ts";
 
 /** Messages authenticated by their channel alone. Shares are verified later, when they are combined. */
-const PLAIN = [SbftShare, Pull, PbftStatus, FetchBodies, Body, FetchNewView];
+const UNSIGNED_MESSAGES = [SbftShare, Pull, PbftStatus, FetchBodies, Body, FetchNewView];
 
 /**
  * The checks that authenticate an SBFT message beyond its channel; null if it is not a valid SBFT message.
@@ -22,7 +22,7 @@ export function checks(address: InstanceAddress, message: Message): readonly Che
   if (message instanceof PbftNewView) return newViewChecks(address, message);
   if (message instanceof SbftViewChange) return viewChangeChecks(address, message);
   if (message instanceof SbftViewChangeForward) return viewChangeChecks(address, message.viewChange);
-  return PLAIN.some((kind) => message instanceof kind) ? [] : null;
+  return UNSIGNED_MESSAGES.some((kind) => message instanceof kind) ? [] : null;
 }
 
 function certificateChecks(address: InstanceAddress, message: Certificate): readonly Check[] | null {

@@ -3,7 +3,7 @@ import { type Decision, decideSlots, type Ground } from "../shared/untrusted/dec
 import type { SbftViewChange, SlotReport } from "./messages.ts";
 
 /** A candidate digest and the view of its evidence. The candidate with the higher view wins. */
-interface Support {
+interface Candidate {
   readonly view: View;
   readonly digest: Digest;
 }
@@ -36,15 +36,15 @@ function lastOf({ slots }: SbftViewChange): SequenceNumber {
  * `witnesses` replicas voted in later views. Null if none can have been decided (`choose` of sbft.md 7).
  */
 export function choose(reports: readonly SlotReport[], witnesses: number): Digest | null {
-  const slow = preparedIn(reports);
-  const fast = votedIn(reports, witnesses);
+  const slow = highestPrepared(reports);
+  const fast = fastPathCandidate(reports, witnesses);
   if (fast === null) return slow?.digest ?? null;
   // If the prepare certificate and the votes are of the same view, the certificate wins (sbft.md 10.1).
   return slow !== null && slow.view >= fast.view ? slow.digest : fast.digest;
 }
 
-function preparedIn(reports: readonly SlotReport[]): Support | null {
-  let highest: Support | null = null;
+function highestPrepared(reports: readonly SlotReport[]): Candidate | null {
+  let highest: Candidate | null = null;
   for (const { slow } of reports) {
     if (slow !== null && slow.view > (highest?.view ?? -1)) highest = slow;
   }
@@ -52,7 +52,7 @@ function preparedIn(reports: readonly SlotReport[]): Support | null {
 }
 
 /** The digest with at least `witnesses` votes, and the lowest view among its `witnesses` newest votes. */
-function votedIn(reports: readonly SlotReport[], witnesses: number): Support | null {
+function fastPathCandidate(reports: readonly SlotReport[], witnesses: number): Candidate | null {
   const views = new Map<Digest, View[]>();
   for (const { fast } of reports) {
     if (fast === null) continue;

@@ -33,8 +33,8 @@ export class Collecting {
   readonly #events: CollectingEvents;
   readonly #patience: Patience;
   /** The slots that wait for the remaining fast path shares, with the ticks that each has waited. */
-  readonly #waiting = new Map<SequenceNumber, number>();
-  #timing = false;
+  readonly #ticksWaited = new Map<SequenceNumber, number>();
+  #isTimerSet = false;
 
   constructor(around: Around<Slot>, events: CollectingEvents) {
     this.#around = around;
@@ -50,11 +50,11 @@ export class Collecting {
     const counted = slot.collection.shares.add(from, message);
     if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
     // A repeated share means that the sender has not learned the decision.
-    if (counted === "known") return this.#answer(from, slot);
-    this.#noticeLateness(from, slot);
+    if (counted === "known") return this.#sendProof(from, slot);
+    this.#updateLateness(from, slot);
     if (slot.proof !== null || message.view < this.#instance.view) return;
-    this.#compare(from, slot, message);
-    this.#noticeExistence(slot, slot.collection);
+    this.#sendHeaderIfDifferent(from, slot, message);
+    this.#noteSlotInUse(slot, slot.collection);
     this.#addOwnShare(slot, slot.collection);
     this.collect(slot);
   }
@@ -78,7 +78,7 @@ export class Collecting {
    * slot is undecided. The primary is exempt: its share travels with its proposal, so the share is always in
    * time.
    */
-  #noticeLateness(from: ReplicaId, { proof }: Slot): void {
+  #updateLateness(from: ReplicaId, { proof }: Slot): void {
     const instance = this.#instance;
     if (from === instance.self || from === instance.primaryOf(instance.view)) return;
 
@@ -99,7 +99,7 @@ export class Collecting {
    * Sends the proposal's header to a replica that voted for another digest. Unless that replica lies, it can
    * then prove that the primary equivocated. This replica's own vote differs only after disk corruption.
    */
-  #compare(from: ReplicaId, { proposal }: Slot, { view, digest }: SbftShare): void {
+  #sendHeaderIfDifferent(from: ReplicaId, { proposal }: Slot, { view, digest }: SbftShare): void {
     const { self, isPrimary, context } = this.#instance;
     if (from === self || proposal === null || proposal.view !== view || proposal.digest === digest) return;
     if (proposal.certificate.length > 0 && !isPrimary) context.port.send(from, proposal.header());
@@ -111,58 +111,58 @@ export class Collecting {
     slot.collection ??= new Collection();
     const counted = slot.collection.commits.add(from, vote);
     if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
-    if (counted === "counted") this.#conclude(slot, slot.collection);
+    if (counted === "counted") this.#combineCommits(slot, slot.collection);
   }
 
   /** Builds the fast path proof or the prepare certificate if the shares allow it. */
   collect(slot: Slot): void {
     const { view, active, context } = this.#instance;
     const { collection, seq } = slot;
-    if (!active || slot.proof !== null || collection === null || !this.#isDue(slot)) return;
+    if (!active || slot.proof !== null || collection === null || !this.#isTurnToCollect(slot)) return;
     const agreed = collection.shares.reached(context.faults.quorum, view);
     if (agreed === null) return;
     const subject = { view, seq, digest: agreed.digest };
     if (this.#combineFast(slot, collection, subject)) return;
-    if (collection.made?.view === view) return;
-    if (this.#mayHurry(slot, collection)) this.#combinePrepare(slot, collection, subject);
+    if (collection.prepareCertificate?.view === view) return;
+    if (this.#mayStartSlowPath(slot, collection)) this.#combinePrepare(slot, collection, subject);
   }
 
   /** Rebroadcasts the prepare certificate that this collector built for a stalled slot. */
   repeat({ collection }: Slot): void {
     const { view, context } = this.#instance;
-    if (collection?.made?.view === view) context.port.broadcast(collection.made);
+    if (collection?.prepareCertificate?.view === view) context.port.broadcast(collection.prepareCertificate);
   }
 
   /**
    * Adapts the wait for the fast path to the way in which a slot was decided, here or by another collector.
    */
   onDecided({ prepared }: Slot, { kind, view }: Certificate): void {
-    if (kind !== MessageKind.SbftFast) return this.#patience.missed();
+    if (kind !== MessageKind.SbftFast) return this.#patience.onSlowDecision();
     // A late replica is in time for its own proposals, which says nothing about other slots.
     if (this.#patience.late.has(this.#instance.primaryOf(view))) return;
-    this.#patience.hit();
+    this.#patience.onFastDecision();
     // A prepare certificate shows that a collector stopped waiting too early, so both paths were run.
-    if (prepared?.view === view) this.#patience.gaveUpTooSoon();
+    if (prepared?.view === view) this.#patience.doubleWait();
   }
 
   /** Stops waiting for fast path shares, because their view has ended. */
   restart(): void {
-    this.#waiting.clear();
-    this.#rest();
+    this.#ticksWaited.clear();
+    this.#stopTimerIfIdle();
   }
 
   expire(timer: TimerId): void {
     if (timer !== WAIT_TIMER) return;
-    this.#timing = false;
-    for (const [seq, ticks] of this.#waiting) {
+    this.#isTimerSet = false;
+    for (const [seq, ticks] of this.#ticksWaited) {
       const slot = this.#instance.slots.find(seq);
       const collection = slot?.collection ?? null;
-      if (slot === undefined || collection === null || slot.proof !== null) this.#waiting.delete(seq);
+      if (slot === undefined || collection === null || slot.proof !== null) this.#ticksWaited.delete(seq);
       else if (ticks < this.#patience.ticks && !this.#triesSlowPath(collection))
-        this.#waiting.set(seq, ticks + 1);
-      else this.#giveUp(slot, collection);
+        this.#ticksWaited.set(seq, ticks + 1);
+      else this.#startSlowPath(slot, collection);
     }
-    if (this.#waiting.size > 0) this.#time();
+    if (this.#ticksWaited.size > 0) this.#startTimer();
   }
 
   /**
@@ -176,9 +176,9 @@ export class Collecting {
   }
 
   /** Stops waiting for the fast path and starts the slow path. */
-  #giveUp(slot: Slot, collection: Collection): void {
-    this.#waiting.delete(slot.seq);
-    collection.hurriedView = this.#instance.view;
+  #startSlowPath(slot: Slot, collection: Collection): void {
+    this.#ticksWaited.delete(slot.seq);
+    collection.slowPathView = this.#instance.view;
     this.collect(slot);
   }
 
@@ -196,7 +196,7 @@ export class Collecting {
     return slots.obtain(seq);
   }
 
-  #answer(to: ReplicaId, { proof }: Slot): void {
+  #sendProof(to: ReplicaId, { proof }: Slot): void {
     if (proof !== null && to !== this.#instance.self) this.#instance.context.port.send(to, proof);
   }
 
@@ -205,7 +205,7 @@ export class Collecting {
    * proposal. With fewer shares the slot is only fetched, so faulty voters cannot get the primary suspected
    * (dqbft.md H22).
    */
-  #noticeExistence({ proposal, seq }: Slot, { shares }: Collection): void {
+  #noteSlotInUse({ proposal, seq }: Slot, { shares }: Collection): void {
     if (proposal?.view === this.#instance.view) return;
     if (shares.size >= this.#instance.context.faults.oneCorrect) this.#around.see(seq);
     else this.#around.pursue(seq);
@@ -215,7 +215,7 @@ export class Collecting {
    * Whether this replica may combine shares now. The fallback collectors (ranks 1 to c) act only after a
    * delay that grows with the rank (sbft.md 1).
    */
-  #isDue({ seq, age }: Slot): boolean {
+  #isTurnToCollect({ seq, age }: Slot): boolean {
     const { context, self, view } = this.#instance;
     const rank = collectorsOf(context, view, seq).indexOf(self);
     return rank < 1 || rank > context.faults.c || age > rank;
@@ -232,26 +232,26 @@ export class Collecting {
     jobs.combine(fastClaim(context.instance, subject), shares, (result) => {
       if (result.type !== "combined") return;
       combining.fast = -1;
-      this.#blame(result.culprits, culprits.fast);
+      this.#reportCulprits(result.culprits, culprits.fast);
       if (slot.proof !== null) return;
       if (result.aggregate !== null)
-        return this.#prove(slot, MessageKind.SbftFast, subject, result.aggregate);
-      if (subject.view === this.#instance.view) this.#giveUp(slot, collection);
+        return this.#publishProof(slot, MessageKind.SbftFast, subject, result.aggregate);
+      if (subject.view === this.#instance.view) this.#startSlowPath(slot, collection);
     });
     return true;
   }
 
-  #mayHurry(slot: Slot, collection: Collection): boolean {
+  #mayStartSlowPath(slot: Slot, collection: Collection): boolean {
     const { view } = this.#instance;
-    if (collection.hurriedView === view) return true;
+    if (collection.slowPathView === view) return true;
     if (collection.waitingView === view) return false;
     if (this.#needsLateReplica(collection) || !this.#patience.waits()) {
-      collection.hurriedView = view;
+      collection.slowPathView = view;
       return true;
     }
     collection.waitingView = view;
-    this.#waiting.set(slot.seq, 0);
-    this.#time();
+    this.#ticksWaited.set(slot.seq, 0);
+    this.#startTimer();
     return false;
   }
 
@@ -274,17 +274,17 @@ export class Collecting {
     jobs.combine(proposalClaim(context.instance, subject), shares, (result) => {
       if (result.type !== "combined") return;
       combining.prepare = -1;
-      this.#blame(result.culprits, culprits.prepare);
+      this.#reportCulprits(result.culprits, culprits.prepare);
       if (slot.proof !== null || subject.view !== this.#instance.view) return;
       if (result.aggregate === null) return this.collect(slot);
-      collection.made = certificate(MessageKind.SbftPrepare, subject, result.aggregate);
-      context.port.broadcast(collection.made);
-      this.#events.prepared(collection.made);
+      collection.prepareCertificate = certificate(MessageKind.SbftPrepare, subject, result.aggregate);
+      context.port.broadcast(collection.prepareCertificate);
+      this.#events.prepared(collection.prepareCertificate);
     });
   }
 
   /** Builds the slow path proof once a quorum has sent commit shares in one view, whichever view that is. */
-  #conclude(slot: Slot, collection: Collection): void {
+  #combineCommits(slot: Slot, collection: Collection): void {
     const { combining, culprits, commits } = collection;
     const { context, jobs } = this.#instance;
     const agreed = slot.proof === null ? commits.reached(context.faults.quorum) : null;
@@ -297,22 +297,22 @@ export class Collecting {
     jobs.combine(preparedClaim(context.instance, subject), shares, (result) => {
       if (result.type !== "combined") return;
       combining.commit = -1;
-      this.#blame(result.culprits, culprits.commit);
+      this.#reportCulprits(result.culprits, culprits.commit);
       if (slot.proof !== null) return;
-      if (result.aggregate === null) return this.#conclude(slot, collection);
-      this.#prove(slot, MessageKind.SbftSlow, subject, result.aggregate);
+      if (result.aggregate === null) return this.#combineCommits(slot, collection);
+      this.#publishProof(slot, MessageKind.SbftSlow, subject, result.aggregate);
     });
   }
 
-  #prove(slot: Slot, kind: MessageKind, subject: SlotDigest, aggregate: Uint8Array): void {
+  #publishProof(slot: Slot, kind: MessageKind, subject: SlotDigest, aggregate: Uint8Array): void {
     const proof = certificate(kind, subject, aggregate);
-    this.#waiting.delete(slot.seq);
-    this.#rest();
+    this.#ticksWaited.delete(slot.seq);
+    this.#stopTimerIfIdle();
     this.#instance.context.port.broadcast(proof);
     this.#events.decided(slot, proof);
   }
 
-  #blame(culprits: readonly ReplicaId[], known: Set<ReplicaId>): void {
+  #reportCulprits(culprits: readonly ReplicaId[], known: Set<ReplicaId>): void {
     for (const culprit of culprits) {
       known.add(culprit);
       this.#report(culprit, Misbehaviour.BadShare);
@@ -323,16 +323,16 @@ export class Collecting {
     this.#instance.context.port.report(peer, reason);
   }
 
-  #time(): void {
-    if (this.#timing) return;
-    this.#timing = true;
+  #startTimer(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
     const { parameters, port } = this.#instance.context;
     port.setTimer(WAIT_TIMER, Math.ceil(parameters.pullDelay / TICKS_MAX));
   }
 
-  #rest(): void {
-    if (!this.#timing || this.#waiting.size > 0) return;
-    this.#timing = false;
+  #stopTimerIfIdle(): void {
+    if (!this.#isTimerSet || this.#ticksWaited.size > 0) return;
+    this.#isTimerSet = false;
     this.#instance.context.port.cancelTimer(WAIT_TIMER);
   }
 }

@@ -144,7 +144,8 @@ const SLOT: Field<SlotReport> = {
   },
   read(input, hash) {
     const [seq, parts] = [input.u48(), input.u8()];
-    if (parts < 1 || parts > 3) throw new DecodeError("a slot is reported with one of two things, or both");
+    if (parts < 1 || parts > 3)
+      throw new DecodeError("a slot's report must have a prepare certificate, a vote, or both");
     const slow = (parts & 1) === 0 ? null : SLOW.read(input, hash);
     return { seq, slow, fast: (parts & 2) === 0 ? null : FAST.read(input, hash) };
   },

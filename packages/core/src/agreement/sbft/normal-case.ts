@@ -85,7 +85,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
   onCertified(): void {}
 
   onEntered(slot: Slot): void {
-    slot.askers.clear();
+    slot.waitingCollectors.clear();
     this.#collecting.collect(slot);
   }
 
@@ -138,8 +138,8 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     if (age > 1) {
       if (voted !== null) port.broadcast(voted);
       port.broadcast(pull);
-    } else for (const to of collectors) this.#give(to, pull, voted);
-    this.#showHeader(proposal);
+    } else for (const to of collectors) this.#sendPullAndVote(to, pull, voted);
+    this.#broadcastHeader(proposal);
     this.#collecting.collect(slot);
     this.#collecting.repeat(slot);
   }
@@ -207,10 +207,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     const { context, view } = this.#instance;
     const collectors = collectorsOf(context, view, slot.seq);
     const late = this.#collecting.isUnreliable(collectors[0] ?? 0);
-    for (const to of late ? collectors : collectors.slice(0, -1)) this.#give(to, null, slot.vote);
+    for (const to of late ? collectors : collectors.slice(0, -1)) this.#sendPullAndVote(to, null, slot.vote);
   }
 
-  #give(to: ReplicaId, pull: Pull | null, vote: SbftShare | null): void {
+  #sendPullAndVote(to: ReplicaId, pull: Pull | null, vote: SbftShare | null): void {
     const { context, self } = this.#instance;
     if (to !== self && pull !== null) context.port.send(to, pull);
     if (vote === null) return;
@@ -219,7 +219,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
   }
 
   /** The primary rebroadcasts its proposal's header, so that replicas that lack the proposal pull it. */
-  #showHeader(proposal: Proposal | null): void {
+  #broadcastHeader(proposal: Proposal | null): void {
     const { isPrimary, view, context } = this.#instance;
     if (!isPrimary || proposal === null || proposal.view !== view || proposal.certificate.length === 0)
       return;

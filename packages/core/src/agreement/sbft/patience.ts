@@ -25,16 +25,16 @@ export class Patience {
    * peer is removed when one of its shares arrives in time.
    */
   readonly late: Set<ReplicaId> = new Set();
-  #misses = 0;
-  #asked = 0;
+  #consecutiveMisses = 0;
+  #slotsSinceWait = 0;
   #ticks = 1;
   #longWaits = 0;
 
   /** Whether to wait for the fast path. Call it once per slot, because it counts the calls. */
   waits(): boolean {
-    if (this.#misses < MISSES_MAX) return true;
-    this.#asked = (this.#asked + 1) % MISSES_MAX;
-    return this.#asked === 0;
+    if (this.#consecutiveMisses < MISSES_MAX) return true;
+    this.#slotsSinceWait = (this.#slotsSinceWait + 1) % MISSES_MAX;
+    return this.#slotsSinceWait === 0;
   }
 
   /**
@@ -53,19 +53,19 @@ export class Patience {
   }
 
   /** Records that a slot was decided on the fast path. */
-  hit(): void {
-    this.#misses = 0;
-    this.#asked = 0;
+  onFastDecision(): void {
+    this.#consecutiveMisses = 0;
+    this.#slotsSinceWait = 0;
   }
 
   /** Doubles the wait, because a slot was decided on the fast path after a collector had stopped waiting. */
-  gaveUpTooSoon(): void {
+  doubleWait(): void {
     this.#ticks = Math.min(TICKS_MAX, this.#ticks * 2);
   }
 
   /** Records that a slot was decided on the slow path, and halves the wait. */
-  missed(): void {
-    this.#misses = Math.min(MISSES_MAX, this.#misses + 1);
+  onSlowDecision(): void {
+    this.#consecutiveMisses = Math.min(MISSES_MAX, this.#consecutiveMisses + 1);
     this.#ticks = Math.max(1, this.#ticks / 2);
   }
 }

@@ -8,7 +8,7 @@ import type { SbftShare } from "./messages.ts";
  * The kinds of certificate that a collector builds from shares: the fast path's proof, the prepare
  * certificate, and the slow path's proof.
  */
-type Product = "fast" | "prepare" | "commit";
+type CertificateType = "fast" | "prepare" | "commit";
 
 /** A collector's state for one sequence number. */
 export class Collection {
@@ -17,19 +17,19 @@ export class Collection {
   readonly shares: Votes<SbftShare> = new Votes();
   readonly commits: Votes<Vote> = new Votes();
   /** For each product, the replicas whose shares were invalid. */
-  readonly culprits: Record<Product, Set<ReplicaId>> = {
+  readonly culprits: Record<CertificateType, Set<ReplicaId>> = {
     fast: new Set(),
     prepare: new Set(),
     commit: new Set(),
   };
   /** For each product, the view for which a `combine` job is pending; -1 if none. */
-  readonly combining: Record<Product, View> = { fast: -1, prepare: -1, commit: -1 };
+  readonly combining: Record<CertificateType, View> = { fast: -1, prepare: -1, commit: -1 };
   /** The view in which the collector waits for the remaining fast path shares; -1 if none. */
   waitingView: View = -1;
   /** The view in which the collector has taken the slow path; -1 if none. */
-  hurriedView: View = -1;
+  slowPathView: View = -1;
   /** The last prepare certificate that this collector built. */
-  made: Certificate | null = null;
+  prepareCertificate: Certificate | null = null;
 }
 
 /** SBFT's state for one sequence number. */
@@ -43,11 +43,11 @@ export class Slot extends UntrustedSlot {
   /** This replica's commit share of the newest view. */
   commit: Vote | null = null;
   /** The view for which this replica's commit share is being signed; -1 if none. */
-  committing: View = -1;
+  commitSigningView: View = -1;
   /**
    * The collectors that sent the current view's prepare certificate and await this replica's commit share.
    */
-  readonly askers: Set<ReplicaId> = new Set();
+  readonly waitingCollectors: Set<ReplicaId> = new Set();
   /** The certificate that proves the slot's decision. */
   proof: Certificate | null = null;
   /** The collector's state; null until this replica receives a share for the slot. */

@@ -39,7 +39,7 @@ export class Voting {
     const signed = (): void => {
       const { fast, share } = shares;
       if (fast !== undefined && share !== undefined)
-        this.#voted(slot, new SbftShare({ ...subject, fast, share }));
+        this.#onSharesSigned(slot, new SbftShare({ ...subject, fast, share }));
     };
     jobs.certify(fastClaim(context.instance, subject), (result) => {
       if (result.type === "certified") shares.fast = result.share;
@@ -65,46 +65,46 @@ export class Voting {
       if (from !== self) context.port.send(from, slot.proof);
       return;
     }
-    this.#keep(slot, prepare);
-    slot.askers.add(from);
-    this.#commit(slot, prepare);
+    this.#persistPrepare(slot, prepare);
+    slot.waitingCollectors.add(from);
+    this.#signCommit(slot, prepare);
   }
 
   /**
    * Persists the prepare certificate before the commit share is sent, because a view change must show it. The
    * value may be missing, since it can be fetched by digest.
    */
-  #keep(slot: Slot, prepare: Certificate): void {
+  #persistPrepare(slot: Slot, prepare: Certificate): void {
     const { prepared } = slot;
     if (prepared !== null && prepared.view >= prepare.view) {
-      invariant(prepared.digest === prepare.digest, "one prepare certificate in a view, whoever made it");
+      invariant(prepared.digest === prepare.digest, "prepare certificates of one view must agree");
       return;
     }
     slot.prepared = prepare;
     this.#instance.context.port.persist(slot.seq, prepare);
   }
 
-  #commit(slot: Slot, { view, seq, digest }: Certificate): void {
+  #signCommit(slot: Slot, { view, seq, digest }: Certificate): void {
     if (slot.commit?.view === view) return this.#sendCommit(slot, slot.commit);
-    if (slot.committing === view) return;
-    slot.committing = view;
+    if (slot.commitSigningView === view) return;
+    slot.commitSigningView = view;
     const { context, jobs } = this.#instance;
     const subject: SlotDigest = { view, seq, digest };
     jobs.certify(preparedClaim(context.instance, subject), (result) => {
-      if (result.type !== "certified" || slot.committing !== view) return;
-      slot.committing = -1;
+      if (result.type !== "certified" || slot.commitSigningView !== view) return;
+      slot.commitSigningView = -1;
       if (this.#instance.view !== view || !this.#instance.votes) return;
       slot.commit = new Vote({ kind: MessageKind.SbftCommitShare, ...subject, share: result.share });
       this.#sendCommit(slot, slot.commit);
     });
   }
 
-  #sendCommit({ askers }: Slot, vote: Vote): void {
-    for (const asker of askers) this.#events.committed(asker, vote);
-    askers.clear();
+  #sendCommit({ waitingCollectors }: Slot, vote: Vote): void {
+    for (const asker of waitingCollectors) this.#events.committed(asker, vote);
+    waitingCollectors.clear();
   }
 
-  #voted(slot: Slot, vote: SbftShare): void {
+  #onSharesSigned(slot: Slot, vote: SbftShare): void {
     if (slot.voting === vote.view) slot.voting = -1;
     const { view, votes, context } = this.#instance;
     if (vote.view !== view || !votes || slot.proof !== null) return;

@@ -60,18 +60,18 @@ export class CatchUp<Slot extends WaitingSlot> {
   readonly #witnesses: number;
   readonly #rules: CatchUpRules<Slot>;
   /** The highest slot that a peer has claimed to exist. */
-  #target: SequenceNumber = 0;
-  /** The value of `#target` when the timer started. Later slots may still be in transit. */
-  #due: SequenceNumber = 0;
+  #claimedSlot: SequenceNumber = 0;
+  /** The value of `#claimedSlot` when the timer started. Later slots may still be in transit. */
+  #claimedAtTimerStart: SequenceNumber = 0;
   /** The last slot of the range that was pulled most recently; 0 if no range is being pulled. */
-  #asked: SequenceNumber = 0;
-  #armed = false;
+  #pulledUpTo: SequenceNumber = 0;
+  #isTimerSet = false;
   /** The number of consecutive ticks without a decision. */
-  #fruitless = 0;
+  #ticksWithoutProgress = 0;
   /** Whether a slot was decided or the window moved since the last tick. */
-  #moved = false;
+  #hasProgressed = false;
   /** The peer to ask first for the next range, modulo n. */
-  #source: number;
+  #firstPeer: number;
 
   /**
    * `witnesses` is the number of peers that must report a decision for it to be believed. That many peers are
@@ -87,19 +87,19 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#progress = progress;
     this.#witnesses = witnesses;
     this.#rules = rules;
-    this.#source = context.self;
+    this.#firstPeer = context.self;
   }
 
   /** Starts the timer if a slot is waiting. */
   arm(): void {
-    if (this.#progress.decided < this.#goal()) this.start();
+    if (this.#progress.decided < this.#lastWantedSlot()) this.start();
   }
 
   start(): void {
-    if (this.#armed) return;
-    this.#armed = true;
-    this.#due = this.#target;
-    this.#context.port.setTimer(PULL_TIMER, pullPause(this.#context, this.#fruitless));
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    this.#claimedAtTimerStart = this.#claimedSlot;
+    this.#context.port.setTimer(PULL_TIMER, pullPause(this.#context, this.#ticksWithoutProgress));
   }
 
   /**
@@ -107,17 +107,17 @@ export class CatchUp<Slot extends WaitingSlot> {
    * without waiting for the timer. Stops the timer if nothing is missing.
    */
   progress(): void {
-    this.#fruitless = 0;
-    this.#moved = true;
+    this.#ticksWithoutProgress = 0;
+    this.#hasProgressed = true;
     const { decided } = this.#progress;
-    if (decided >= this.#target) this.#asked = 0;
-    if (decided < this.#goal()) {
-      if (this.#asked > 0 && decided >= this.#asked) this.#askRange();
+    if (decided >= this.#claimedSlot) this.#pulledUpTo = 0;
+    if (decided < this.#lastWantedSlot()) {
+      if (this.#pulledUpTo > 0 && decided >= this.#pulledUpTo) this.#pullRange();
       return this.arm();
     }
-    if (!this.#armed || this.#rules.waiting === true) return;
+    if (!this.#isTimerSet || this.#rules.waiting === true) return;
     this.#context.port.cancelTimer(PULL_TIMER);
-    this.#armed = false;
+    this.#isTimerSet = false;
   }
 
   /**
@@ -125,25 +125,25 @@ export class CatchUp<Slot extends WaitingSlot> {
    * may be in transit.
    */
   pursue(seq: SequenceNumber): void {
-    this.#target = Math.max(this.#target, seq);
+    this.#claimedSlot = Math.max(this.#claimedSlot, seq);
     this.arm();
   }
 
   /** Handles the pull timer. Returns false for any other timer. */
   expire(timer: TimerId): boolean {
     if (timer !== PULL_TIMER) return false;
-    this.#armed = false;
-    if (!this.#moved) this.#fruitless += 1;
+    this.#isTimerSet = false;
+    if (!this.#hasProgressed) this.#ticksWithoutProgress += 1;
     // Give up after 2n ticks without progress: the peer's claim was wrong, or no replica has the slots.
-    if (this.#fruitless > 2 * this.#context.faults.n) {
-      this.#target = 0;
-      this.#due = 0;
-      this.#fruitless = 0;
+    if (this.#ticksWithoutProgress > 2 * this.#context.faults.n) {
+      this.#claimedSlot = 0;
+      this.#claimedAtTimerStart = 0;
+      this.#ticksWithoutProgress = 0;
     }
-    const behind = this.#due > this.#progress.decided;
-    if (behind && (this.#asked === 0 || !this.#moved)) this.#askRange();
-    this.#moved = false;
-    this.#helpWaiting();
+    const behind = this.#claimedAtTimerStart > this.#progress.decided;
+    if (behind && (this.#pulledUpTo === 0 || !this.#hasProgressed)) this.#pullRange();
+    this.#hasProgressed = false;
+    this.#retryStalledSlots();
     this.#rules.tick?.();
     if (this.#rules.waiting === true) this.start();
     this.arm();
@@ -165,7 +165,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     }
   }
 
-  #helpWaiting(): void {
+  #retryStalledSlots(): void {
     const { decided, known, slots } = this.#progress;
     const last = Math.min(known, slots.high);
     let helped = 0;
@@ -183,30 +183,30 @@ export class CatchUp<Slot extends WaitingSlot> {
    * Pulls the next range from `#witnesses` peers, rotating after each failure. After more than f failures,
    * pulls a shorter range from all peers.
    */
-  #askRange(): void {
+  #pullRange(): void {
     const { faults, port, self } = this.#context;
     const { decided, slots } = this.#progress;
     const { n, f } = faults;
-    const all = this.#fruitless > f;
+    const all = this.#ticksWithoutProgress > f;
     const first = decided + 1;
     const span = all ? SLOTS_PER_TICK : PULL_SLOTS_MAX;
-    const last = Math.min(this.#target, first + span - 1, slots.high);
+    const last = Math.min(this.#claimedSlot, first + span - 1, slots.high);
     if (last < first) return;
-    this.#asked = last;
+    this.#pulledUpTo = last;
     if (all) return port.broadcast(new Pull(first, last, true));
-    if (this.#fruitless > 0) this.#source += 1;
-    if (this.#source % n === self) this.#source += 1;
+    if (this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
+    if (this.#firstPeer % n === self) this.#firstPeer += 1;
     for (let i = 0, asked = 0; asked < this.#witnesses && i < n; i += 1) {
-      const peer = (this.#source + i) % n;
+      const peer = (this.#firstPeer + i) % n;
       if (peer === self) continue;
       port.send(peer, new Pull(first, last, asked === 0));
       asked += 1;
     }
   }
 
-  #goal(): SequenceNumber {
+  #lastWantedSlot(): SequenceNumber {
     const { known, slots } = this.#progress;
-    return Math.min(Math.max(known, this.#target), slots.high);
+    return Math.min(Math.max(known, this.#claimedSlot), slots.high);
   }
 }
 
@@ -224,6 +224,9 @@ export function sendProposal(port: Port, to: ReplicaId, proposal: Proposal | nul
 const DOUBLINGS_MAX = 4;
 
 /** The retry delay: the pull delay, doubled for each consecutive failed attempt, up to a bound. */
-export function pullPause({ parameters }: Pick<AgreementContext, "parameters">, fruitless: number): Micros {
-  return parameters.pullDelay * 2 ** Math.min(fruitless, DOUBLINGS_MAX);
+export function pullPause(
+  { parameters }: Pick<AgreementContext, "parameters">,
+  failedAttempts: number,
+): Micros {
+  return parameters.pullDelay * 2 ** Math.min(failedAttempts, DOUBLINGS_MAX);
 }

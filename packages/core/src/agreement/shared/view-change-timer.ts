@@ -20,7 +20,7 @@ export class ViewChangeTimer {
   /** Number of view changes that timed out, less one for each entered view that decided a slot. */
   #failures = 0;
   /** Whether a view was entered and has not decided a slot yet. */
-  #fresh = false;
+  #awaitsFirstDecision = false;
   #running = false;
 
   constructor(context: Pick<AgreementContext, "faults" | "parameters" | "port">, timer: TimerId) {
@@ -58,7 +58,7 @@ export class ViewChangeTimer {
   }
 
   entered(): void {
-    this.#fresh = true;
+    this.#awaitsFirstDecision = true;
     this.stop();
   }
 
@@ -66,7 +66,7 @@ export class ViewChangeTimer {
    * The first decision in a view cancels one earlier failure, so the timeout shrinks again (dqbft.md C10).
    */
   decided(): void {
-    if (this.#fresh) this.#failures = Math.max(0, this.#failures - 1);
-    this.#fresh = false;
+    if (this.#awaitsFirstDecision) this.#failures = Math.max(0, this.#failures - 1);
+    this.#awaitsFirstDecision = false;
   }
 }

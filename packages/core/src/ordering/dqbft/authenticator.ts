@@ -62,7 +62,7 @@ export class Authenticator {
    * first primary is replica 0.
    */
   address(instance: InstanceId): InstanceAddress {
-    return present(this.#addresses[instance], "an instance of this cluster");
+    return present(this.#addresses[instance], "the instance must exist in this cluster");
   }
 
   /** The checks that authenticate a message, or null if the message is not valid for this instance. */

@@ -11,9 +11,9 @@ export class BackOff {
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
-  #count = 0;
+  #doublings = 0;
   /**
-   * After a pause come periods of probation, in which `#count` (the doublings) decays. At 0 the timer rests.
+   * After a pause come periods of probation, in which `#doublings` (the doublings) decays. At 0 the timer rests.
    */
   #phase: "rest" | "pause" | "probation" = "rest";
   #disturbed = false;
@@ -32,8 +32,8 @@ export class BackOff {
   /** Begins a pause, after the rate-limited action has happened. */
   start(): void {
     this.#phase = "pause";
-    this.#time();
-    this.#count += 1;
+    this.#startTimer();
+    this.#doublings += 1;
   }
 
   /** Records a disturbance, so that the current period of probation does not shorten the next pause. */
@@ -43,13 +43,13 @@ export class BackOff {
 
   expire(): void {
     if (this.#phase === "rest") return;
-    if (this.#phase === "probation" && !this.#disturbed) this.#count = Math.floor(this.#count / 2);
-    this.#phase = this.#count === 0 ? "rest" : "probation";
-    if (this.#count > 0) this.#time();
+    if (this.#phase === "probation" && !this.#disturbed) this.#doublings = Math.floor(this.#doublings / 2);
+    this.#phase = this.#doublings === 0 ? "rest" : "probation";
+    if (this.#doublings > 0) this.#startTimer();
   }
 
-  #time(): void {
+  #startTimer(): void {
     this.#disturbed = false;
-    this.#port.setTimer(this.#timer, this.#delay * 2 ** Math.min(this.#count, DOUBLINGS_MAX));
+    this.#port.setTimer(this.#timer, this.#delay * 2 ** Math.min(this.#doublings, DOUBLINGS_MAX));
   }
 }

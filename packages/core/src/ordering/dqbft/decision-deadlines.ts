@@ -41,7 +41,7 @@ export class DecisionDeadlines {
   readonly #options: DecisionDeadlinesOptions;
   /** The measurements by D-instance, created when a D-instance is first timed. */
   readonly #timings = new Map<ReplicaId, Timing>();
-  #late = 0;
+  #lateCount = 0;
 
   constructor(options: DecisionDeadlinesOptions) {
     this.#options = options;
@@ -52,7 +52,7 @@ export class DecisionDeadlines {
    * late, the whole cluster is overloaded and no D-instance counts as slow.
    */
   isSlow(instance: ReplicaId): boolean {
-    if (this.#late === 0 || this.#late > this.#timings.size - this.#late) return false;
+    if (this.#lateCount === 0 || this.#lateCount > this.#timings.size - this.#lateCount) return false;
     return this.#timings.get(instance)?.late === true;
   }
 
@@ -79,7 +79,7 @@ export class DecisionDeadlines {
     timing.met += 1;
     if (timing.met < timing.recovery) return;
     timing.met = 0;
-    if (timing.late) this.#late -= 1;
+    if (timing.late) this.#lateCount -= 1;
     else timing.recovery = Math.max(RECOVERY_MIN, timing.recovery) / 2;
     timing.late = false;
   }
@@ -106,6 +106,6 @@ export class DecisionDeadlines {
     if (timing.late) return;
     timing.late = true;
     timing.recovery = Math.min(RECOVERY_MAX, 2 * timing.recovery);
-    this.#late += 1;
+    this.#lateCount += 1;
   }
 }

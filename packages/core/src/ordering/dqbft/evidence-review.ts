@@ -23,8 +23,8 @@ export interface EvidenceReviewOptions {
 export class EvidenceReview {
   readonly #options: EvidenceReviewOptions;
   /** The state of the grace period of each D-instance for which stale headers were seen. */
-  readonly #stale = new Map<ReplicaId, "shown" | "waiting" | "over">();
-  #timing = false;
+  readonly #gracePeriods = new Map<ReplicaId, "shown" | "waiting" | "over">();
+  #isTimerSet = false;
 
   constructor(options: EvidenceReviewOptions) {
     this.#options = options;
@@ -32,43 +32,43 @@ export class EvidenceReview {
 
   onJudged(evidence: readonly Evidence[]): void {
     for (const { instance, message } of evidence) {
-      if (message instanceof Proposal) this.#look(instance, message);
+      if (message instanceof Proposal) this.#inspectHeader(instance, message);
     }
   }
 
   /** Cancels the affected grace periods when an instance enters a view. */
   onEntered(instance: number): void {
-    if (instance === this.#options.instances.orderInstance) this.#stale.clear();
-    else this.#stale.delete(instance);
+    if (instance === this.#options.instances.orderInstance) this.#gracePeriods.clear();
+    else this.#gracePeriods.delete(instance);
   }
 
   expire(): void {
-    this.#timing = false;
+    this.#isTimerSet = false;
     // A grace period that began while the timer was running needs one more full timer period.
-    for (const [instance, state] of this.#stale) {
-      this.#stale.set(instance, state === "shown" ? "waiting" : "over");
+    for (const [instance, state] of this.#gracePeriods) {
+      this.#gracePeriods.set(instance, state === "shown" ? "waiting" : "over");
     }
-    if ([...this.#stale.values()].includes("waiting")) this.#time();
+    if ([...this.#gracePeriods.values()].includes("waiting")) this.#startTimer();
   }
 
-  #look(instance: ReplicaId, header: Proposal): void {
+  #inspectHeader(instance: ReplicaId, header: Proposal): void {
     const { instances, accuse, show } = this.#options;
     const { standing } = instances.of(instance);
     if (header.view === standing.view && header.extension !== standing.extension) {
       return accuse(instance, header.view);
     }
     if (header.view >= standing.view) return;
-    const state = this.#stale.get(instance);
+    const state = this.#gracePeriods.get(instance);
     if (state === "over") return accuse(instances.orderInstance, instances.order.view);
     if (state !== undefined) return;
     show(instance);
-    this.#stale.set(instance, this.#timing ? "shown" : "waiting");
-    this.#time();
+    this.#gracePeriods.set(instance, this.#isTimerSet ? "shown" : "waiting");
+    this.#startTimer();
   }
 
-  #time(): void {
-    if (this.#timing) return;
-    this.#timing = true;
+  #startTimer(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
   }
 }

@@ -30,14 +30,14 @@ export interface GapFillingOptions {
 export class GapFilling {
   readonly #options: GapFillingOptions;
   /** D-instances in whose current view this replica is the primary. */
-  readonly #led = new Set<ReplicaId>();
+  readonly #ledInstances = new Set<ReplicaId>();
   /** For each D-instance, the highest slot that each replica claims is ordered. */
   readonly #claims = new Map<ReplicaId, Map<ReplicaId, SequenceNumber>>();
   #anchor: Anchor | null = null;
 
   constructor(options: GapFillingOptions) {
     this.#options = options;
-    this.#led.add(options.self);
+    this.#ledInstances.add(options.self);
   }
 
   /**
@@ -51,16 +51,16 @@ export class GapFilling {
   /** Called when a D-instance enters or leaves a view. Records whether this replica is now its primary. */
   onView(instance: ReplicaId): void {
     const { active, primary } = this.#options.instances.of(instance);
-    if (active && primary === this.#options.self) this.#led.add(instance);
-    else this.#led.delete(instance);
+    if (active && primary === this.#options.self) this.#ledInstances.add(instance);
+    else this.#ledInstances.delete(instance);
     this.#claims.delete(instance);
   }
 
   /** Proposes no-ops for the ordered slots that have no proposal. */
   run(): void {
-    for (const instance of this.#led) {
+    for (const instance of this.#ledInstances) {
       const agreement = this.#options.instances.of(instance);
-      const last = Math.max(this.#options.log.owed(instance), this.#claimed(instance));
+      const last = Math.max(this.#options.log.owed(instance), this.#claimedSlot(instance));
       while (agreement.mayPropose && agreement.nextSlot <= last) {
         agreement.propose(noop(this.#options.hash), []);
       }
@@ -93,7 +93,7 @@ export class GapFilling {
   /**
    * The highest slot that f + 1 replicas claim is ordered (dqbft.md 4.5), limited to the end of the window.
    */
-  #claimed(instance: ReplicaId): SequenceNumber {
+  #claimedSlot(instance: ReplicaId): SequenceNumber {
     const claims = this.#claims.get(instance);
     if (claims === undefined) return 0;
     const sorted = [...claims.values()].sort((a, b) => b - a);

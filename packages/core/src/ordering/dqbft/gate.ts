@@ -4,7 +4,7 @@ import type { Value } from "../../wire/value.ts";
 import { type OrderLimits, orderListOf, type Reference, withinLimits } from "./order-value.ts";
 
 /** Tells whether this replica has its own copy of the evidence for a reference: a header or a certificate. */
-export type Held = (reference: Reference) => boolean;
+export type HasEvidence = (reference: Reference) => boolean;
 
 /**
  * Decides whether a backup votes for a new proposal of the ordering instance (dqbft.md 4.3). Acceptance never
@@ -20,7 +20,7 @@ export function judgeOrder(
   value: Value,
   evidence: readonly Evidence[],
   limits: OrderLimits,
-  held: Held = () => false,
+  hasEvidence: HasEvidence = () => false,
 ): Verdict {
   const list = orderListOf(value);
   if (!withinLimits(list, limits)) return Verdict.Fault;
@@ -30,7 +30,7 @@ export function judgeOrder(
       if (entry.request.valid !== true) return Verdict.Fault;
       continue;
     }
-    if (!supports(evidence[used], entry) && !held(entry)) return Verdict.Fault;
+    if (!supports(evidence[used], entry) && !hasEvidence(entry)) return Verdict.Fault;
     used += 1;
   }
   return evidence.length <= used ? Verdict.Accept : Verdict.Fault;

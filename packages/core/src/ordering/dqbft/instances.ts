@@ -53,10 +53,10 @@ export class Instances {
     const { orderWindow, disseminationWindow, pullDelay, viewChangeDelay } = context.parameters;
     const disseminating = { window: disseminationWindow, pullDelay, viewChangeDelay };
     const disseminators = Array.from({ length: limits.n }, (_, home) =>
-      this.#create(home, recipe.disseminate, this.#disseminating(home), disseminating),
+      this.#create(home, recipe.disseminate, this.#disseminationSuperior(home), disseminating),
     );
     const ordering = { window: orderWindow, pullDelay, viewChangeDelay };
-    this.order = this.#create(this.orderInstance, recipe.order, this.#ordering(), ordering);
+    this.order = this.#create(this.orderInstance, recipe.order, this.#orderSuperior(), ordering);
     this.all = [...disseminators, this.order];
   }
 
@@ -66,12 +66,12 @@ export class Instances {
   }
 
   of(instance: InstanceId): Agreement {
-    return present(this.all[instance], "an instance of this cluster");
+    return present(this.all[instance], "the instance must exist in this cluster");
   }
 
   /** The port for messages of this instance's own protocol. */
   port(instance: InstanceId): Port {
-    return present(this.#ports[instance], "an instance of this cluster");
+    return present(this.#ports[instance], "the instance must exist in this cluster");
   }
 
   /** Whether any notices are queued. */
@@ -115,7 +115,7 @@ export class Instances {
     });
   }
 
-  #disseminating(home: ReplicaId): Superior {
+  #disseminationSuperior(home: ReplicaId): Superior {
     return {
       entered: (standing) => this.#onEntered(home, standing),
       left: () => this.#onLeft(home),
@@ -127,23 +127,23 @@ export class Instances {
         // rejected.
         const fresh = proposal.seq > this.of(home).standing.maximum;
         if (fresh && this.#judgeBatch(proposal) !== Verdict.Accept) return;
-        this.#report({ type: "disseminating", instance: home, proposal });
+        this.#queueNotice({ type: "disseminating", instance: home, proposal });
       },
       contradicted: (first, second) => this.#onContradicted(home, first, second),
-      committed: (seq, value) => this.#report({ type: "disseminated", instance: home, seq, value }),
+      committed: (seq, value) => this.#queueNotice({ type: "disseminated", instance: home, seq, value }),
     };
   }
 
   #onEntered(instance: InstanceId, standing: Standing): void {
-    this.#report({ type: "entered", instance, standing });
+    this.#queueNotice({ type: "entered", instance, standing });
   }
 
   #onContradicted(instance: InstanceId, first: Proposal, second: Proposal): void {
-    this.#report({ type: "contradicted", proof: new Contradiction(instance, first, second) });
+    this.#queueNotice({ type: "contradicted", proof: new Contradiction(instance, first, second) });
   }
 
   #onLeft(instance: InstanceId): void {
-    this.#report({ type: "left", instance });
+    this.#queueNotice({ type: "left", instance });
   }
 
   #onOutrun(anchor: Anchor): void {
@@ -151,40 +151,40 @@ export class Instances {
   }
 
   /** Queues a notice. The array starts with one element, because there is rarely a second. */
-  #report(notice: Notice): void {
+  #queueNotice(notice: Notice): void {
     if (this.#notices === NONE) this.#notices = [notice];
     else this.#notices.push(notice);
   }
 
   #judgeBatch({ view, value }: Proposal): Verdict {
     const { limits, context } = this.#options;
-    const batch = present(value, "a fresh proposal has its value");
+    const batch = present(value, "a new proposal must have its value");
     const commands = requestsOf(batch, context.hash).length;
     return mayDisseminate(view, limits.n, commands) ? judgeBatch(batch, context.hash) : Verdict.Fault;
   }
 
-  #ordering(): Superior {
+  #orderSuperior(): Superior {
     const { limits } = this.#options;
     return {
       entered: (standing) => this.#onEntered(this.orderInstance, standing),
       left: () => this.#onLeft(this.orderInstance),
       outrun: (anchor) => this.#onOutrun(anchor),
       judge: ({ value, evidence }) => {
-        this.#report({ type: "judged", evidence });
-        const order = present(value, "a fresh proposal has its value");
-        return judgeOrder(order, evidence, limits, (reference) => this.#holds(reference));
+        this.#queueNotice({ type: "judged", evidence });
+        const order = present(value, "a new proposal must have its value");
+        return judgeOrder(order, evidence, limits, (reference) => this.#hasEvidence(reference));
       },
       evidence: ({ evidence }) => completeEvidence(evidence, this.#options.header),
       proposed: ({ seq, value }) => {
         const order = present(value, "an accepted proposal has its value");
-        this.#report({ type: "ordering", seq, list: orderListOf(order) });
+        this.#queueNotice({ type: "ordering", seq, list: orderListOf(order) });
       },
       contradicted: (first, second) => this.#onContradicted(this.orderInstance, first, second),
-      committed: (seq, value) => this.#report({ type: "ordered", seq, list: orderListOf(value) }),
+      committed: (seq, value) => this.#queueNotice({ type: "ordered", seq, list: orderListOf(value) }),
     };
   }
 
-  #holds(reference: Reference): boolean {
+  #hasEvidence(reference: Reference): boolean {
     const { instance, seq } = reference;
     if (instance >= this.#options.limits.n) return false;
     const header = this.#options.header(reference);

@@ -18,14 +18,14 @@ export class LagDetector {
   /** The logical clock: the number of slots that all D-instances together have decided at this replica. */
   #now = 0;
   #threshold: number;
-  #reviewAt: number;
+  #nextUpdateAt: number;
 
   constructor(n: number) {
     this.#n = n;
     this.#seenAt = new Array<null>(n).fill(null);
     this.#average = new Float64Array(n);
-    this.#threshold = this.#least;
-    this.#reviewAt = n;
+    this.#threshold = this.#thresholdMin;
+    this.#nextUpdateAt = n;
   }
 
   onHeader(instance: ReplicaId, seq: SequenceNumber): void {
@@ -43,7 +43,7 @@ export class LagDetector {
       const average = this.#average[instance] ?? 0;
       this.#average[instance] = average + (this.#now - at - average) * WEIGHT;
     }
-    if (this.#now >= this.#reviewAt) this.#review();
+    if (this.#now >= this.#nextUpdateAt) this.#updateThreshold();
   }
 
   /** Forgets the headers up to `low`, or by default all headers of the D-instance. */
@@ -59,15 +59,15 @@ export class LagDetector {
     return oldest?.done === false && this.#now - oldest.value > this.#threshold;
   }
 
-  #review(): void {
-    this.#reviewAt = this.#now + this.#n;
+  #updateThreshold(): void {
+    this.#nextUpdateAt = this.#now + this.#n;
     const sorted = [...this.#average].sort((a, b) => a - b);
     const median = sorted[sorted.length >> 1] ?? 0;
-    this.#threshold = Math.max(this.#least, FACTOR * median);
+    this.#threshold = Math.max(this.#thresholdMin, FACTOR * median);
   }
 
   /** The lower bound of the threshold. Smaller latencies are not significant. */
-  get #least(): number {
+  get #thresholdMin(): number {
     return FACTOR * this.#n;
   }
 }

@@ -29,7 +29,7 @@ export class OrderLog {
   #decided: ReferenceRule;
   #decidedSeq: SequenceNumber = 0;
   /** D-instances for which `next` or `owed` may have changed since the last `takeMoved`. */
-  readonly #moved = new Set<InstanceId>();
+  readonly #changedInstances = new Set<InstanceId>();
 
   constructor(limits: OrderLimits) {
     this.#limits = limits;
@@ -65,9 +65,9 @@ export class OrderLog {
    * The D-instances whose {@link next} or {@link owed} may have changed since the last call of this method.
    */
   takeMoved(): readonly InstanceId[] {
-    if (this.#moved.size === 0) return NONE;
-    const moved = [...this.#moved];
-    this.#moved.clear();
+    if (this.#changedInstances.size === 0) return NONE;
+    const moved = [...this.#changedInstances];
+    this.#changedInstances.clear();
     return moved;
   }
 
@@ -83,7 +83,7 @@ export class OrderLog {
     if (seq <= this.#decidedSeq) return;
     const overwritten = seq <= this.#acceptedSeq && this.#slots.get(seq)?.list !== list;
     this.#slots.set(seq, { list, decided: true });
-    if (overwritten) this.#refold();
+    if (overwritten) this.#recomputeAccepted();
     this.#foldAccepted();
     this.#foldDecided();
   }
@@ -94,7 +94,7 @@ export class OrderLog {
    */
   reopen(): void {
     for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);
-    this.#refold();
+    this.#recomputeAccepted();
   }
 
   /** The accepted or decided O-values above the decided prefix. */
@@ -108,12 +108,12 @@ export class OrderLog {
     this.#decidedSeq = executed;
     this.#decided = new ReferenceRule(this.#limits, cut);
     for (const seq of this.#slots.keys()) if (seq <= executed) this.#slots.delete(seq);
-    this.#refold();
+    this.#recomputeAccepted();
     this.#foldDecided();
   }
 
-  #refold(): void {
-    for (let instance = 0; instance < this.#limits.n; instance += 1) this.#moved.add(instance);
+  #recomputeAccepted(): void {
+    for (let instance = 0; instance < this.#limits.n; instance += 1) this.#changedInstances.add(instance);
     this.#accepted = this.#decided.copy();
     this.#acceptedSeq = this.#decidedSeq;
     this.#foldAccepted();
@@ -141,7 +141,8 @@ export class OrderLog {
   #fold(rule: ReferenceRule, list: OrderList): void {
     rule.fold(list);
     for (const entry of list.entries) {
-      if (entry.type === "reference" && entry.instance < this.#limits.n) this.#moved.add(entry.instance);
+      if (entry.type === "reference" && entry.instance < this.#limits.n)
+        this.#changedInstances.add(entry.instance);
     }
   }
 }

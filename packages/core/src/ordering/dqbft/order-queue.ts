@@ -42,7 +42,7 @@ export class OrderQueue {
   readonly #limits: OrderQueueLimits;
   readonly #disseminators: Disseminators;
   readonly #assignments: Assignments;
-  #turn: ReplicaId = 0;
+  #nextInstance: ReplicaId = 0;
 
   constructor(limits: OrderQueueLimits, disseminators: Disseminators, assignments: Assignments) {
     this.#limits = limits;
@@ -54,7 +54,7 @@ export class OrderQueue {
   available(): number {
     let count = Math.min(this.#assignments.waiting, this.#limits.assignmentsMax);
     for (let instance = 0; instance < this.#limits.n && count < this.#limits.entriesMax; instance += 1) {
-      count += this.#ready(instance);
+      count += this.#orderableCount(instance);
     }
     return Math.min(count, this.#limits.entriesMax);
   }
@@ -68,20 +68,22 @@ export class OrderQueue {
     const entries: Entry[] = moves.map((request) => ({ type: "assign", request }));
     const evidence: Evidence[] = [];
     for (let visited = 0; visited < n && entries.length < entriesMax; visited += 1) {
-      const instance = this.#turn;
-      this.#turn = (this.#turn + 1) % n;
-      const room = Math.min(this.#ready(instance), entriesMax - entries.length);
+      const instance = this.#nextInstance;
+      this.#nextInstance = (this.#nextInstance + 1) % n;
+      const room = Math.min(this.#orderableCount(instance), entriesMax - entries.length);
       const first = this.#disseminators.next(instance);
       for (let seq = first; seq < first + room; seq += 1) {
         entries.push({ type: "reference", instance, seq });
-        evidence.push(present(this.#evidence(instance, seq), "a ready reference has its evidence"));
+        evidence.push(
+          present(this.#evidence(instance, seq), "a reference that may be ordered must have evidence"),
+        );
       }
     }
     return { entries, evidence };
   }
 
   /** The number of this D-instance's slots that may be ordered now, at most `referencesPerInstanceMax`. */
-  #ready(instance: ReplicaId): number {
+  #orderableCount(instance: ReplicaId): number {
     const first = this.#disseminators.next(instance);
     let count = 0;
     while (
@@ -101,13 +103,13 @@ export class OrderQueue {
    */
   #evidence(instance: ReplicaId, seq: SequenceNumber): Evidence | null {
     const header = this.#disseminators.header(instance, seq);
-    if (header && !isPessimistic(header) && this.#mayTrust(instance, seq)) {
+    if (header && !isPessimistic(header) && this.#mayOrderOptimistically(instance, seq)) {
       return { instance, message: header };
     }
     return this.#disseminators.certificate(instance, seq);
   }
 
-  #mayTrust(instance: ReplicaId, seq: SequenceNumber): boolean {
+  #mayOrderOptimistically(instance: ReplicaId, seq: SequenceNumber): boolean {
     if (this.#limits.ordering === "pessimistic") return false;
     const ahead = seq - this.#disseminators.decided(instance);
     return ahead <= this.#limits.optimisticMax && !this.#disseminators.isSlow(instance);

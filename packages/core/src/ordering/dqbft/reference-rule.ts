@@ -12,12 +12,12 @@ export class ReferenceRule {
   readonly #limits: OrderLimits;
   /** For each D-instance, the slot of the last reference that was taken. */
   readonly #cut: SequenceNumber[];
-  readonly #taken: number[];
+  readonly #referenceCounts: number[];
 
   constructor(limits: OrderLimits, cut: readonly SequenceNumber[]) {
     this.#limits = limits;
     this.#cut = [...cut];
-    this.#taken = cut.map(() => 0);
+    this.#referenceCounts = cut.map(() => 0);
   }
 
   get cut(): readonly SequenceNumber[] {
@@ -25,7 +25,7 @@ export class ReferenceRule {
   }
 
   next(instance: InstanceId): SequenceNumber {
-    return present(this.#cut[instance], "a D-instance of this cluster") + 1;
+    return present(this.#cut[instance], "the D-instance must exist in this cluster") + 1;
   }
 
   copy(): ReferenceRule {
@@ -34,12 +34,12 @@ export class ReferenceRule {
 
   /** Starts the next O-slot. */
   begin(): void {
-    this.#taken.fill(0);
+    this.#referenceCounts.fill(0);
   }
 
   /** Whether the present O-slot may still take a reference of this D-instance. */
   hasRoom(instance: InstanceId): boolean {
-    return (this.#taken[instance] ?? 0) < this.#limits.referencesPerInstanceMax;
+    return (this.#referenceCounts[instance] ?? 0) < this.#limits.referencesPerInstanceMax;
   }
 
   /**
@@ -47,10 +47,10 @@ export class ReferenceRule {
    * `referencesPerInstanceMax` even if it is skipped.
    */
   admits(reference: Reference): boolean {
-    const taken = this.#taken[reference.instance];
+    const taken = this.#referenceCounts[reference.instance];
     if (taken === undefined) return false; // A D-instance that does not exist (dqbft.md H12).
     const room = this.hasRoom(reference.instance);
-    this.#taken[reference.instance] = taken + 1;
+    this.#referenceCounts[reference.instance] = taken + 1;
     return room && reference.seq === this.next(reference.instance);
   }
 

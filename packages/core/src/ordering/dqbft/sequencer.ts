@@ -32,9 +32,9 @@ export class Sequencer {
   /** The last O-slot whose entries have all executed. */
   #executed: SequenceNumber = 0;
   /** The reference that blocks execution because its slot is undecided; null if there is none. */
-  #blocked: Reference | null = null;
+  #blockingReference: Reference | null = null;
   /** The number of entries of the next O-slot that have executed or were skipped. */
-  #done = 0;
+  #entriesDone = 0;
   /** The position of the last checkpoint taken, stable or not. It is the same at all correct replicas. */
   #checkpoint: { readonly seq: SequenceNumber; readonly cut: readonly SequenceNumber[] };
 
@@ -60,29 +60,31 @@ export class Sequencer {
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
-    if (seq > present(this.cut[instance], "a D-instance of this cluster")) this.#of(instance).set(seq, value);
-    if (this.#blocked?.instance === instance && this.#blocked.seq === seq) this.#blocked = null;
+    if (seq > present(this.cut[instance], "the D-instance must exist in this cluster"))
+      this.#of(instance).set(seq, value);
+    if (this.#blockingReference?.instance === instance && this.#blockingReference.seq === seq)
+      this.#blockingReference = null;
   }
 
   /** Executes as many entries as possible. Returns the reference that blocks execution, if there is one. */
   run(): Reference | null {
-    if (this.#blocked !== null) return this.#blocked;
+    if (this.#blockingReference !== null) return this.#blockingReference;
     for (;;) {
       const list = this.#ordered.get(this.#executed + 1);
       if (list === undefined) return null;
-      if (this.#done === 0) this.#rule.begin();
-      this.#blocked = this.#runSlot(list);
-      if (this.#blocked !== null) return this.#blocked;
+      if (this.#entriesDone === 0) this.#rule.begin();
+      this.#blockingReference = this.#runSlot(list);
+      if (this.#blockingReference !== null) return this.#blockingReference;
       this.#ordered.delete(this.#executed + 1);
       this.#executed += 1;
-      this.#done = 0;
+      this.#entriesDone = 0;
       this.#considerCheckpoint();
     }
   }
 
   /** Encodes the sequencer's part of the replicated state. Call only directly after the end of an O-slot. */
   snapshot(): Uint8Array {
-    invariant(this.#done === 0, "a checkpoint is taken between slots");
+    invariant(this.#entriesDone === 0, "a checkpoint is taken between slots");
     return encodePart({ executed: this.#executed, cut: this.cut });
   }
 
@@ -91,8 +93,8 @@ export class Sequencer {
     this.#executed = executed;
     this.#rule = new ReferenceRule(this.#options.limits, cut);
     this.#checkpoint = { seq: executed, cut };
-    this.#blocked = null;
-    this.#done = 0;
+    this.#blockingReference = null;
+    this.#entriesDone = 0;
     for (const seq of this.#ordered.keys()) if (seq <= executed) this.#ordered.delete(seq);
     for (const [instance, slots] of this.#disseminated.entries()) {
       for (const seq of slots?.keys() ?? []) if (seq <= (cut[instance] ?? 0)) slots?.delete(seq);
@@ -105,11 +107,11 @@ export class Sequencer {
    */
   #runSlot(list: OrderList): Reference | null {
     const end = Math.min(list.entries.length, this.#options.limits.entriesMax);
-    while (this.#done < end) {
-      const entry = list.entries[this.#done] as Entry;
+    while (this.#entriesDone < end) {
+      const entry = list.entries[this.#entriesDone] as Entry;
       if (entry.type === "assign") this.#options.superior.assign(entry.request);
       else if (!this.#runReference(entry)) return entry;
-      this.#done += 1;
+      this.#entriesDone += 1;
     }
     return null;
   }
@@ -121,8 +123,8 @@ export class Sequencer {
     // Checked before `admits`, which counts the reference, because a blocked reference is retried.
     if (expected && value === undefined && this.#rule.hasRoom(reference.instance)) return false;
     if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).
-    invariant(value !== undefined, "an admitted reference is decided here");
-    const [seq, entry] = [this.#executed + 1, this.#done];
+    invariant(value !== undefined, "a reference that executes must be decided");
+    const [seq, entry] = [this.#executed + 1, this.#entriesDone];
     this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value });
     this.#rule.take(reference);
     this.#of(reference.instance).delete(reference.seq);

@@ -23,9 +23,9 @@ export interface BallotOptions {
 /** Collects votes and combines them into quorum certificates. Each replica has one vote in each view. */
 export class Ballot {
   readonly #options: BallotOptions;
-  readonly #views = new Map<View, ShareCollection>();
+  readonly #votesByView = new Map<View, ShareCollection>();
   /** The highest view with a known certificate. Votes up to this view are ignored. */
-  #settled: View = 0;
+  #certifiedView: View = 0;
 
   constructor(options: BallotOptions) {
     this.#options = options;
@@ -33,28 +33,28 @@ export class Ballot {
 
   add(from: ReplicaId, vote: Vote): void {
     const { view, share } = vote;
-    if (view <= this.#settled) return;
+    if (view <= this.#certifiedView) return;
     const votes = this.#votesIn(view);
     if (votes?.add(from, subjectOf(vote), share) === true) this.#combine(vote, votes);
   }
 
   /** Discards the votes up to and including `view`, for which a certificate is known. */
   settle(view: View): void {
-    if (view <= this.#settled) return;
-    this.#settled = view;
-    for (const each of this.#views.keys()) if (each <= view) this.#views.delete(each);
+    if (view <= this.#certifiedView) return;
+    this.#certifiedView = view;
+    for (const each of this.#votesByView.keys()) if (each <= view) this.#votesByView.delete(each);
   }
 
   #votesIn(view: View): ShareCollection | null {
-    const known = this.#views.get(view);
+    const known = this.#votesByView.get(view);
     if (known !== undefined) return known;
-    if (this.#views.size >= VIEWS_MAX) {
-      const oldest = Math.min(...this.#views.keys());
+    if (this.#votesByView.size >= VIEWS_MAX) {
+      const oldest = Math.min(...this.#votesByView.keys());
       if (oldest > view) return null;
-      this.#views.delete(oldest);
+      this.#votesByView.delete(oldest);
     }
     const votes = new ShareCollection();
-    this.#views.set(view, votes);
+    this.#votesByView.set(view, votes);
     return votes;
   }
 

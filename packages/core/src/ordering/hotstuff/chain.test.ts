@@ -82,7 +82,7 @@ test("hotstuff.md 8: the proof of the last commit is kept, with its block, thoug
   const [, second, proof] = blocks as [HotStuffBlock, HotStuffBlock, HotStuffBlock];
   certify(chain, blockOn(second, 9));
   chain.prune(1);
-  expect([chain.hiddenProof(0), chain.hiddenProof(1)]).toEqual([certificateOf(proof), null]);
+  expect([chain.commitProofFor(0), chain.commitProofFor(1)]).toEqual([certificateOf(proof), null]);
   expect(chain.get(proof.digest)).toBeDefined();
 });
 
@@ -95,7 +95,7 @@ test("blocks that were left out are forgotten before they are as many as the oth
     chain.add(blockOn(first, view));
     const certified = blockOn(view === 3 ? second : blockOn(first, view), view + 1000);
     if (view === 3) certify(chain, certified);
-    chain.tidy();
+    chain.pruneForks();
   }
   expect(chain.size).toBeLessThanOrEqual(257);
   expect(chain.includes(second)).toBe(true);

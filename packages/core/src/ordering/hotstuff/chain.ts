@@ -47,14 +47,14 @@ export const GENESIS: BlockPosition = { view: 0, seq: 0, digest: GENESIS_BLOCK }
  * A block is added only if its parent is in the tree.
  */
 export class Chain {
-  readonly #links = new Map<Digest, ChainedBlock>();
+  readonly #blocks = new Map<Digest, ChainedBlock>();
   /** Blocks below this height are pruned. A peer that lacks them needs a state transfer. */
-  #floor: SequenceNumber = 0;
+  #lowestHeight: SequenceNumber = 0;
   /** Number of blocks above which abandoned forks are pruned. */
   #blocksMax = BLOCKS_MIN;
   #committed: ChainedBlock;
-  #high: Certificate | null = null;
-  #proof: Certificate | null = null;
+  #highCertificate: Certificate | null = null;
+  #commitProof: Certificate | null = null;
   #lockedView: View = 0;
 
   constructor() {
@@ -67,7 +67,7 @@ export class Chain {
 
   /** The highest quorum certificate whose block this replica has received; null at the genesis. */
   get high(): Certificate | null {
-    return this.#high;
+    return this.#highCertificate;
   }
 
   /**
@@ -76,13 +76,13 @@ export class Chain {
    * commit. Returns null if the peer is not behind, or if the certificate is the highest one, which peers get
    * anyway.
    */
-  hiddenProof(committed: SequenceNumber): Certificate | null {
-    const isHidden = this.#proof !== null && this.#proof.view < this.highView;
-    return isHidden && committed < this.#committed.seq ? this.#proof : null;
+  commitProofFor(committed: SequenceNumber): Certificate | null {
+    const isHidden = this.#commitProof !== null && this.#commitProof.view < this.highView;
+    return isHidden && committed < this.#committed.seq ? this.#commitProof : null;
   }
 
   get highView(): View {
-    return this.#high?.view ?? 0;
+    return this.#highCertificate?.view ?? 0;
   }
 
   /** View of the locked block. This replica votes only for blocks whose parent has at least this view. */
@@ -94,27 +94,27 @@ export class Chain {
    * The block of the highest quorum certificate; null if that block is older than the root of the local tree.
    */
   get tip(): ChainedBlock | null {
-    return this.#links.get(this.#high?.digest ?? GENESIS_BLOCK) ?? null;
+    return this.#blocks.get(this.#highCertificate?.digest ?? GENESIS_BLOCK) ?? null;
   }
 
   /** Number of blocks in the tree. */
   get size(): number {
-    return this.#links.size;
+    return this.#blocks.size;
   }
 
   get(digest: Digest): ChainedBlock | undefined {
-    return this.#links.get(digest);
+    return this.#blocks.get(digest);
   }
 
   /** Adds a block to the tree. Returns null if its parent is missing. */
   add(block: HotStuffBlock): ChainedBlock | null {
-    const known = this.#links.get(block.digest);
+    const known = this.#blocks.get(block.digest);
     if (known !== undefined) return known;
-    const parent = this.#links.get(block.parent);
+    const parent = this.#blocks.get(block.parent);
     if (parent === undefined) return null;
     const { view, seq, digest } = block;
     const link: ChainedBlock = { view, seq, digest, block, parent, isDurable: false };
-    this.#links.set(digest, link);
+    this.#blocks.set(digest, link);
     return link;
   }
 
@@ -124,15 +124,15 @@ export class Chain {
    * committed blocks, oldest first.
    */
   certify(certificate: Certificate): readonly ChainedBlock[] {
-    const third = present(this.#links.get(certificate.digest), "a certified block is here");
-    if (certificate.view > this.highView) this.#high = certificate;
+    const third = present(this.#blocks.get(certificate.digest), "the certified block must be in the tree");
+    if (certificate.view > this.highView) this.#highCertificate = certificate;
     const second = third.parent;
     if (second === null) return [];
     this.#lockedView = Math.max(this.#lockedView, second.view);
     const first = second.parent;
     if (first === null || third.view !== second.view + 1 || second.view !== first.view + 1) return [];
     const committed = this.#commit(first);
-    if (committed.length > 0) this.#proof = certificate;
+    if (committed.length > 0) this.#commitProof = certificate;
     return committed;
   }
 
@@ -145,24 +145,24 @@ export class Chain {
 
   /** Prunes the blocks below height `low`, and abandoned forks. */
   prune(low: SequenceNumber): void {
-    this.#floor = low;
-    this.#forget();
+    this.#lowestHeight = low;
+    this.#dropUnneededBlocks();
   }
 
   /** Prunes abandoned forks once the tree has doubled in size, so that they cannot fill the memory. */
-  tidy(): void {
-    if (this.#links.size > this.#blocksMax) this.#forget();
+  pruneForks(): void {
+    if (this.#blocks.size > this.#blocksMax) this.#dropUnneededBlocks();
   }
 
   /**
    * Makes the block of a checkpoint the root. Its descendants are kept, and all other blocks are discarded.
    */
   restart(place: BlockPosition): void {
-    const later = [...this.#links.values()]
+    const later = [...this.#blocks.values()]
       .filter(({ seq }) => seq > place.seq)
       .sort((a, b) => a.seq - b.seq);
-    this.#links.clear();
-    this.#proof = null;
+    this.#blocks.clear();
+    this.#commitProof = null;
     this.#committed = this.#startAt(place);
     for (const { block, isDurable } of later) {
       const link = block && this.add(block);
@@ -177,7 +177,7 @@ export class Chain {
 
   #startAt(place: BlockPosition): ChainedBlock {
     const link: ChainedBlock = { ...place, block: null, parent: null, isDurable: true };
-    this.#links.set(place.digest, link);
+    this.#blocks.set(place.digest, link);
     return link;
   }
 
@@ -185,21 +185,22 @@ export class Chain {
    * Prunes the tree to the blocks at or above the highest certified view, the last committed block, the block
    * whose certificate proves that commit, and their ancestors. A pruned block is fetched again if needed.
    */
-  #forget(): void {
+  #dropUnneededBlocks(): void {
     const kept = new Set<ChainedBlock>();
-    for (const link of this.#links.values()) {
-      const isProof = link.digest === this.#proof?.digest;
-      if (link.view >= this.highView || link === this.#committed || isProof) this.#keep(link, kept);
+    for (const link of this.#blocks.values()) {
+      const isProof = link.digest === this.#commitProof?.digest;
+      if (link.view >= this.highView || link === this.#committed || isProof)
+        this.#addWithAncestors(link, kept);
     }
-    for (const [digest, link] of this.#links) if (!kept.has(link)) this.#links.delete(digest);
+    for (const [digest, link] of this.#blocks) if (!kept.has(link)) this.#blocks.delete(digest);
     this.#blocksMax = Math.max(BLOCKS_MIN, 2 * kept.size);
   }
 
-  #keep(link: ChainedBlock, kept: Set<ChainedBlock>): void {
+  #addWithAncestors(link: ChainedBlock, kept: Set<ChainedBlock>): void {
     for (let each: ChainedBlock | null = link; each !== null && !kept.has(each); each = each.parent) {
-      if (each.seq < this.#floor) return;
+      if (each.seq < this.#lowestHeight) return;
       kept.add(each);
-      if (each.seq === this.#floor) each.parent = null;
+      if (each.seq === this.#lowestHeight) each.parent = null;
     }
   }
 

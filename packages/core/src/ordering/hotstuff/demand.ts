@@ -12,11 +12,11 @@ const ROUNDS_AHEAD = 2;
 export class Demand {
   readonly #n: number;
   /** View of the newest block that has commands or assignments. */
-  #goal: View = 0;
+  #lastNonEmptyView: View = 0;
   /** View of the last committed block, as of the newest block added to the chain. */
-  #shown: View = 0;
+  #committedView: View = 0;
   /** Views must advance at least to this one, because a replica waits to lead or has timed out. */
-  #turn: View = 0;
+  #requestedView: View = 0;
 
   constructor(n: number) {
     this.#n = n;
@@ -24,31 +24,31 @@ export class Demand {
 
   /** Whether another block is needed after this view. */
   isNeeded(view: View): boolean {
-    return this.#shown < this.#goal || view < this.#turn;
+    return this.#committedView < this.#lastNonEmptyView || view < this.#requestedView;
   }
 
   /** Records a new block. `committed` is the last committed view once its parent's certificate is applied. */
   onBlock(view: View, isEmpty: boolean, committed: View): void {
-    if (!isEmpty) this.#goal = Math.max(this.#goal, view);
-    this.#shown = Math.max(this.#shown, committed);
+    if (!isEmpty) this.#lastNonEmptyView = Math.max(this.#lastNonEmptyView, view);
+    this.#committedView = Math.max(this.#committedView, committed);
   }
 
   /** Handles a peer's request that views keep advancing until one that the peer leads. */
-  onWish(from: ReplicaId, wished: View, view: View): void {
-    if (leaderOf(wished, this.#n) !== from || wished > view + ROUNDS_AHEAD * this.#n) return;
-    this.#turn = Math.max(this.#turn, wished);
+  onViewRequest(from: ReplicaId, requested: View, view: View): void {
+    if (leaderOf(requested, this.#n) !== from || requested > view + ROUNDS_AHEAD * this.#n) return;
+    this.#requestedView = Math.max(this.#requestedView, requested);
   }
 
   /** A peer that times out in the current view is waiting for progress, so one more view is needed. */
   onTimeout(timeout: View, view: View): void {
-    if (timeout === view) this.#turn = Math.max(this.#turn, view + 1);
+    if (timeout === view) this.#requestedView = Math.max(this.#requestedView, view + 1);
   }
 
   /** Returns the next view that this replica leads, and records that views must advance until then. */
-  wish(self: ReplicaId, view: View): View {
-    let wished = view + 1;
-    while (leaderOf(wished, this.#n) !== self) wished += 1;
-    this.#turn = Math.max(this.#turn, wished);
-    return wished;
+  requestOwnView(self: ReplicaId, view: View): View {
+    let requested = view + 1;
+    while (leaderOf(requested, this.#n) !== self) requested += 1;
+    this.#requestedView = Math.max(this.#requestedView, requested);
+    return requested;
   }
 }

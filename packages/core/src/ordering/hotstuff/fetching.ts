@@ -24,7 +24,7 @@ export interface FetchingOptions {
   readonly fetched: (blocks: readonly HotStuffBlock[]) => void;
 }
 
-interface Wanted {
+interface WantedBlock {
   readonly digest: Digest;
   readonly seq: SequenceNumber;
 }
@@ -34,10 +34,10 @@ export class Fetching {
   readonly #options: FetchingOptions;
   readonly #peers: readonly ReplicaId[];
   /** The newest block of the fetch in progress; null if there is none. */
-  #target: Wanted | null = null;
+  #target: WantedBlock | null = null;
   /** The target and its ancestors received so far, newest first. */
   #blocks: HotStuffBlock[] = [];
-  #turn = 0;
+  #peerIndex = 0;
 
   constructor(options: FetchingOptions) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class Fetching {
   }
 
   /** Starts fetching a certified block. `from`, the peer that referred to the block, is asked first. */
-  want(wanted: Wanted, from: ReplicaId): void {
+  want(wanted: WantedBlock, from: ReplicaId): void {
     const { chain, heightsMax } = this.#options;
     if (wanted.seq <= chain.committed.seq || wanted.seq > chain.committed.seq + heightsMax) return;
     if (this.#target !== null && this.#target.seq >= wanted.seq) return;
@@ -58,7 +58,7 @@ export class Fetching {
 
   onBlocks({ blocks }: HotStuffBlocks): void {
     for (const block of blocks) {
-      if (this.#target === null || block.digest !== this.#next) return;
+      if (this.#target === null || block.digest !== this.#nextDigest) return;
       this.#blocks.push(block);
       if (this.#options.chain.get(block.parent) !== undefined) return this.#finish();
       if (block.seq <= this.#options.chain.committed.seq + 1) return this.stop();
@@ -69,8 +69,8 @@ export class Fetching {
   /** Asks the next peer, after a time-out or an incomplete answer. */
   expire(): void {
     if (this.#target === null) return;
-    this.#turn += 1;
-    this.#ask(this.#peers[this.#turn % this.#peers.length] as ReplicaId);
+    this.#peerIndex += 1;
+    this.#ask(this.#peers[this.#peerIndex % this.#peers.length] as ReplicaId);
   }
 
   /** Cancels the fetch in progress. A block that is still needed must be requested again with `want`. */
@@ -84,18 +84,18 @@ export class Fetching {
   /** Answers a fetch request with the requested block and its ancestors above the given height. */
   serve(to: ReplicaId, { digest, above }: HotStuffFetch): void {
     const { chain, port } = this.#options;
-    const answer = answerWith(downFrom(chain.get(digest) ?? null, above));
+    const answer = answerWith(blockAndAncestors(chain.get(digest) ?? null, above));
     if (answer !== null) port.send(to, answer);
   }
 
-  get #next(): Digest | undefined {
+  get #nextDigest(): Digest | undefined {
     return this.#blocks.at(-1)?.parent ?? this.#target?.digest;
   }
 
   #ask(peer: ReplicaId): void {
     const { port, chain, timer, delay } = this.#options;
-    if (this.#next === undefined) return;
-    port.send(peer, new HotStuffFetch(this.#next, chain.committed.seq));
+    if (this.#nextDigest === undefined) return;
+    port.send(peer, new HotStuffFetch(this.#nextDigest, chain.committed.seq));
     port.setTimer(timer, delay);
   }
 
@@ -106,7 +106,7 @@ export class Fetching {
   }
 }
 
-function* downFrom(link: ChainedBlock | null, above: SequenceNumber): Iterable<HotStuffBlock> {
+function* blockAndAncestors(link: ChainedBlock | null, above: SequenceNumber): Iterable<HotStuffBlock> {
   for (let each = link; each !== null && each.seq > above; each = each.parent) {
     if (each.block === null) return;
     yield each.block;

@@ -60,7 +60,7 @@ class HotStuff implements Orderer {
   readonly #fetching: Fetching;
   readonly #proposals: Proposals;
   /** The highest quorum certificate whose block is missing. */
-  #unlinked: Certificate | null = null;
+  #orphanHigh: Certificate | null = null;
   /** A peer's certificate that proves a commit this replica missed. Applied once its block is fetched. */
   #missedProof: Certificate | null = null;
   /** This replica's proposed blocks with commands that have not executed yet. */
@@ -82,15 +82,15 @@ class HotStuff implements Orderer {
     const place = { self, n, faults, unheard, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
     const chain = this.#chain;
     this.#proposals = new Proposals({ ...place, chain });
-    this.#ballot = new Ballot({ ...place, certified: (certificate) => this.#learn(certificate, self) });
+    this.#ballot = new Ballot({ ...place, certified: (formed) => this.#onCertificate(formed, self) });
     this.#voter = new Voter({ ...place, chain, own: (vote) => this.#ballot.add(self, vote) });
     this.#pacemaker = new Pacemaker({
       ...place,
       timer: VIEW_TIMER,
       delay: parameters.suspicionDelay,
-      givingUp: (view) => this.#voter.abstain(view),
+      onOwnTimeout: (view) => this.#voter.abstain(view),
       known: () => ({ high: chain.high, vote: this.#voter.vote }),
-      gaveUp: () => {
+      onViewTimedOut: () => {
         this.#viewChanges += 1;
       },
     });
@@ -101,7 +101,7 @@ class HotStuff implements Orderer {
       delay: parameters.pullDelay,
       heightsMax: WINDOWS_MAX * parameters.orderWindow,
       fetched: (blocks) => {
-        for (const block of blocks) this.#link(block);
+        for (const block of blocks) this.#addBlock(block);
       },
     });
   }
@@ -123,14 +123,14 @@ class HotStuff implements Orderer {
         this.#voter.recover(message);
         this.#chain.recover(message.lockedView);
         this.#pacemaker.recover(message.votedView);
-        this.#unlinked = message.high;
+        this.#orphanHigh = message.high;
       }
     }
     for (const block of blocks.sort((a, b) => a.seq - b.seq || a.view - b.view)) {
-      const link = this.#link(block);
+      const link = this.#addBlock(block);
       if (link !== null) link.isDurable = true;
     }
-    if (this.#unlinked !== null) this.#learn(this.#unlinked, this.#context.self);
+    if (this.#orphanHigh !== null) this.#onCertificate(this.#orphanHigh, this.#context.self);
     this.#voter.resume();
     this.#settle();
   }
@@ -148,7 +148,7 @@ class HotStuff implements Orderer {
     if (this.#leads) {
       const hasBatch = batches.waiting && this.#mayPropose;
       if (!hasBatch && (waits || this.#demand.isNeeded(view))) this.#proposeBlock(noop(this.#context.hash));
-    } else if (waits && !this.#demand.isNeeded(view)) this.#wish();
+    } else if (waits && !this.#demand.isNeeded(view)) this.#requestOwnView();
     this.#settle();
   }
 
@@ -162,7 +162,7 @@ class HotStuff implements Orderer {
     else if (message instanceof HotStuffTimeout) this.#onTimeout(from, message);
     else if (message instanceof HotStuffSync) this.#onSync(from, message);
     else if (message instanceof HotStuffWish) {
-      this.#demand.onWish(from, message.view, this.#pacemaker.view);
+      this.#demand.onViewRequest(from, message.view, this.#pacemaker.view);
     } else if (message instanceof HotStuffFetch) this.#fetching.serve(from, message);
     else if (message instanceof HotStuffBlocks) this.#fetching.onBlocks(message);
     this.#settle();
@@ -173,7 +173,7 @@ class HotStuff implements Orderer {
     if (timer === FETCH_TIMER) this.#fetching.expire();
     else {
       this.#pacemaker.expire();
-      if (!this.#isIdle || this.routing.any) this.#wish();
+      if (!this.#isIdle || this.routing.any) this.#requestOwnView();
     }
     this.#settle();
   }
@@ -184,12 +184,10 @@ class HotStuff implements Orderer {
     return true;
   }
 
-  /**
-   * Sends a lagging peer the certificates that prove this replica's progress. The peer fetches the blocks.
-   */
+  /** Sends a lagging peer the certificates that prove our progress. The peer then fetches the blocks. */
   pursue(from: ReplicaId, { decided: [decided = 0], views: [view = 0] }: Status): void {
-    if (decided < this.executed || view < this.#pacemaker.view) this.#show(from);
-    const proof = this.#chain.hiddenProof(decided);
+    if (decided < this.executed || view < this.#pacemaker.view) this.#sendSync(from);
+    const proof = this.#chain.commitProofFor(decided);
     if (proof !== null) this.#port.send(from, new HotStuffSync(proof, null));
   }
 
@@ -203,7 +201,7 @@ class HotStuff implements Orderer {
   }
 
   #jump(place: BlockPosition): void {
-    invariant(place.seq > this.executed, "a state is transferred forwards");
+    invariant(place.seq > this.executed, "a transferred state must be newer than this one");
     this.#restart(place);
     this.#low = place.seq;
     this.#fetching.stop();
@@ -212,16 +210,9 @@ class HotStuff implements Orderer {
 
   status(): readonly InstanceStatus[] {
     const { view } = this.#pacemaker;
-    const { faults } = this.#context;
+    const primary = leaderOf(view, this.#context.faults.n);
     const account = { viewChanges: this.#viewChanges, reinstatements: 0, complaints: 0, complainers: [] };
-    const place = {
-      instance: INSTANCE,
-      view,
-      entered: view,
-      primary: leaderOf(view, faults.n),
-      active: true,
-      probation: 0,
-    };
+    const place = { instance: INSTANCE, view, entered: view, primary, active: true, probation: 0 };
     return [{ ...place, low: this.#low, decided: this.executed, known: this.#height, ...account }];
   }
 
@@ -245,7 +236,8 @@ class HotStuff implements Orderer {
     const { self, faults } = this.#context;
     const { view } = this.#pacemaker;
     if (leaderOf(view, faults.n) !== self || this.#voter.votedView >= view) return false;
-    return this.#chain.tip !== null && (this.#chain.highView === view - 1 || this.#pacemaker.isInformed);
+    const { tip, highView } = this.#chain;
+    return tip !== null && (highView === view - 1 || this.#pacemaker.hasTimeoutQuorum);
   }
 
   #proposeBlock(value: Value): void {
@@ -255,19 +247,20 @@ class HotStuff implements Orderer {
     const viewEnd = this.#chain.highView === view - 1 ? null : end;
     const assignments = this.routing.take();
     const block = HotStuffBlock.of({ view, justify, value, assignments, viewEnd }, hash);
-    const link = present(this.#link(block), "the highest certified block is here");
+    const link = present(this.#addBlock(block), "the highest certified block must be in the tree");
     if (value.bytes.length > 0) this.#submitted.set(block.digest, link);
     this.#voter.cast(link);
     this.#port.broadcast(block);
   }
 
   /** Asks all replicas to keep proposing blocks until this replica's next view as leader. */
-  #wish(): void {
-    this.#port.broadcast(new HotStuffWish(this.#demand.wish(this.#context.self, this.#pacemaker.view)));
+  #requestOwnView(): void {
+    const view = this.#demand.requestOwnView(this.#context.self, this.#pacemaker.view);
+    this.#port.broadcast(new HotStuffWish(view));
   }
 
   #onBlock(from: ReplicaId, block: HotStuffBlock): void {
-    this.#learn(block.justify, from);
+    this.#onCertificate(block.justify, from);
     if (block.viewEnd !== null) this.#pacemaker.onEnd(block.viewEnd);
     this.#proposals.onBlock(from, block);
     // Fetch a missing parent even if a newer certificate is known, as long as the lock allows the vote.
@@ -278,9 +271,9 @@ class HotStuff implements Orderer {
   }
 
   /** Adds the proposals whose parents have arrived to the chain, and votes for the current view's block. */
-  #takeBlocks(): void {
+  #addReadyBlocks(): void {
     for (const block of this.#proposals.ready()) {
-      const link = present(this.#link(block), "the parent is here");
+      const link = present(this.#addBlock(block), "the parent must be in the tree");
       if (
         block.view === this.#pacemaker.view &&
         isAcceptable(block, this.#low, this.#context) &&
@@ -291,10 +284,8 @@ class HotStuff implements Orderer {
     }
   }
 
-  /**
-   * Adds a block to the chain and applies its parent's certificate. Returns null if the parent is missing.
-   */
-  #link(block: HotStuffBlock): ChainedBlock | null {
+  /** Adds a block to the chain and applies its parent's certificate; null if the parent is missing. */
+  #addBlock(block: HotStuffBlock): ChainedBlock | null {
     const isNew = this.#chain.get(block.digest) === undefined;
     const link = this.#chain.add(block);
     if (link === null || !isNew) return link;
@@ -302,24 +293,24 @@ class HotStuff implements Orderer {
     const isEmpty = block.value.bytes.length === 0 && block.assignments.length === 0;
     this.#demand.onBlock(block.view, isEmpty, this.#chain.committed.view);
     this.#context.observer?.onStage("proposed", INSTANCE, block.seq);
-    if (this.#unlinked?.digest === block.digest) this.#certify(this.#unlinked);
+    if (this.#orphanHigh?.digest === block.digest) this.#certify(this.#orphanHigh);
     if (this.#missedProof?.digest === block.digest) this.#certify(this.#missedProof);
     return link;
   }
 
   /** Handles a quorum certificate, and fetches its block if that is missing. */
-  #learn(certificate: Certificate | null, from: ReplicaId): void {
+  #onCertificate(certificate: Certificate | null, from: ReplicaId): void {
     if (certificate === null) return;
     this.#pacemaker.onCertificate(certificate.view);
     this.#ballot.settle(certificate.view);
     if (certificate.view <= this.#chain.highView) return;
     if (this.#chain.get(certificate.digest) !== undefined) return this.#certify(certificate);
-    if (certificate.view > (this.#unlinked?.view ?? 0)) this.#unlinked = certificate;
+    if (certificate.view > (this.#orphanHigh?.view ?? 0)) this.#orphanHigh = certificate;
     this.#fetching.want(certificate, from);
   }
 
   #certify(certificate: Certificate): void {
-    if (certificate === this.#unlinked) this.#unlinked = null;
+    if (certificate === this.#orphanHigh) this.#orphanHigh = null;
     if (this.#chain.get(certificate.digest) === undefined) return;
     const committed = this.#chain.certify(certificate);
     if (committed.length > 0) this.#pacemaker.onCommit();
@@ -334,7 +325,7 @@ class HotStuff implements Orderer {
 
   #execute({ seq, view, digest, block }: ChainedBlock): void {
     const { superior, observer, parameters, faults } = this.#context;
-    const { value, assignments } = present(block, "what is committed now has come since the checkpoint");
+    const { value, assignments } = present(block, "a newly committed block must have its contents");
     observer?.onStage("ordered", INSTANCE, seq);
     const delivery = { seq, entry: 0, coordinator: leaderOf(view, faults.n), value };
     superior.execute(delivery);
@@ -356,41 +347,41 @@ class HotStuff implements Orderer {
   }
 
   #onTimeout(from: ReplicaId, timeout: HotStuffTimeout): void {
-    this.#learn(timeout.high, from);
+    this.#onCertificate(timeout.high, from);
     if (timeout.vote !== null) this.#onVote(from, timeout.vote);
     this.#demand.onTimeout(timeout.view, this.#pacemaker.view);
-    if (this.#pacemaker.onTimeout(from, timeout)) this.#show(from);
+    if (this.#pacemaker.onTimeout(from, timeout)) this.#sendSync(from);
   }
 
   #onSync(from: ReplicaId, { high, viewEnd }: HotStuffSync): void {
-    if (high !== null && high.view < this.#chain.highView) this.#onProof(high, from);
-    else this.#learn(high, from);
+    if (high !== null && high.view < this.#chain.highView) this.#onCommitProof(high, from);
+    else this.#onCertificate(high, from);
     if (viewEnd !== null) this.#pacemaker.onEnd(viewEnd);
   }
 
   /** Handles a peer's proof of a commit: the certificate of the block two heights higher (hotstuff.md 8). */
-  #onProof(certificate: Certificate, from: ReplicaId): void {
+  #onCommitProof(certificate: Certificate, from: ReplicaId): void {
     if (certificate.seq <= this.executed + 2) return;
     if (this.#chain.get(certificate.digest) !== undefined) return this.#certify(certificate);
     this.#missedProof = certificate;
     this.#fetching.want(certificate, from);
   }
 
-  #show(to: ReplicaId): void {
+  #sendSync(to: ReplicaId): void {
     this.#port.send(to, new HotStuffSync(this.#chain.high, this.#pacemaker.end));
   }
 
   /** Runs after every event: votes, re-queues the batches of abandoned blocks, and updates the view timer. */
   #settle(): void {
-    this.#takeBlocks();
+    this.#addReadyBlocks();
     for (const [digest, link] of this.#submitted) {
       if (link.view >= this.#chain.highView || this.#chain.includes(link)) continue;
       this.#submitted.delete(digest);
       if (link.block !== null) this.#context.superior.dropped(link.block.value);
     }
     const waiting = !this.#isIdle || this.routing.any || this.#demand.isNeeded(this.#pacemaker.view);
-    this.#pacemaker.pace(waiting || this.#unlinked !== null);
-    this.#chain.tidy();
+    this.#pacemaker.pace(waiting || this.#orphanHigh !== null);
+    this.#chain.pruneForks();
   }
 }
 

@@ -24,9 +24,9 @@ function setUp(unheard: readonly number[] = []): {
     unheard: new Set(unheard),
     timer: 1,
     delay: SECOND,
-    givingUp: () => {},
+    onOwnTimeout: () => {},
     known: () => ({ high: null, vote: null }),
-    gaveUp: () => {},
+    onViewTimedOut: () => {},
   });
   return { pacemaker, effects };
 }
@@ -38,11 +38,11 @@ function timeoutOf(view: number): HotStuffTimeout {
 test("11.4: a proof that a view has ended does not tell a leader enough, time-outs of a quorum do", () => {
   const { pacemaker } = setUp();
   pacemaker.onEnd({ view: 3, aggregate: NOTHING });
-  expect([pacemaker.view, pacemaker.isInformed]).toEqual([4, false]);
+  expect([pacemaker.view, pacemaker.hasTimeoutQuorum]).toEqual([4, false]);
   for (const replica of [1, 2]) pacemaker.onTimeout(replica, timeoutOf(3));
-  expect(pacemaker.isInformed).toBe(false);
+  expect(pacemaker.hasTimeoutQuorum).toBe(false);
   pacemaker.onTimeout(3, timeoutOf(3));
-  expect(pacemaker.isInformed).toBe(true);
+  expect(pacemaker.hasTimeoutQuorum).toBe(true);
 });
 
 test("7: a replica joins f + 1 others that have given up a later view, and no fewer", () => {

@@ -23,11 +23,11 @@ export interface PacemakerOptions {
    * Called when this replica times out in a view. The replica must never vote in that view again, even after
    * a restart.
    */
-  readonly givingUp: (view: View) => void;
+  readonly onOwnTimeout: (view: View) => void;
   /** The highest certificate and the last vote, which this replica's time-out message carries. */
   readonly known: () => { readonly high: Certificate | null; readonly vote: Vote | null };
   /** Called when a proof of a quorum's time-outs moves this replica to a later view. */
-  readonly gaveUp: () => void;
+  readonly onViewTimedOut: () => void;
 }
 
 /**
@@ -36,15 +36,15 @@ export interface PacemakerOptions {
 export class Pacemaker {
   readonly #options: PacemakerOptions;
   #view: View = 1;
-  #end: ViewEnd | null = null;
+  #viewEnd: ViewEnd | null = null;
   /** The newest time-out message of each replica, including this one. */
   readonly #timeouts = new Map<ReplicaId, HotStuffTimeout>();
   /** The last view in which this replica timed out. */
-  #givenUp: View = 0;
+  #timedOutView: View = 0;
   /** The view whose time-out shares are being combined; 0 if there is none. */
-  #combining: View = 0;
-  #failures = 0;
-  #timing = false;
+  #combiningView: View = 0;
+  #failedViews = 0;
+  #isTimerSet = false;
 
   constructor(options: PacemakerOptions) {
     this.#options = options;
@@ -56,7 +56,7 @@ export class Pacemaker {
 
   /** The newest proof that a view has ended. */
   get end(): ViewEnd | null {
-    return this.#end;
+    return this.#viewEnd;
   }
 
   /**
@@ -64,44 +64,44 @@ export class Pacemaker {
    * have arrived. A leader that proposes earlier may omit a block on which correct replicas are locked
    * (hotstuff.md 11.4).
    */
-  get isInformed(): boolean {
+  get hasTimeoutQuorum(): boolean {
     const ended = this.#view - 1;
-    if (this.#end?.view !== ended) return false;
-    return this.#count((view) => view >= ended) >= this.#options.faults.quorum;
+    if (this.#viewEnd?.view !== ended) return false;
+    return this.#countTimeouts((view) => view >= ended) >= this.#options.faults.quorum;
   }
 
   /** Starts or cancels the view timer, which runs only while this replica is `waiting` for progress. */
   pace(waiting: boolean): void {
     const { port, timer, delay, faults } = this.#options;
-    if (waiting === this.#timing) return;
-    this.#timing = waiting;
+    if (waiting === this.#isTimerSet) return;
+    this.#isTimerSet = waiting;
     if (!waiting) port.cancelTimer(timer);
-    else if (this.#givenUp < this.#view && this.#lacksLeader(this.#view)) port.setTimer(timer, 0);
-    else port.setTimer(timer, delay * multiplierAfter(this.#failures, faults.n));
+    else if (this.#timedOutView < this.#view && this.#isLeaderDown(this.#view)) port.setTimer(timer, 0);
+    else port.setTimer(timer, delay * multiplierAfter(this.#failedViews, faults.n));
   }
 
   /** Enters the view after a certified one, and counts one failed view less, which shortens the time-out. */
   onCertificate(view: View): void {
-    if (this.#enter(view + 1)) this.#failures = Math.max(0, this.#failures - 1);
+    if (this.#enter(view + 1)) this.#failedViews = Math.max(0, this.#failedViews - 1);
   }
 
   /** Resets the time-out to its base value, because a commit shows that views complete in time. */
   onCommit(): void {
-    this.#failures = 0;
+    this.#failedViews = 0;
   }
 
   /** Handles a verified proof that a quorum timed out in a view, and enters the following view. */
   onEnd(end: ViewEnd): void {
-    if (end.view > (this.#end?.view ?? 0)) this.#end = end;
+    if (end.view > (this.#viewEnd?.view ?? 0)) this.#viewEnd = end;
     if (!this.#enter(end.view + 1)) return;
-    if (!this.#lacksLeader(end.view)) this.#failures += 1;
-    this.#options.gaveUp();
+    if (!this.#isLeaderDown(end.view)) this.#failedViews += 1;
+    this.#options.onViewTimedOut();
   }
 
   /** Handles expiry of the view timer: this replica gives up the current view. */
   expire(): void {
-    this.#timing = false;
-    this.#giveUp();
+    this.#isTimerSet = false;
+    this.#timeOut();
   }
 
   /**
@@ -111,8 +111,8 @@ export class Pacemaker {
   onTimeout(from: ReplicaId, timeout: HotStuffTimeout): boolean {
     if (timeout.view <= (this.#timeouts.get(from)?.view ?? 0)) return timeout.view < this.#view;
     this.#timeouts.set(from, timeout);
-    if (timeout.view > this.#givenUp) this.#follow();
-    this.#prove(timeout.view);
+    if (timeout.view > this.#timedOutView) this.#joinTimeouts();
+    this.#combineTimeouts(timeout.view);
     return timeout.view < this.#view;
   }
 
@@ -121,7 +121,7 @@ export class Pacemaker {
     this.#view = Math.max(this.#view, view);
   }
 
-  #lacksLeader(view: View): boolean {
+  #isLeaderDown(view: View): boolean {
     return this.#options.unheard.has(leaderOf(view, this.#options.faults.n));
   }
 
@@ -136,24 +136,24 @@ export class Pacemaker {
    * If f + 1 replicas, and so a correct one, have timed out in the current view or a later one, moves to the
    * highest such view and times out there too.
    */
-  #follow(): void {
+  #joinTimeouts(): void {
     const { faults } = this.#options;
-    if (this.#count((view) => view > this.#givenUp) < faults.oneCorrect) return;
+    if (this.#countTimeouts((view) => view > this.#timedOutView) < faults.oneCorrect) return;
     const views = [...this.#timeouts.values()].map(({ view }) => view).sort((a, b) => b - a);
     const common = views[faults.oneCorrect - 1] ?? 0;
-    if (common < this.#view || common <= this.#givenUp) return;
+    if (common < this.#view || common <= this.#timedOutView) return;
     if (common > this.#view) {
       this.#view = common;
       this.pace(false);
     }
-    this.#giveUp();
+    this.#timeOut();
   }
 
-  #giveUp(): void {
-    const { self, instance, jobs, port, givingUp, known } = this.#options;
+  #timeOut(): void {
+    const { self, instance, jobs, port, onOwnTimeout, known } = this.#options;
     const view = this.#view;
-    this.#givenUp = view;
-    givingUp(view);
+    this.#timedOutView = view;
+    onOwnTimeout(view);
     jobs.certify(timeoutClaim(instance, view), (result) => {
       if (result.type !== "certified" || view < this.#view) return;
       const timeout = new HotStuffTimeout({ view, ...known(), share: result.share });
@@ -162,28 +162,28 @@ export class Pacemaker {
     });
   }
 
-  #prove(view: View): void {
+  #combineTimeouts(view: View): void {
     const { instance, faults, jobs, port } = this.#options;
-    if (view < this.#view || this.#combining === view) return;
-    if (this.#count((each) => each === view) < faults.quorum) return;
-    this.#combining = view;
+    if (view < this.#view || this.#combiningView === view) return;
+    if (this.#countTimeouts((each) => each === view) < faults.quorum) return;
+    this.#combiningView = view;
     const shares = [...this.#timeouts]
       .filter(([, timeout]) => timeout.view === view)
       .map(([signer, { share }]) => ({ signer, share }))
       .sort((a, b) => a.signer - b.signer);
     jobs.combine(timeoutClaim(instance, view), shares, (result) => {
-      this.#combining = 0;
+      this.#combiningView = 0;
       if (result.type !== "combined") return;
       for (const culprit of result.culprits) {
         port.report(culprit, Misbehaviour.BadShare);
         this.#timeouts.delete(culprit);
       }
       if (result.aggregate !== null) this.onEnd({ view, aggregate: result.aggregate });
-      else this.#prove(view);
+      else this.#combineTimeouts(view);
     });
   }
 
-  #count(matches: (view: View) => boolean): number {
+  #countTimeouts(matches: (view: View) => boolean): number {
     let count = 0;
     for (const { view } of this.#timeouts.values()) if (matches(view)) count += 1;
     return count;

@@ -16,8 +16,8 @@ export class Proposals {
   /**
    * By leader: the last view in which it proposed. Further blocks of that view are ignored unless certified.
    */
-  readonly #last = new Map<ReplicaId, View>();
-  readonly #parked = new Map<ReplicaId, HotStuffBlock>();
+  readonly #lastViewByLeader = new Map<ReplicaId, View>();
+  readonly #waitingForParent = new Map<ReplicaId, HotStuffBlock>();
 
   constructor({ n, port, chain }: { readonly n: number; readonly port: Port; readonly chain: Chain }) {
     this.#n = n;
@@ -28,8 +28,8 @@ export class Proposals {
   onBlock(from: ReplicaId, block: HotStuffBlock): void {
     const { view, justify, viewEnd, digest } = block;
     if (leaderOf(view, this.#n) !== from) return this.#port.report(from, Misbehaviour.NotForUs);
-    const last = this.#last.get(from) ?? 0;
-    const other = this.#parked.get(from)?.digest ?? digest;
+    const last = this.#lastViewByLeader.get(from) ?? 0;
+    const other = this.#waitingForParent.get(from)?.digest ?? digest;
     if (view === last && this.#chain.get(digest) === undefined && other !== digest) {
       return this.#port.report(from, Misbehaviour.Equivocation);
     }
@@ -37,15 +37,15 @@ export class Proposals {
     // or a later view, or whose view is not above the highest certified one.
     const isEntered = (justify?.view ?? 0) === view - 1 || viewEnd !== null;
     if (!isEntered || view <= last || view <= this.#chain.highView) return;
-    this.#last.set(from, view);
-    this.#parked.set(from, block);
+    this.#lastViewByLeader.set(from, view);
+    this.#waitingForParent.set(from, block);
   }
 
   /** Removes and yields the buffered blocks whose parents are now in the chain. */
   *ready(): Iterable<HotStuffBlock> {
-    for (const [from, block] of this.#parked) {
+    for (const [from, block] of this.#waitingForParent) {
       const hasParent = this.#chain.get(block.parent) !== undefined;
-      if (hasParent || block.view < this.#chain.committed.view) this.#parked.delete(from);
+      if (hasParent || block.view < this.#chain.committed.view) this.#waitingForParent.delete(from);
       if (hasParent) yield block;
     }
   }

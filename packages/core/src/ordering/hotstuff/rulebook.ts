@@ -6,7 +6,7 @@ import { voteIn } from "./claims.ts";
 import { HotStuffBlock, HotStuffKind } from "./messages.ts";
 
 /** The block that a vote or a certificate supports. */
-interface Supported {
+interface SupportedBlock {
   readonly view: View;
   readonly digest: Digest;
 }
@@ -49,7 +49,7 @@ export class ChainRules implements Rulebook {
     return null;
   }
 
-  #support(replica: ReplicaId, { view, digest }: Supported): string | null {
+  #support(replica: ReplicaId, { view, digest }: SupportedBlock): string | null {
     if (addTo(this.#supporters, `${view} ${digest}`, replica) < this.#quorum) return null;
     const other = this.#certified.get(view) ?? digest;
     this.#certified.set(view, digest);
@@ -64,12 +64,13 @@ export class ChainRules implements Rulebook {
   }
 
   #isCommitted(block: HotStuffBlock): boolean {
-    if (this.#followers(block).some((second) => this.#followers(second).length > 0)) return true;
+    if (this.#certifiedSuccessors(block).some((second) => this.#certifiedSuccessors(second).length > 0))
+      return true;
     return (this.#children.get(block.digest) ?? []).some((child) => this.#isCommitted(child));
   }
 
   /** The certified children of a block in the directly following view; none if the block is not certified. */
-  #followers(block: HotStuffBlock): readonly HotStuffBlock[] {
+  #certifiedSuccessors(block: HotStuffBlock): readonly HotStuffBlock[] {
     if (!this.#isCertified(block)) return [];
     const next = this.#children.get(block.digest) ?? [];
     return next.filter((child) => child.view === block.view + 1 && this.#isCertified(child));
@@ -81,9 +82,9 @@ export class ChainRules implements Rulebook {
 }
 
 /** The votes and certificates that a message contains. */
-function supportedIn(message: Message): readonly Supported[] {
+function supportedIn(message: Message): readonly SupportedBlock[] {
   if (message instanceof Vote && message.kind === HotStuffKind.Vote) return [message];
-  const shown: Message & Partial<Record<"justify" | "high" | "vote", Supported | null>> = message;
+  const shown: Message & Partial<Record<"justify" | "high" | "vote", SupportedBlock | null>> = message;
   const { justify = null, high = null, vote = null } = shown;
   return [justify, high, vote].filter((supported) => supported !== null);
 }

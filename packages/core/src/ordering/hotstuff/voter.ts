@@ -30,7 +30,7 @@ export interface VoterOptions {
 export class Voter {
   readonly #options: VoterOptions;
   #votedView: View = 0;
-  #voted: BlockPosition | null = null;
+  #votedBlock: BlockPosition | null = null;
   #vote: Vote | null = null;
 
   constructor(options: VoterOptions) {
@@ -58,34 +58,34 @@ export class Voter {
   cast(link: ChainedBlock): void {
     const { view, seq, digest } = link;
     this.#votedView = view;
-    this.#voted = { view, seq, digest };
-    this.#keep(link);
-    this.#save();
-    this.#sign(this.#voted);
+    this.#votedBlock = { view, seq, digest };
+    this.#logWithAncestors(link);
+    this.#logState();
+    this.#sign(this.#votedBlock);
   }
 
   /** Durably records that this replica will not vote in `view` or any earlier view. */
   abstain(view: View): void {
     if (view <= this.#votedView) return;
     this.#votedView = view;
-    this.#save();
+    this.#logState();
   }
 
   recover({ votedView, voted }: HotStuffState): void {
     this.#votedView = votedView;
-    this.#voted = voted;
+    this.#votedBlock = voted;
   }
 
   /** Signs and sends the last vote again after a restart, since it may have been lost. */
   resume(): void {
-    if (this.#voted !== null) this.#sign(this.#voted);
+    if (this.#votedBlock !== null) this.#sign(this.#votedBlock);
   }
 
   /**
    * Logs the block and its ancestors that are not logged yet, such as fetched ones. A quorum certificate
    * promises that all these blocks survive a crash of all replicas.
    */
-  #keep(link: ChainedBlock): void {
+  #logWithAncestors(link: ChainedBlock): void {
     const blocks: HotStuffBlock[] = [];
     for (let each: ChainedBlock | null = link; each?.isDurable === false; each = each.parent) {
       each.isDurable = true;
@@ -94,10 +94,13 @@ export class Voter {
     for (const block of blocks.reverse()) this.#options.port.persist(block.view, block);
   }
 
-  #save(): void {
+  #logState(): void {
     const { port, chain } = this.#options;
     const { lockedView, high } = chain;
-    port.persist(0, new HotStuffState({ votedView: this.#votedView, lockedView, high, voted: this.#voted }));
+    port.persist(
+      0,
+      new HotStuffState({ votedView: this.#votedView, lockedView, high, voted: this.#votedBlock }),
+    );
   }
 
   #sign(place: BlockPosition): void {

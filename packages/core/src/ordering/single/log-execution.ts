@@ -51,7 +51,7 @@ export class LogExecution {
    * slot are reported as dropped, because it is unknown whether they executed.
    */
   jump(seq: SequenceNumber): void {
-    invariant(seq > this.#executed, "a state is transferred forwards");
+    invariant(seq > this.#executed, "a transferred state must be newer than this one");
     this.restart(seq);
     for (const decided of this.#decided.keys()) if (decided <= seq) this.#decided.delete(decided);
     this.drop((submitted) => submitted <= seq);

@@ -52,7 +52,7 @@ const BLAME_TIMER: TimerId = 1;
  * A primary may fill this many windows of slots without proposing an awaited client request. After that the
  * request is overdue (`F_D` in dqbft.md 11).
  */
-const TWIN_WINDOWS = 4;
+const CENSORSHIP_WINDOWS_MAX = 4;
 
 /** A callback of the instance, queued until the call into the instance has returned. */
 type Notice =
@@ -100,9 +100,9 @@ class Single implements Orderer {
       instance: INSTANCE,
       agreement: this.#agreement,
       period: parameters.checkpointPeriod,
-      help: (row, key) => this.#help(row, key),
+      help: (row, key) => this.#onHalfTimeout(row, key),
     });
-    this.#awaited = new AwaitedRequests(this.#watch, TWIN_WINDOWS * window);
+    this.#awaited = new AwaitedRequests(this.#watch, CENSORSHIP_WINDOWS_MAX * window);
     this.#execution = new LogExecution({
       ...context,
       instance: INSTANCE,
@@ -211,7 +211,7 @@ class Single implements Orderer {
     const { hash, superior, observer } = this.#context;
     return {
       judge: ({ view, value }) => {
-        const verdict = judgeBatch(present(value, "a fresh proposal has its value"), hash);
+        const verdict = judgeBatch(present(value, "a new proposal must have its value"), hash);
         if (verdict === Verdict.Fault) this.#watch.accuse(view);
         return verdict;
       },
@@ -266,7 +266,7 @@ class Single implements Orderer {
    * Called at half of a timeout: pulls undecided slots from peers, or forwards a client's requests to the
    * primary.
    */
-  #help(row: Row, key: Key): void {
+  #onHalfTimeout(row: Row, key: Key): void {
     if (row === Row.Decision) return this.#agreement.pursue(this.#agreement.known);
     const client = String(key);
     if (row === Row.Proposal && !this.#context.superior.forward(client)) {

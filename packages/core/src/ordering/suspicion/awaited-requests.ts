@@ -10,7 +10,7 @@ import type { Watch } from "./watch.ts";
  */
 export class AwaitedRequests {
   readonly #watch: Watch;
-  readonly #twin: number;
+  readonly #slotsMax: number;
   /** The latest timestamp expected of each client. */
   readonly #expected = new Map<Digest, number>();
   /**
@@ -20,12 +20,12 @@ export class AwaitedRequests {
   readonly #proposed = new Map<Digest, number>();
 
   /**
-   * A wait expires by time, or when the coordinator has made `twin` proposals without the request. The second
+   * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The second
    * limit catches a coordinator that censors a client while it keeps the timer paused (dqbft.md H23).
    */
-  constructor(watch: Watch, twin: number) {
+  constructor(watch: Watch, slotsMax: number) {
     this.#watch = watch;
-    this.#twin = twin;
+    this.#slotsMax = slotsMax;
   }
 
   /**
@@ -36,7 +36,7 @@ export class AwaitedRequests {
     const before = this.#expected.get(client);
     if (before === undefined && this.#expected.size >= ITEMS_MAX) return;
     this.#expected.set(client, Math.max(before ?? 0, timestamp));
-    this.#look(client);
+    this.#updateStopwatch(client);
   }
 
   /** Whether a request of this client is awaited. */
@@ -48,7 +48,7 @@ export class AwaitedRequests {
   served(client: Digest, timestamp: number): void {
     const expected = this.#expected.get(client);
     if (expected === undefined) return;
-    if (expected > timestamp) return this.#look(client);
+    if (expected > timestamp) return this.#updateStopwatch(client);
     this.#expected.delete(client);
     this.#watch.stop(Row.Proposal, client);
   }
@@ -61,7 +61,7 @@ export class AwaitedRequests {
       this.#proposed.set(client, timestamp);
       if (!this.#expected.has(client)) continue;
       this.#watch.stop(Row.Proposal, client); // Progress restarts the stopwatch for later requests.
-      this.#look(client);
+      this.#updateStopwatch(client);
     }
   }
 
@@ -73,7 +73,7 @@ export class AwaitedRequests {
     for (const { client, timestamp } of requests) {
       if ((this.#proposed.get(client) ?? 0) > timestamp) continue;
       this.#proposed.delete(client);
-      this.#look(client);
+      this.#updateStopwatch(client);
     }
   }
 
@@ -83,13 +83,13 @@ export class AwaitedRequests {
    */
   restart(): void {
     this.#proposed.clear();
-    for (const client of this.#expected.keys()) this.#look(client);
+    for (const client of this.#expected.keys()) this.#updateStopwatch(client);
   }
 
-  #look(client: Digest): void {
+  #updateStopwatch(client: Digest): void {
     const expected = this.#expected.get(client);
     if (expected === undefined) return;
     if ((this.#proposed.get(client) ?? 0) >= expected) this.#watch.stop(Row.Proposal, client);
-    else this.#watch.start(Row.Proposal, client, this.#twin);
+    else this.#watch.start(Row.Proposal, client, this.#slotsMax);
   }
 }

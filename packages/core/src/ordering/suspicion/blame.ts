@@ -48,7 +48,7 @@ export class Blame {
   readonly #watches = new Map<InstanceId, Watch>();
   readonly #context: WatchContext;
   readonly #tickDelay: Micros;
-  #timing = false;
+  #isTimerSet = false;
 
   constructor(options: BlameOptions) {
     this.#options = options;
@@ -93,15 +93,15 @@ export class Blame {
   }
 
   expire(): void {
-    this.#timing = false;
+    this.#isTimerSet = false;
     const behind = this.#options.behind();
     for (const watch of this.#watches.values()) watch.tick(behind);
     this.#arm();
   }
 
   #arm(): void {
-    if (this.#timing || !this.#anyBusy()) return;
-    this.#timing = true;
+    if (this.#isTimerSet || !this.#anyBusy()) return;
+    this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#tickDelay);
   }
 

@@ -1,10 +1,10 @@
 import type { ReplicaId, View } from "../../kernel/ids.ts";
 import type { Complaint } from "../../wire/suspicion.ts";
 
-interface Held {
+interface StoredComplaint {
   readonly complaint: Complaint;
   /** Ticks until the complaint expires. */
-  left: number;
+  ticksLeft: number;
 }
 
 /**
@@ -13,38 +13,38 @@ interface Held {
  */
 export class Complaints {
   /** The complaints by signer. Allocated when the first complaint arrives. */
-  #held: Map<ReplicaId, Held> | null = null;
+  #bySigner: Map<ReplicaId, StoredComplaint> | null = null;
 
   get any(): boolean {
-    return this.#held !== null && this.#held.size > 0;
+    return this.#bySigner !== null && this.#bySigner.size > 0;
   }
 
   /** Stores a complaint for `ticks` ticks, unless its signer has already complained about a later view. */
-  hold(complaint: Complaint, ticks: number): void {
-    this.#held ??= new Map();
-    const held = this.#held.get(complaint.signer);
-    if (held !== undefined && held.complaint.view > complaint.view) return;
-    this.#held.set(complaint.signer, { complaint, left: ticks });
+  store(complaint: Complaint, ticks: number): void {
+    this.#bySigner ??= new Map();
+    const stored = this.#bySigner.get(complaint.signer);
+    if (stored !== undefined && stored.complaint.view > complaint.view) return;
+    this.#bySigner.set(complaint.signer, { complaint, ticksLeft: ticks });
   }
 
   /** The complaints about this view or a later one. */
   from(view: View): Complaint[] {
     const complaints: Complaint[] = [];
-    for (const { complaint } of this.#held?.values() ?? [])
+    for (const { complaint } of this.#bySigner?.values() ?? [])
       if (complaint.view >= view) complaints.push(complaint);
     return complaints;
   }
 
   /** Discards the complaints about views below this one. */
-  voidBelow(view: View): void {
-    for (const [signer, { complaint }] of this.#held ?? [])
-      if (complaint.view < view) this.#held?.delete(signer);
+  discardBelow(view: View): void {
+    for (const [signer, { complaint }] of this.#bySigner ?? [])
+      if (complaint.view < view) this.#bySigner?.delete(signer);
   }
 
   tick(): void {
-    for (const [signer, held] of this.#held ?? []) {
-      held.left -= 1;
-      if (held.left < 0) this.#held?.delete(signer);
+    for (const [signer, stored] of this.#bySigner ?? []) {
+      stored.ticksLeft -= 1;
+      if (stored.ticksLeft < 0) this.#bySigner?.delete(signer);
     }
   }
 }

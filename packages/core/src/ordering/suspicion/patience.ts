@@ -5,9 +5,9 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 export class Patience {
   readonly #n: number;
   readonly #period: number;
-  #changes = 0;
+  #viewChanges = 0;
   /** The decided slot at the last complaint, or at the last reduction of the multiplier. */
-  #mark: SequenceNumber = 0;
+  #periodStart: SequenceNumber = 0;
 
   /**
    * The multiplier grows with the instance's view changes. One view change stops counting after every
@@ -19,30 +19,30 @@ export class Patience {
   }
 
   get multiplier(): number {
-    return multiplierAfter(this.#changes, this.#n);
+    return multiplierAfter(this.#viewChanges, this.#n);
   }
 
   /** Counts one more view change of the instance, which may raise the multiplier. */
   grow(): void {
-    this.#changes += 1;
+    this.#viewChanges += 1;
   }
 
   /** Resets the multiplier. Called when the instance returns to its original primary. */
   reset(): void {
-    this.#changes = 0;
+    this.#viewChanges = 0;
   }
 
   /**
    * Records that the slots up to `decided` are decided. `complaint` is true while any complaint is unexpired.
    */
   progress(decided: SequenceNumber, complaint: boolean): void {
-    if (complaint || this.#changes === 0) {
-      this.#mark = decided;
+    if (complaint || this.#viewChanges === 0) {
+      this.#periodStart = decided;
       return;
     }
-    while (decided - this.#mark >= this.#period && this.#changes > 0) {
-      this.#mark += this.#period;
-      this.#changes -= 1;
+    while (decided - this.#periodStart >= this.#period && this.#viewChanges > 0) {
+      this.#periodStart += this.#period;
+      this.#viewChanges -= 1;
     }
   }
 }

@@ -24,7 +24,7 @@ export type Key = number | string;
 /** Maximum number of concurrent waits in one row. Further waits are ignored until they are started again. */
 export const ITEMS_MAX = 4096;
 
-interface Item {
+interface Wait {
   /** The key of the wait; null once the wait has ended and the item can be reused. */
   key: Key | null;
   /** The row's clock when the wait began. */
@@ -35,8 +35,8 @@ interface Item {
    * The number of counted slots after which the wait expires even if time is left, before the multiplier is
    * applied.
    */
-  twin: number;
-  helped: boolean;
+  slotsMax: number;
+  reportedHalfway: boolean;
 }
 
 /** The result of checking a row's waits. */
@@ -55,70 +55,71 @@ export class Stopwatches {
   /**
    * A reusable item for the common case of a single wait. A map would reallocate each time it becomes empty.
    */
-  #only: Item | null = null;
+  #reusableWait: Wait | null = null;
   /** Allocated when two waits first overlap, and used from then on. */
-  #items: Map<Key, Item> | null = null;
+  #waits: Map<Key, Wait> | null = null;
   #clock = 0;
-  #count = 0;
+  #slotCount = 0;
   paused = false;
 
   /** Whether the row has a wait and is not paused. */
   get running(): boolean {
     if (this.paused) return false;
-    return this.#items === null ? this.#single !== null : this.#items.size > 0;
+    return this.#waits === null ? this.#singleWait !== null : this.#waits.size > 0;
   }
 
-  /** Starts a wait, unless it is running already. The wait also expires after `twin` counted slots. */
-  start(key: Key, twin: number): void {
-    const single = this.#single;
-    if (this.#items === null && single !== null) {
+  /** Starts a wait, unless it is running already. The wait also expires after `slotsMax` counted slots. */
+  start(key: Key, slotsMax: number): void {
+    const single = this.#singleWait;
+    if (this.#waits === null && single !== null) {
       if (single.key === key) return;
-      this.#items = new Map([[single.key as Key, single]]);
+      this.#waits = new Map([[single.key as Key, single]]);
     }
-    if (this.#items === null) this.#only = this.#begun(this.#only, key, twin);
-    else if (!this.#items.has(key) && this.#items.size < ITEMS_MAX) {
-      this.#items.set(key, this.#begun(null, key, twin));
+    if (this.#waits === null) this.#reusableWait = this.#initialiseWait(this.#reusableWait, key, slotsMax);
+    else if (!this.#waits.has(key) && this.#waits.size < ITEMS_MAX) {
+      this.#waits.set(key, this.#initialiseWait(null, key, slotsMax));
     }
   }
 
   /** The only wait, if there is one. */
-  get #single(): Item | null {
-    return this.#only === null || this.#only.key === null ? null : this.#only;
+  get #singleWait(): Wait | null {
+    return this.#reusableWait === null || this.#reusableWait.key === null ? null : this.#reusableWait;
   }
 
-  #begun(item: Item | null, key: Key, twin: number): Item {
-    if (item === null) return { key, startedAt: this.#clock, countedAt: this.#count, twin, helped: false };
+  #initialiseWait(item: Wait | null, key: Key, slotsMax: number): Wait {
+    if (item === null)
+      return { key, startedAt: this.#clock, countedAt: this.#slotCount, slotsMax, reportedHalfway: false };
     item.key = key;
     item.startedAt = this.#clock;
-    item.countedAt = this.#count;
-    item.twin = twin;
-    item.helped = false;
+    item.countedAt = this.#slotCount;
+    item.slotsMax = slotsMax;
+    item.reportedHalfway = false;
     return item;
   }
 
-  #all(): Iterable<Item> {
-    if (this.#items !== null) return this.#items.values();
-    const single = this.#single;
+  #all(): Iterable<Wait> {
+    if (this.#waits !== null) return this.#waits.values();
+    const single = this.#singleWait;
     return single === null ? NONE : [single];
   }
 
   /** Ends the wait with this key, if there is one. */
   stop(key: Key): void {
-    if (this.#items !== null) this.#items.delete(key);
-    else if (this.#only?.key === key) this.#only.key = null;
+    if (this.#waits !== null) this.#waits.delete(key);
+    else if (this.#reusableWait?.key === key) this.#reusableWait.key = null;
   }
 
   stopAll(): void {
-    this.#items?.clear();
-    if (this.#only !== null) this.#only.key = null;
+    this.#waits?.clear();
+    if (this.#reusableWait !== null) this.#reusableWait.key = null;
   }
 
   /** Resets the elapsed time and the counted slots of all waits to zero. */
   restart(): void {
     for (const item of this.#all()) {
       item.startedAt = this.#clock;
-      item.countedAt = this.#count;
-      item.helped = false;
+      item.countedAt = this.#slotCount;
+      item.reportedHalfway = false;
     }
   }
 
@@ -131,7 +132,7 @@ export class Stopwatches {
    * is paused, because a faulty primary can provoke pauses (dqbft.md H23).
    */
   count(slots: number): void {
-    this.#count += slots;
+    this.#slotCount += slots;
   }
 
   /**
@@ -144,14 +145,15 @@ export class Stopwatches {
     let expired = false;
     for (const item of this.#all()) {
       const waited = this.#clock - item.startedAt;
-      const counted = this.#count - item.countedAt;
-      if (waited > length || counted >= item.twin * multiplier) expired = true;
-      if (item.helped || (waited <= length / 2 && counted < (item.twin * multiplier) / 2)) continue;
-      item.helped = true;
+      const counted = this.#slotCount - item.countedAt;
+      if (waited > length || counted >= item.slotsMax * multiplier) expired = true;
+      if (item.reportedHalfway || (waited <= length / 2 && counted < (item.slotsMax * multiplier) / 2))
+        continue;
+      item.reportedHalfway = true;
       halfway.push(item.key as Key);
     }
     return { expired, halfway };
   }
 }
 
-const NONE: readonly Item[] = [];
+const NONE: readonly Wait[] = [];

@@ -72,41 +72,41 @@ export class Watch {
    */
   readonly #rows: (Stopwatches | null)[] = ROWS.map(() => null);
   readonly #complaints = new Complaints();
-  readonly #patience: Patience;
+  readonly #backOff: Patience;
   /** The instance's view and `active` flag at the last {@link follow}. */
   #view: View = 0;
   #active = true;
   /** The undecided slot that the stopwatch of `Row.Decision` times; 0 if there is none. */
-  #awaited = 0;
+  #awaitedSlot = 0;
   /** The latest view whose primary was seen to violate the protocol; -1 if none. */
-  #accused: View = -1;
+  #accusedView: View = -1;
   /** The view that {@link complainOnce} reported as slow, for the next tick; -1 if there is none. */
-  #slow: View = -1;
+  #slowView: View = -1;
   /**
    * The proof of equivocation that made this replica leave a view, resent for replicas that are still in that
    * view.
    */
   #proof: Contradiction | null = null;
   /**
-   * This replica's latest complaint, and (`#signing`) the view of a complaint that is being signed, or -1.
+   * This replica's latest complaint, and (`#signingView`) the view of a complaint that is being signed, or -1.
    */
-  #own: Complaint | null = null;
-  #signing: View = -1;
+  #ownComplaint: Complaint | null = null;
+  #signingView: View = -1;
   /** Ticks until the complaint is broadcast again. */
-  #repeatIn = 0;
+  #ticksUntilRepeat = 0;
   /** The latest view whose complaints this replica has relayed. */
-  #shown: View = -1;
+  #relayedView: View = -1;
   readonly #counts = { viewChanges: 0, reinstatements: 0, complaints: 0 };
 
   constructor(options: WatchOptions, context: WatchContext) {
     this.#options = options;
     this.#context = context;
-    this.#patience = new Patience(context.faults.n, options.period);
+    this.#backOff = new Patience(context.faults.n, options.period);
   }
 
   /** The back-off factor by which this instance's timeouts and slot limits are currently multiplied. */
   get multiplier(): number {
-    return this.#patience.multiplier;
+    return this.#backOff.multiplier;
   }
 
   get account(): WatchAccount {
@@ -120,16 +120,16 @@ export class Watch {
    */
   get busy(): boolean {
     if (this.#complaints.any || !this.#active) return true;
-    if (this.#slow === this.#view) return true;
-    return this.#accused === this.#view || this.#rows.some((row) => row?.running === true);
+    if (this.#slowView === this.#view) return true;
+    return this.#accusedView === this.#view || this.#rows.some((row) => row?.running === true);
   }
 
   /**
    * Starts a wait, unless it is running already. The wait expires at the row's timeout, or once {@link count}
-   * has counted `twin` slots, times the multiplier (dqbft.md H23).
+   * has counted `slotsMax` slots, times the multiplier (dqbft.md H23).
    */
-  start(row: Row, key: Key = 0, twin: number = Number.POSITIVE_INFINITY): void {
-    this.#row(row).start(key, twin);
+  start(row: Row, key: Key = 0, slotsMax: number = Number.POSITIVE_INFINITY): void {
+    this.#row(row).start(key, slotsMax);
     this.#context.arm();
   }
 
@@ -174,7 +174,7 @@ export class Watch {
    * complains without waiting for a timeout.
    */
   accuse(view: View): void {
-    this.#accused = Math.max(this.#accused, view);
+    this.#accusedView = Math.max(this.#accusedView, view);
     this.#context.arm();
   }
 
@@ -184,7 +184,7 @@ export class Watch {
    */
   complainOnce(): void {
     if (!this.#active) return;
-    this.#slow = this.#view;
+    this.#slowView = this.#view;
     this.#context.arm();
   }
 
@@ -197,7 +197,7 @@ export class Watch {
     const { agreement } = this.#options;
     if (proof.view !== agreement.view) return;
     this.#proof = proof;
-    this.#showProof(proof);
+    this.#relayProof(proof);
     agreement.suspect(proof.view + 1);
     this.follow();
     this.#context.arm();
@@ -205,7 +205,7 @@ export class Watch {
 
   /** Resets the timeouts. Called when the instance returns to its original primary. */
   reinstated(): void {
-    this.#patience.reset();
+    this.#backOff.reset();
   }
 
   /**
@@ -214,12 +214,12 @@ export class Watch {
    */
   follow(): void {
     const { view, active, decided, known } = this.#options.agreement;
-    if (view !== this.#view || active !== this.#active) this.#move(view, active);
-    this.#patience.progress(decided, this.#complaints.any);
+    if (view !== this.#view || active !== this.#active) this.#onViewOrStateChanged(view, active);
+    this.#backOff.progress(decided, this.#complaints.any);
     const awaited = known > decided ? decided + 1 : 0;
-    if (awaited === this.#awaited) return;
-    this.stop(Row.Decision, this.#awaited);
-    this.#awaited = awaited;
+    if (awaited === this.#awaitedSlot) return;
+    this.stop(Row.Decision, this.#awaitedSlot);
+    this.#awaitedSlot = awaited;
     if (awaited > 0) this.start(Row.Decision, awaited);
   }
 
@@ -227,8 +227,8 @@ export class Watch {
   receive(complaint: Complaint): void {
     const { agreement, period } = this.#options;
     if (complaint.view < agreement.view || agreement.decided - complaint.decided > period) return;
-    this.#complaints.hold(complaint, this.#lifetime);
-    this.#act();
+    this.#complaints.store(complaint, this.#lifetime);
+    this.#leaveIfEnoughComplain();
     this.#context.arm();
   }
 
@@ -237,10 +237,10 @@ export class Watch {
     this.follow();
     this.#complaints.tick();
     if (!this.#active) return this.#complain();
-    let expired = this.#slow === this.#view;
-    this.#slow = -1;
+    let expired = this.#slowView === this.#view;
+    this.#slowView = -1;
     if (!behind) for (const row of ROWS) expired = this.#tickRow(row) || expired;
-    if (behind || !(expired || this.#accused === this.#view)) return;
+    if (behind || !(expired || this.#accusedView === this.#view)) return;
     this.#complain();
   }
 
@@ -260,56 +260,60 @@ export class Watch {
    */
   #complain(): void {
     const { agreement, period } = this.#options;
-    const view = this.#lastFailed;
-    const own = this.#own;
+    const view = this.#lastFailedView;
+    const own = this.#ownComplaint;
     const stale = own === null || own.view !== view || agreement.decided - own.decided > period / 2;
     if (stale) return this.#sign(view, agreement.decided);
-    this.#repeatIn -= 1;
-    if (this.#repeatIn <= 0) this.#say(own);
+    this.#ticksUntilRepeat -= 1;
+    if (this.#ticksUntilRepeat <= 0) this.#broadcastComplaint(own);
   }
 
   /** The view to abandon: the current view or, during a view change, the view before the target. */
-  get #failed(): View {
+  get #failedView(): View {
     const { view, active } = this.#options.agreement;
     return active ? view : view - 1;
   }
 
   /**
-   * The view to complain about: `#failed`, or the last of the directly following views whose primaries are
+   * The view to complain about: `#failedView`, or the last of the directly following views whose primaries are
    * all down. Once `f + 1` replicas agree, one view change skips these views instead of timing out in each. A
    * replica that misses more than f peers is itself disconnected, and skips no views.
    */
-  get #lastFailed(): View {
+  get #lastFailedView(): View {
     const { active, primary } = this.#options.agreement;
     const { unheard, faults } = this.#context;
-    if (unheard.size > faults.f) return this.#failed;
+    if (unheard.size > faults.f) return this.#failedView;
     const next = active ? primary + 1 : primary;
     let skipped = 0;
     while (unheard.has((next + skipped) % faults.n)) skipped += 1;
-    return this.#failed + skipped;
+    return this.#failedView + skipped;
   }
 
   #sign(view: View, decided: SequenceNumber): void {
-    if (this.#signing === view) return;
-    this.#signing = view;
+    if (this.#signingView === view) return;
+    this.#signingView = view;
     const about = { instance: this.#options.instance, view, decided };
     this.#context.jobs.certify(complaintClaim(about), (result) => {
-      if (this.#signing === view) this.#signing = -1;
-      if (result.type !== "certified" || this.#lastFailed !== view) return;
-      if (this.#options.agreement.active && this.#own?.view !== view) this.#counts.complaints += 1;
-      this.#own = new Complaint({ ...about, signer: this.#context.self, signature: result.certificate });
-      this.#say(this.#own);
+      if (this.#signingView === view) this.#signingView = -1;
+      if (result.type !== "certified" || this.#lastFailedView !== view) return;
+      if (this.#options.agreement.active && this.#ownComplaint?.view !== view) this.#counts.complaints += 1;
+      this.#ownComplaint = new Complaint({
+        ...about,
+        signer: this.#context.self,
+        signature: result.certificate,
+      });
+      this.#broadcastComplaint(this.#ownComplaint);
     });
   }
 
-  #say(complaint: Complaint): void {
-    this.#repeatIn = Math.max(1, Math.floor(this.#lifetime / 2));
+  #broadcastComplaint(complaint: Complaint): void {
+    this.#ticksUntilRepeat = Math.max(1, Math.floor(this.#lifetime / 2));
     this.#context.port.broadcast(complaint);
-    if (this.#proof?.view === this.#failed) this.#showProof(this.#proof);
+    if (this.#proof?.view === this.#failedView) this.#relayProof(this.#proof);
     this.receive(complaint);
   }
 
-  #showProof(proof: Contradiction): void {
+  #relayProof(proof: Contradiction): void {
     const { self, faults, port } = this.#context;
     passOn(port, { self, n: faults.n }, proof, proof.view * faults.n + self);
   }
@@ -319,13 +323,13 @@ export class Watch {
    * (dqbft.md H24). Complaints about later views also count, but the replica moves only past the lowest view
    * named.
    */
-  #act(): void {
+  #leaveIfEnoughComplain(): void {
     const { agreement } = this.#options;
     const complaints = this.#complaints.from(agreement.view);
     if (complaints.length < this.#context.faults.oneCorrect) return;
     const lowest = Math.min(...complaints.map(({ view }) => view));
-    if (this.#shown < lowest) {
-      this.#shown = lowest;
+    if (this.#relayedView < lowest) {
+      this.#relayedView = lowest;
       const { self, faults, port } = this.#context;
       for (const complaint of complaints) {
         passOn(port, { self, n: faults.n }, complaint, complaint.view * faults.n + complaint.signer);
@@ -336,18 +340,18 @@ export class Watch {
   }
 
   /** Records a new view or state of the instance. Entering a view restarts all stopwatches. */
-  #move(view: View, active: boolean): void {
-    this.#complaints.voidBelow(view);
+  #onViewOrStateChanged(view: View, active: boolean): void {
+    this.#complaints.discardBelow(view);
     this.#view = view;
     this.#active = active;
     this.#context.arm();
     if (!active) return;
     for (const row of this.#rows) row?.restart();
-    if (view > 0) this.#entered(view);
+    if (view > 0) this.#onEntered(view);
   }
 
-  #entered(view: View): void {
-    this.#patience.grow();
+  #onEntered(view: View): void {
+    this.#backOff.grow();
     this.#counts.viewChanges += 1;
     if (view % this.#context.faults.n === 0) this.#counts.reinstatements += 1;
   }

@@ -41,8 +41,8 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       },
       {
         file: COMPLAINTS,
-        find: "if (complaint.view < view) this.#held?.delete(signer);",
-        replace: "if (complaint.view < view - 99) this.#held?.delete(signer);",
+        find: "if (complaint.view < view) this.#bySigner?.delete(signer);",
+        replace: "if (complaint.view < view - 99) this.#bySigner?.delete(signer);",
       },
     ],
     test: ["packages/testkit/src/attacks/home.test.ts", "H24"],
@@ -59,7 +59,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "believes complaints for ever",
     source: "H24",
     file: COMPLAINTS,
-    find: "if (held.left < 0) this.#held?.delete(signer);",
+    find: "if (stored.ticksLeft < 0) this.#bySigner?.delete(signer);",
     test: ["packages/core/src/ordering/suspicion/suspicion.test.ts", "at rest no timer runs: none at first"],
   },
   "complains-behind": {
@@ -67,7 +67,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "dqbft.md 8, who may complain",
     file: BLAME,
     find: "const behind = this.#options.behind();",
-    replace: "const behind = this.#options.behind() && this.#timing;",
+    replace: "const behind = this.#options.behind() && this.#isTimerSet;",
     test: ["packages/core/src/ordering/suspicion/suspicion.test.ts", "a replica that is behind"],
   },
   "decisions-untimed": {
@@ -141,8 +141,8 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "never accuses an O-primary that goes on using headers of views that have ended",
     source: "dqbft.md 4.3, grace (H3)",
     file: GRACE,
-    find: 'this.#stale.set(instance, state === "shown" ? "waiting" : "over");',
-    replace: 'this.#stale.set(instance, state === "over" ? "over" : "waiting");',
+    find: 'this.#gracePeriods.set(instance, state === "shown" ? "waiting" : "over");',
+    replace: 'this.#gracePeriods.set(instance, state === "over" ? "over" : "waiting");',
     test: [`${DQBFT_FOLDER}/evidence-review.test.ts`, "H3"],
   },
   "no-reinstatement": {

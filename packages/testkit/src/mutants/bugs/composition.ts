@@ -22,18 +22,18 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "an O-backup votes only once it has the batches that are referred to",
     source: "dqbft.md 14, gate waits for D-data (H1)",
     file: INSTANCES,
-    find: "return judgeOrder(order, evidence, limits, (reference) => this.#holds(reference));",
+    find: "return judgeOrder(order, evidence, limits, (reference) => this.#hasEvidence(reference));",
     replace:
-      'const missing = orderListOf(order).entries.some((entry) => entry.type === "reference" && entry.instance < limits.n && this.of(entry.instance).known < entry.seq);\n        if (missing) return Verdict.Hold;\n        return judgeOrder(order, evidence, limits, (reference) => this.#holds(reference));',
+      'const missing = orderListOf(order).entries.some((entry) => entry.type === "reference" && entry.instance < limits.n && this.of(entry.instance).known < entry.seq);\n        if (missing) return Verdict.Hold;\n        return judgeOrder(order, evidence, limits, (reference) => this.#hasEvidence(reference));',
     test: [FIRST_VIEW, "H1: a coordinator"],
   },
   "mode-from-local-view": {
     title: "an O-backup judges probation by what it knows of the D-instance, not by the header",
     source: "dqbft.md 14, mode from the local view (H3)",
     file: INSTANCES,
-    find: "return judgeOrder(order, evidence, limits, (reference) => this.#holds(reference));",
+    find: "return judgeOrder(order, evidence, limits, (reference) => this.#hasEvidence(reference));",
     replace:
-      "if (evidence.some(({ instance, message }) => message.kind === 1 && instance < limits.n && (message as Proposal).view !== this.of(instance).view)) return Verdict.Fault;\n        return judgeOrder(order, evidence, limits, (reference) => this.#holds(reference));",
+      "if (evidence.some(({ instance, message }) => message.kind === 1 && instance < limits.n && (message as Proposal).view !== this.of(instance).view)) return Verdict.Fault;\n        return judgeOrder(order, evidence, limits, (reference) => this.#hasEvidence(reference));",
     test: ["packages/testkit/src/attacks/order.test.ts", "H3, adversary (c)"],
   },
   "gate-on-reproposals": {
@@ -87,7 +87,7 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "a new O-primary takes references for ordered that execution skips: nobody orders them again",
     source: "dqbft.md 14, skipped Refs not re-ordered (H7)",
     file: ORDER_LOG,
-    find: "    for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);\n    this.#refold();",
+    find: "    for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);\n    this.#recomputeAccepted();",
     replace: "    for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);",
     test: ["packages/core/src/ordering/dqbft/order-log.test.ts", "H7"],
   },
@@ -135,7 +135,8 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "dqbft.md 14, qOpt on Committed",
     file: ORDER_QUEUE,
     find: "return this.#disseminators.certificate(instance, seq);",
-    replace: "return this.#mayTrust(instance, seq) ? this.#disseminators.certificate(instance, seq) : null;",
+    replace:
+      "return this.#mayOrderOptimistically(instance, seq) ? this.#disseminators.certificate(instance, seq) : null;",
     test: ["packages/testkit/src/attacks/order.test.ts", "H30 (n7)"],
   },
   "probation-not-checked": {

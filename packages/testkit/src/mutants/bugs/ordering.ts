@@ -13,8 +13,8 @@ export const ORDERING_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes all references of an O-value to one D-instance, however many",
     source: "dqbft.md 14, no limit b at execution (H21)",
     file: HORIZON,
-    find: "return (this.#taken[instance] ?? 0) < this.#limits.referencesPerInstanceMax;",
-    replace: "return (this.#taken[instance] ?? 0) >= 0;",
+    find: "return (this.#referenceCounts[instance] ?? 0) < this.#limits.referencesPerInstanceMax;",
+    replace: "return (this.#referenceCounts[instance] ?? 0) >= 0;",
     test: [NEW_VIEW, "H21, adversary (n1)"],
   },
   "contiguity-not-checked": {

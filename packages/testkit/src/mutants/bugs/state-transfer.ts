@@ -116,7 +116,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "goes on in the middle of a slot after a state has replaced what it had executed",
     source: "dqbft.md 4.4",
     file: SEQUENCER,
-    find: "    this.#done = 0;\n    for (const seq",
+    find: "    this.#entriesDone = 0;\n    for (const seq",
     replace: "    for (const seq",
     test: ["packages/core/src/ordering/dqbft/sequencer.test.ts", "a state restored while running"],
   },

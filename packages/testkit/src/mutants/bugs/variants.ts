@@ -91,7 +91,7 @@ const RELAYS: readonly PlantedBug[] = plant("destiny", 5, {
       "PBFT: blames a new O-primary for evidence that a relay damaged and showed before the view was entered",
     source: "a bug that a directed test found: dqbft.md H29",
     file: PROPOSALS,
-    find: "if (proposal.view >= view && this.#isSpoilt(from, slot, proposal)) return;",
+    find: "if (proposal.view >= view && this.#isInvalidRelay(from, slot, proposal)) return;",
     test: [EVIDENCE, "H29, adversary (n6): the same"],
     protocol: "dqpbft",
     replicas: 4,
@@ -144,13 +144,13 @@ const TIMING: readonly PlantedBug[] = plant("dqpbft", 4, {
       "takes a view for opened only once something is decided in it: an idle instance changes views for ever",
     source: "dqbft.md 14, view-change timer needing an execution (C10, H26)",
     file: TIMER,
-    find: "    this.#fresh = true;\n    this.stop();",
-    replace: "    this.#fresh = true;",
+    find: "    this.#awaitsFirstDecision = true;\n    this.stop();",
+    replace: "    this.#awaitsFirstDecision = true;",
     more: [
       {
         file: TIMER,
-        find: "    this.#fresh = false;\n  }",
-        replace: "    this.#fresh = false;\n    this.stop();\n  }",
+        find: "    this.#awaitsFirstDecision = false;\n  }",
+        replace: "    this.#awaitsFirstDecision = false;\n    this.stop();\n  }",
       },
       {
         file: CHANGER,

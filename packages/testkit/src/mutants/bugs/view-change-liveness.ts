@@ -151,10 +151,14 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     title: "shows a departure that its counter has just proven wrong, and has it in its log",
     source: "hybster.md 12, the ViewChange that a correct replica would send now is valid",
     file: DEPARTING,
-    find: "this.#own = isVoid ? null : own;",
-    replace: "this.#own = own;",
+    find: "this.#ownChange = isVoid ? null : own;",
+    replace: "this.#ownChange = own;",
     more: [
-      { file: DEPARTING, find: "    if (isVoid) return true;\n", replace: "    this.#stale = isVoid;\n" },
+      {
+        file: DEPARTING,
+        find: "    if (isVoid) return true;\n",
+        replace: "    this.#isOutdated = isVoid;\n",
+      },
     ],
     test: [
       "packages/testkit/src/agreement/hybster-departures.test.ts",

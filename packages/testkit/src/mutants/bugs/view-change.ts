@@ -64,8 +64,8 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     title: "takes a departure on a base whose NewView is not known: it may never have been opened",
     source: "hybster.md 14, base without NewView",
     file: LINEAGE,
-    find: "if (base === null) return { missing: viewChange.base };\n    if (this.#valid.has(viewChange)) return { valid: true };",
-    replace: "if (base === null || this.#valid.has(viewChange)) return { valid: true };",
+    find: "if (base === null) return { missing: viewChange.base };\n    if (this.#validViewChanges.has(viewChange)) return { valid: true };",
+    replace: "if (base === null || this.#validViewChanges.has(viewChange)) return { valid: true };",
     test: [FORGED_VIEW_CHANGES, "a departure on a base that nobody has opened does not count"],
   },
   "base-digest-unchecked": {

@@ -33,11 +33,11 @@ export function viewChecks(
   if (UNSIGNED.some((form) => message instanceof form)) return [];
   if (message instanceof ViewChange) {
     if (isOfLaterConfiguration(address, message.to)) return LATER;
-    return new Gathering(address, prepareCheck).viewChange(message);
+    return new CheckCollector(address, prepareCheck).viewChange(message);
   }
   if (message instanceof NewView) {
     if (isOfLaterConfiguration(address, message.view)) return LATER;
-    return new Gathering(address, prepareCheck).newView(message);
+    return new CheckCollector(address, prepareCheck).newView(message);
   }
   return message instanceof NewViewAck ? ackChecks(address, message) : null;
 }
@@ -50,7 +50,7 @@ function ackChecks(address: InstanceAddress, ack: NewViewAck): readonly Check[] 
 }
 
 /** Collects the checks of nested messages. A header or anchor that several of them share is checked once. */
-class Gathering {
+class CheckCollector {
   readonly #address: InstanceAddress;
   readonly #prepareCheck: PrepareCheck;
   readonly #checks: Check[] = [];

@@ -8,13 +8,13 @@ const VIEWS_MAX = 32;
 /** Maximum number of values requested from one replica at a time, so that they fit into one answer. */
 const UNDER_WAY_MAX = 4;
 
-interface Want {
+interface MissingItem {
   /** The replica whose message referred to the item, and which should therefore have it. */
   readonly source: ReplicaId;
   tries: number;
 }
 
-interface BodyWant extends Want {
+interface MissingValue extends MissingItem {
   /** The headers that name this value. */
   readonly headers: Proposal[];
 }
@@ -23,23 +23,23 @@ interface BodyWant extends Want {
 export class Fetcher {
   readonly #port: Port;
   readonly #self: ReplicaId;
-  readonly #patience: number;
-  readonly #views = new Map<View, Want>();
-  #bodies = new Map<Digest, BodyWant>();
+  readonly #triesMax: number;
+  readonly #views = new Map<View, MissingItem>();
+  #bodies = new Map<Digest, MissingValue>();
   /** The digests of the values that were requested since the last tick. */
-  readonly #asked = new Set<Digest>();
+  readonly #requestedDigests = new Set<Digest>();
   /** The missing values listed so far in the current pass. `settleBodies` moves them to `#bodies`. */
-  #next = new Map<Digest, BodyWant>();
+  #listedBodies = new Map<Digest, MissingValue>();
 
   constructor(port: Port, self: ReplicaId, n: number) {
     this.#port = port;
     this.#self = self;
-    this.#patience = 2 * n;
+    this.#triesMax = 2 * n;
   }
 
   get any(): boolean {
     const [first] = this.#bodies.values();
-    return this.#views.size > 0 || (first !== undefined && first.tries <= this.#patience);
+    return this.#views.size > 0 || (first !== undefined && first.tries <= this.#triesMax);
   }
 
   wantsView(view: View): boolean {
@@ -73,18 +73,19 @@ export class Fetcher {
    */
   body(header: Proposal, source: ReplicaId): void {
     const { digest } = header;
-    const said = this.#next.get(digest);
-    if (said !== undefined) return void said.headers.push(header);
+    const listed = this.#listedBodies.get(digest);
+    if (listed !== undefined) return void listed.headers.push(header);
     const tries = this.#bodies.get(digest)?.tries ?? 0;
-    this.#next.set(digest, { source, tries, headers: [header] });
+    this.#listedBodies.set(digest, { source, tries, headers: [header] });
   }
 
   /** Ends the pass that lists missing values: requests the new ones and forgets those no longer listed. */
   settleBodies(): void {
-    this.#bodies = this.#next;
-    this.#next = new Map();
-    for (const digest of this.#asked) if (!this.#bodies.has(digest)) this.#asked.delete(digest);
-    this.#ask();
+    this.#bodies = this.#listedBodies;
+    this.#listedBodies = new Map();
+    for (const digest of this.#requestedDigests)
+      if (!this.#bodies.has(digest)) this.#requestedDigests.delete(digest);
+    this.#requestFromSources();
   }
 
   /** Returns the headers that were waiting for a received value, and requests the next missing values. */
@@ -92,9 +93,9 @@ export class Fetcher {
     const want = this.#bodies.get(digest);
     if (want === undefined) return [];
     this.#bodies.delete(digest);
-    this.#asked.delete(digest);
+    this.#requestedDigests.delete(digest);
     for (const other of this.#bodies.values()) other.tries = 0;
-    this.#ask();
+    this.#requestFromSources();
     return want.headers;
   }
 
@@ -105,27 +106,27 @@ export class Fetcher {
   tick(): void {
     for (const [view, want] of this.#views) {
       want.tries += 1;
-      if (want.tries > this.#patience) this.#views.delete(view);
+      if (want.tries > this.#triesMax) this.#views.delete(view);
       else if (want.tries <= 2) this.#send(want.source, new FetchNewView(view));
       else this.#port.broadcast(new FetchNewView(view));
     }
-    this.#asked.clear();
+    this.#requestedDigests.clear();
     for (const want of this.#bodies.values()) want.tries += 1;
     const [first] = this.#bodies.values();
-    if (first === undefined || first.tries > this.#patience) return;
-    if (first.tries % 2 === 1) this.#ask();
-    else this.#pull();
+    if (first === undefined || first.tries > this.#triesMax) return;
+    if (first.tries % 2 === 1) this.#requestFromSources();
+    else this.#requestFromAll();
   }
 
-  #ask(): void {
+  #requestFromSources(): void {
     const bySource = new Map<ReplicaId, Digest[]>();
     const busy = new Map<ReplicaId, number>();
     for (const [digest, { source }] of this.#bodies) {
       const underWay = busy.get(source) ?? 0;
       if (underWay >= UNDER_WAY_MAX) continue;
       busy.set(source, underWay + 1);
-      if (this.#asked.has(digest)) continue;
-      this.#asked.add(digest);
+      if (this.#requestedDigests.has(digest)) continue;
+      this.#requestedDigests.add(digest);
       bySource.set(source, [...(bySource.get(source) ?? []), digest]);
     }
     for (const [source, digests] of bySource) this.#send(source, new FetchBodies(digests));
@@ -140,7 +141,7 @@ export class Fetcher {
    * Asks all replicas for the first few values, by digest and also by slot: a value may be decided and remain
    * only in their logs.
    */
-  #pull(): void {
+  #requestFromAll(): void {
     const some = [...this.#bodies].slice(0, UNDER_WAY_MAX);
     this.#port.broadcast(new FetchBodies(some.map(([digest]) => digest)));
     for (const [, { headers }] of some) {

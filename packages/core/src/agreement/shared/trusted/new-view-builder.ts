@@ -15,7 +15,7 @@ export class NewViewBuilder {
   readonly #views: Views;
   readonly #viewChangeBuilder: ViewChangeBuilder;
   #opening: Opening | null = null;
-  #recovered: readonly ViewChange[] = [];
+  #recoveredChanges: readonly ViewChange[] = [];
 
   constructor(views: Views, viewChangeBuilder: ViewChangeBuilder) {
     this.#views = views;
@@ -92,10 +92,10 @@ export class NewViewBuilder {
     const { port } = this.#views.context;
     const { phase } = this.#views.ordering;
     for (const draft of opening.proposals) port.certify(certifyTicket(draft.seq), phase.claim(draft));
-    this.#certifyWhole(opening);
+    this.#certifyNewView(opening);
   }
 
-  #certifyWhole(opening: Opening): void {
+  #certifyNewView(opening: Opening): void {
     if (!opening.ready) return;
     const { port, instance, hash } = this.#views.context;
     port.certify(VIEW_TICKET, openingClaim(instance, opening.draft(hash)));
@@ -106,16 +106,16 @@ export class NewViewBuilder {
    * answers have arrived.
    */
   onProposalCertified(result: JobResult): void {
-    const opening = present(this.#opening, "a view that we open");
+    const opening = present(this.#opening, "a NewView must be under construction");
     opening.onAnswer(result);
     if (result.type !== "certified") this.#views.ordering.refused();
     if (opening.failed) this.#opening = null;
-    else this.#certifyWhole(opening);
+    else this.#certifyNewView(opening);
   }
 
   /** Returns the certified NewView and its re-proposals, or null if the subsystem refused. */
   complete(result: JobResult): { readonly newView: NewView; readonly opening: Opening } | null {
-    const opening = present(this.#opening, "a view that we open");
+    const opening = present(this.#opening, "a NewView must be under construction");
     this.#opening = null;
     if (result.type !== "certified") return null;
     const newView = opening.draft(this.#views.context.hash).certified(result.certificate);
@@ -124,7 +124,7 @@ export class NewViewBuilder {
   }
 
   recover(viewChanges: readonly ViewChange[]): void {
-    this.#recovered = viewChanges;
+    this.#recoveredChanges = viewChanges;
   }
 
   /**
@@ -132,8 +132,8 @@ export class NewViewBuilder {
    * so the ViewChanges may be chosen again.
    */
   resume(): void {
-    const chosen = this.#recovered;
-    this.#recovered = [];
+    const chosen = this.#recoveredChanges;
+    this.#recoveredChanges = [];
     if (chosen.length === 0) return;
     const opening = this.#openingWith(chosen);
     this.#views.adopt(opening.outcome.anchor);

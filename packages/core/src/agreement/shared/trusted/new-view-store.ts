@@ -22,7 +22,7 @@ export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + RESTS_MAX + 1;
 const ACKS_MAX = 4;
 
 /** A NewView that this replica has found valid. */
-interface Known {
+interface ValidNewView {
   readonly base: Base;
   readonly newView: NewView;
   /** A commit certificate of the NewView's view, which proves the NewView valid; null if none has arrived. */
@@ -44,13 +44,13 @@ export type Judgement = { readonly valid: boolean; readonly heavy?: NewView } | 
 export class NewViewStore {
   readonly #law: Law;
   readonly #oneCorrect: number;
-  readonly #known = new Map<View, Known>();
+  readonly #validNewViews = new Map<View, ValidNewView>();
   readonly #candidates = new Map<View, { readonly newView: NewView; readonly from: ReplicaId }>();
   readonly #acks = new Map<ReplicaId, NewViewAck[]>();
   /** Cache of ViewChanges found valid. The verdict is final, because their bases do not change. */
-  readonly #valid = new WeakSet<ViewChange>();
+  readonly #validViewChanges = new WeakSet<ViewChange>();
   /** The commit certificate with the highest view seen so far. */
-  #commit: Certificate | null = null;
+  #highestCommit: Certificate | null = null;
 
   constructor(law: Law, oneCorrect: number) {
     this.#law = law;
@@ -61,17 +61,17 @@ export class NewViewStore {
    * The view's valid NewView with the facts derived from it; null if no valid NewView of the view is known.
    */
   base(view: View): Base | null {
-    return view === 0 ? FIRST_BASE : (this.#known.get(view)?.base ?? null);
+    return view === 0 ? FIRST_BASE : (this.#validNewViews.get(view)?.base ?? null);
   }
 
   /** Whether the view's NewView has been received, validated or not. */
   has(view: View): boolean {
-    return view === 0 || this.#known.has(view) || this.#candidates.has(view);
+    return view === 0 || this.#validNewViews.has(view) || this.#candidates.has(view);
   }
 
   /** Views above this one whose NewViews are valid here, highest first. */
   above(view: View): readonly View[] {
-    return [...this.#known.keys()].filter((each) => each > view).sort((a, b) => b - a);
+    return [...this.#validNewViews.keys()].filter((each) => each > view).sort((a, b) => b - a);
   }
 
   /** Views whose NewViews wait to be judged, lowest first. */
@@ -86,7 +86,7 @@ export class NewViewStore {
 
   /** The valid NewView of a view with its acks and commit certificate, or null if it is not known. */
   kept(view: View): KeptNewView | null {
-    const known = this.#known.get(view);
+    const known = this.#validNewViews.get(view);
     if (known === undefined) return null;
     return { newView: known.newView, acks: this.#acksFor(known.newView), commit: known.commit };
   }
@@ -107,8 +107,8 @@ export class NewViewStore {
 
   onCommit(commit: Certificate): void {
     if (commit.view === 0) return;
-    if (commit.view > (this.#commit?.view ?? 0)) this.#commit = commit;
-    const known = this.#known.get(commit.view);
+    if (commit.view > (this.#highestCommit?.view ?? 0)) this.#highestCommit = commit;
+    const known = this.#validNewViews.get(commit.view);
     if (known !== undefined && known.commit === null) known.commit = commit;
   }
 
@@ -118,7 +118,7 @@ export class NewViewStore {
    */
   judge(view: View): Judgement {
     const newView = this.#candidates.get(view)?.newView;
-    if (newView === undefined) return { valid: this.#known.has(view) };
+    if (newView === undefined) return { valid: this.#validNewViews.has(view) };
     if (this.#isEstablished(newView)) return this.#accept(newView);
     const bases = new Map<View, Base>();
     for (const viewChange of newView.viewChanges) {
@@ -137,14 +137,18 @@ export class NewViewStore {
   judgeViewChange(viewChange: ViewChange): Judgement {
     const base = this.base(viewChange.base);
     if (base === null) return { missing: viewChange.base };
-    if (this.#valid.has(viewChange)) return { valid: true };
+    if (this.#validViewChanges.has(viewChange)) return { valid: true };
     const valid = isValidViewChange(this.#law, viewChange, base);
-    if (valid) this.#valid.add(viewChange);
+    if (valid) this.#validViewChanges.add(viewChange);
     return { valid };
   }
 
   #accept(newView: NewView): Judgement {
-    this.restore({ newView, acks: [], commit: this.#commit?.view === newView.view ? this.#commit : null });
+    this.restore({
+      newView,
+      acks: [],
+      commit: this.#highestCommit?.view === newView.view ? this.#highestCommit : null,
+    });
     return { valid: true };
   }
 
@@ -157,7 +161,7 @@ export class NewViewStore {
   restore({ newView, acks, commit }: KeptNewView): void {
     this.#candidates.delete(newView.view);
     const base = baseOf(this.#law, newView);
-    this.#known.set(newView.view, { base, newView, commit });
+    this.#validNewViews.set(newView.view, { base, newView, commit });
     for (const ack of acks) this.onAck(ack);
   }
 
@@ -179,7 +183,7 @@ export class NewViewStore {
     const needed = new Set<View>();
     const open = [...bases];
     for (let view = open.pop(); view !== undefined; view = open.pop()) {
-      const known = this.#known.get(view);
+      const known = this.#validNewViews.get(view);
       if (known === undefined || needed.has(view)) continue;
       needed.add(view);
       if (this.isEstablished(view)) continue;
@@ -205,25 +209,27 @@ export class NewViewStore {
       const more = new Set([...kept, ...this.neededFor([view]).map(({ newView }) => newView.view)]);
       if (more.size <= AHEAD_MAX) kept = more;
     }
-    for (const view of ahead) if (!kept.has(view)) this.#known.delete(view);
+    for (const view of ahead) if (!kept.has(view)) this.#validNewViews.delete(view);
   }
 
   /** Drops the NewViews below `base` that are not needed to prove it. */
   forget(base: View): void {
     const needed = new Set(this.neededFor([base]).map(({ newView }) => newView.view));
-    for (const view of this.#known.keys()) if (view < base && !needed.has(view)) this.#known.delete(view);
+    for (const view of this.#validNewViews.keys())
+      if (view < base && !needed.has(view)) this.#validNewViews.delete(view);
     for (const view of this.#candidates.keys()) if (view < base) this.#candidates.delete(view);
   }
 
   /** Whether the view's NewView is valid and can be proven so without the NewViews that it depends on. */
   isEstablished(view: View): boolean {
-    const known = this.#known.get(view);
+    const known = this.#validNewViews.get(view);
     return known !== undefined && this.#isEstablished(known.newView);
   }
 
   /** f + 1 acks, or a decision in the view, prove that a correct replica has recomputed the NewView. */
   #isEstablished(newView: NewView): boolean {
-    if (this.#commit?.view === newView.view || this.#known.get(newView.view)?.commit != null) return true;
+    if (this.#highestCommit?.view === newView.view || this.#validNewViews.get(newView.view)?.commit != null)
+      return true;
     return this.#acksFor(newView).length >= this.#oneCorrect;
   }
 

@@ -52,7 +52,7 @@ export class Opening {
   /** Records the trusted subsystem's answer for the next re-proposal. The answers arrive in slot order. */
   onAnswer(result: JobResult): void {
     const draft = this.proposals[this.#answers];
-    invariant(draft !== undefined, "an answer that we asked for");
+    invariant(draft !== undefined, "the signer must answer once for each proposal");
     if (result.type === "certified") {
       this.proposals[this.#answers] = this.#source.certified(draft, result);
       this.#certified += 1;

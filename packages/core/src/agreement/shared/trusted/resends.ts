@@ -10,8 +10,8 @@ const RESEND_TIMER: TimerId = 2;
  */
 export class Resends {
   readonly #context: Pick<AgreementContext, "parameters" | "port">;
-  #timing = false;
-  #count = 0;
+  #isTimerSet = false;
+  #attempts = 0;
 
   constructor(context: Pick<AgreementContext, "parameters" | "port">) {
     this.#context = context;
@@ -20,34 +20,34 @@ export class Resends {
   /** Returns true if `timer` is the retransmission timer. The caller must then retransmit. */
   expire(timer: TimerId): boolean {
     if (timer !== RESEND_TIMER) return false;
-    this.#timing = false;
-    this.#count += 1;
+    this.#isTimerSet = false;
+    this.#attempts += 1;
     return true;
   }
 
   /** Resets the backoff after the view has changed. */
   restart(): void {
-    this.#count = 0;
+    this.#attempts = 0;
   }
 
   /** Keeps the timer running while `waiting` is true. Otherwise cancels it and resets the backoff. */
   await(waiting: boolean): void {
     const { port } = this.#context;
-    if (waiting && !this.#timing) {
-      this.#timing = true;
-      port.setTimer(RESEND_TIMER, pullPause(this.#context, this.#count));
-    } else if (!waiting && this.#timing) {
-      this.#timing = false;
+    if (waiting && !this.#isTimerSet) {
+      this.#isTimerSet = true;
+      port.setTimer(RESEND_TIMER, pullPause(this.#context, this.#attempts));
+    } else if (!waiting && this.#isTimerSet) {
+      this.#isTimerSet = false;
       port.cancelTimer(RESEND_TIMER);
     }
-    if (!waiting) this.#count = 0;
+    if (!waiting) this.#attempts = 0;
   }
 
   /** Restarts the timer with the shortest delay, so that a new request does not inherit the backoff. */
   hurry(): void {
-    this.#count = 0;
-    if (this.#timing) this.#context.port.cancelTimer(RESEND_TIMER);
-    this.#timing = false;
+    this.#attempts = 0;
+    if (this.#isTimerSet) this.#context.port.cancelTimer(RESEND_TIMER);
+    this.#isTimerSet = false;
     this.await(true);
   }
 }

@@ -61,9 +61,9 @@ export class TrustedSlot {
   /** A stored proposal, of any view, whose value has this digest; null if there is none. */
   body(digest: Digest): Proposal | null {
     return (
-      offers(this.proposal, digest) ??
-      offers(this.later, digest) ??
-      offers(this.earlier, digest) ??
+      ifHasValue(this.proposal, digest) ??
+      ifHasValue(this.later, digest) ??
+      ifHasValue(this.earlier, digest) ??
       this.#bodies?.get(digest) ??
       null
     );
@@ -87,13 +87,13 @@ export class TrustedSlot {
   }
 
   /**
-   * Resets voting for a new base view. During a view change (`onTheWay`), earlier values are kept, because
+   * Resets voting for a new base view. During a view change (`isChangingView`), earlier values are kept, because
    * this replica's ViewChange may list them. Otherwise `bodies` keeps only the decided value.
    */
-  rebase(proposal: Proposal | null, onTheWay: boolean): void {
+  rebase(proposal: Proposal | null, isChangingView: boolean): void {
     const before = this.proposal;
     const decided = this.commit === null ? null : this.body(this.commit.digest);
-    if (!onTheWay) this.#bodies?.clear();
+    if (!isChangingView) this.#bodies?.clear();
     else if (before !== null && before.value !== null) this.bodies.set(before.digest, before);
     if (decided !== null && decided.digest !== proposal?.digest) this.bodies.set(decided.digest, decided);
     this.earlier = null;
@@ -106,7 +106,7 @@ export class TrustedSlot {
 }
 
 /** The proposal, if it has the value with this digest. */
-function offers(proposal: Proposal | null, digest: Digest): Proposal | null {
+function ifHasValue(proposal: Proposal | null, digest: Digest): Proposal | null {
   if (proposal !== null && proposal.value !== null && proposal.digest === digest) return proposal;
   return null;
 }

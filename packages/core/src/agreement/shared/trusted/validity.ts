@@ -50,7 +50,7 @@ export interface ViewStart {
  * The last slot that an anchor covers, or 0 without one. The message checks have already verified the anchor.
  */
 export function lowIn(law: Pick<Law, "lowOf">, anchor: Anchor | null): SequenceNumber {
-  return anchor === null ? 0 : present(law.lowOf(anchor), "an anchor that opens");
+  return anchor === null ? 0 : present(law.lowOf(anchor), "a verified anchor must have a valid page");
 }
 
 /** Reads a base from a NewView without validating it. {@link follows} does the validation. */
@@ -122,7 +122,7 @@ export function outcomeOf(
   const digests: Digest[] = [];
   for (let seq = low + 1; seq <= highest; seq += 1) digests.push(newest.get(seq)?.digest ?? law.noop);
   const highestBase = Math.max(...viewChanges.map(({ base }) => base));
-  const { standing } = present(bases.get(highestBase), "the bases of valid ViewChanges");
+  const { standing } = present(bases.get(highestBase), "a valid ViewChange must have a known base");
   const count = 1 + faded(standing, highest);
   const extension = highest + law.probation(count);
   return { anchor, low, digests, standing: { view, maximum: highest, count, extension } };

@@ -14,7 +14,7 @@ import { departureClaim } from "./claims.ts";
 import { VIEW_TICKET } from "./tickets.ts";
 import type { Views } from "./views.ts";
 
-const NOWHERE = { view: 0, seq: 0 } as const;
+const UNKNOWN_COUNTER = { view: 0, seq: 0 } as const;
 
 /**
  * Builds and certifies this replica's ViewChanges. Each ViewChange moves the trusted counter one step, and
@@ -23,13 +23,13 @@ const NOWHERE = { view: 0, seq: 0 } as const;
 export class ViewChangeBuilder {
   readonly #views: Views;
   /** This replica's last ViewChange. It is a draft until the trusted subsystem has certified it. */
-  #own: ViewChange | null = null;
+  #ownChange: ViewChange | null = null;
   /** The steps of this replica's trusted counter since the base view. */
   #chain: CounterStep[] = [];
-  /** Whether `#own` is out of date and must be issued again. */
-  #stale = false;
+  /** Whether `#ownChange` is out of date and must be issued again. */
+  #isOutdated = false;
   /** The view for which the trusted subsystem refused to certify a ViewChange; 0 if there is none. */
-  #refused: View = 0;
+  #refusedView: View = 0;
   #certifying = false;
 
   constructor(views: Views) {
@@ -38,7 +38,7 @@ export class ViewChangeBuilder {
 
   /** This replica's last ViewChange, whether certified yet or not. */
   get own(): ViewChange | null {
-    return this.#own;
+    return this.#ownChange;
   }
 
   get chain(): readonly CounterStep[] {
@@ -53,14 +53,14 @@ export class ViewChangeBuilder {
   /** The certified ViewChange for the target view and the present base, or null if there is none yet. */
   get current(): ViewChange | null {
     const { view, baseView } = this.#views.position;
-    const own = this.#own;
-    if (own === null || own.to !== view || own.base !== baseView || this.#stale) return null;
+    const own = this.#ownChange;
+    if (own === null || own.to !== view || own.base !== baseView || this.#isOutdated) return null;
     return own.certificate.length > 0 ? own : null;
   }
 
   /** Issues the ViewChange again, because a checkpoint has since removed slots that it lists. */
   renew(): void {
-    this.#stale = true;
+    this.#isOutdated = true;
     this.proceed();
   }
 
@@ -75,23 +75,23 @@ export class ViewChangeBuilder {
       this.current !== null
     )
       return;
-    if (this.#refused === position.view || this.#chain.length >= CHAIN_MAX) return;
+    if (this.#refusedView === position.view || this.#chain.length >= CHAIN_MAX) return;
     // A draft recovered from the log may already be certified, so it is reused unchanged (hybster.md 10.2).
-    const isDraft = this.#own !== null && this.#own.certificate.length === 0;
+    const isDraft = this.#ownChange !== null && this.#ownChange.certificate.length === 0;
     if (!isDraft) {
-      this.#own = this.#describe();
-      this.#stale = false;
+      this.#ownChange = this.#draft();
+      this.#isOutdated = false;
       this.#views.save();
     }
     this.#certifying = true;
-    const { to, digest } = present(this.#own, "a ViewChange to certify");
+    const { to, digest } = present(this.#ownChange, "a ViewChange must be drafted before it is certified");
     const { context } = this.#views;
     const claim = departureClaim(context.instance, { to, digest, old: null }, tableOf(context, to));
     context.port.certify(VIEW_TICKET, claim);
   }
 
   /** Drafts a ViewChange that lists the base view's Prepares above the stable checkpoint. */
-  #describe(): ViewChange {
+  #draft(): ViewChange {
     const { context, ordering } = this.#views;
     const { base, anchor, stable, view } = this.#views.position;
     const oLast = this.#lastInBase();
@@ -104,7 +104,10 @@ export class ViewChangeBuilder {
       anchor,
       prepares: ordering.held.headers(stable + 1, Math.max(oLast, base.standing.maximum)),
     };
-    return ViewChange.of({ ...content, chain: this.chain, old: NOWHERE, certificate: NOTHING }, context.hash);
+    return ViewChange.of(
+      { ...content, chain: this.chain, old: UNKNOWN_COUNTER, certificate: NOTHING },
+      context.hash,
+    );
   }
 
   /**
@@ -123,19 +126,22 @@ export class ViewChangeBuilder {
    */
   complete(result: JobResult): boolean {
     this.#certifying = false;
-    const draft = present(this.#own, "a ViewChange that we asked for");
+    const draft = present(this.#ownChange, "a certified ViewChange must have a draft");
     if (result.type !== "certified") {
-      this.#refused = draft.to;
-      this.#own = null;
+      this.#refusedView = draft.to;
+      this.#ownChange = null;
       return false;
     }
-    const own = draft.certified(present(result.old, "the value before"), result.certificate);
+    const own = draft.certified(
+      present(result.old, "the signer must return the old counter value"),
+      result.certificate,
+    );
     this.#chain.push(own.link);
     const { position, departures, context } = this.#views;
     // The ViewChange is void if the counter had certified later slots in the base view than its `oLast` (last
     // certified slot) says. The next ViewChange will carry the correct slot (hybster.md 10.2).
     const isVoid = own.base === position.baseView && own.oLast !== this.#lastInBase();
-    this.#own = isVoid ? null : own;
+    this.#ownChange = isVoid ? null : own;
     if (isVoid) return true;
     departures.add(own);
     if (own.to === position.view) context.port.broadcast(own);
@@ -145,12 +151,12 @@ export class ViewChangeBuilder {
   /** Drops the counter steps up to the new base, or all steps if its view was entered (hybster.md 6.5). */
   rebase(view: View, entered: boolean): void {
     this.#chain = entered ? [] : this.#chain.filter(({ to }) => to > view);
-    if (entered) this.#own = null;
-    this.#refused = 0;
+    if (entered) this.#ownChange = null;
+    this.#refusedView = 0;
   }
 
   recover({ own, chain }: ViewState): void {
-    this.#own = own;
+    this.#ownChange = own;
     this.#chain = [...chain];
     if (own !== null && own.certificate.length > 0) this.#views.departures.add(own);
   }

@@ -8,7 +8,7 @@ export interface Held<C extends Change> {
   readonly digest: Digest;
 }
 
-interface Acknowledged {
+interface Acknowledgement {
   readonly view: View;
   readonly digest: Digest;
 }
@@ -24,13 +24,13 @@ interface Acknowledged {
 export class ChangeStore<C extends Change> {
   readonly #vouchersNeeded: number;
   #view: View = 0;
-  #current = new Map<ReplicaId, Held<C>>();
-  readonly #newer = new Map<ReplicaId, Held<C>>();
+  #forTargetView = new Map<ReplicaId, Held<C>>();
+  readonly #forHigherViews = new Map<ReplicaId, Held<C>>();
   /** Acknowledgements by the sender of the view change, then by the acknowledging replica. */
-  readonly #acks = new Map<ReplicaId, Map<ReplicaId, Acknowledged>>();
+  readonly #acks = new Map<ReplicaId, Map<ReplicaId, Acknowledgement>>();
   /** Cached acknowledgement counts by sender. A new acknowledgement invalidates the entry. */
-  readonly #counted = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
-  readonly #vouched = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
+  readonly #ackCounts = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
+  readonly #vouchersByDigest = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
 
   /**
    * `vouchersNeeded` is the number of replicas that must forward a view change before this replica accepts it
@@ -43,9 +43,12 @@ export class ChangeStore<C extends Change> {
   /** Sets the view to which this replica is changing, and drops the view changes for lower views. */
   moveTo(view: View): void {
     this.#view = view;
-    this.#current = new Map([...this.#newer].filter(([, { message }]) => message.view === view));
-    for (const [sender, { message }] of this.#newer) if (message.view <= view) this.#newer.delete(sender);
-    this.#vouched.clear();
+    this.#forTargetView = new Map(
+      [...this.#forHigherViews].filter(([, { message }]) => message.view === view),
+    );
+    for (const [sender, { message }] of this.#forHigherViews)
+      if (message.view <= view) this.#forHigherViews.delete(sender);
+    this.#vouchersByDigest.clear();
   }
 
   /**
@@ -55,7 +58,7 @@ export class ChangeStore<C extends Change> {
   add(held: Held<C>): Held<C> | null {
     const { sender, view } = held.message;
     if (view < this.#view) return null;
-    const of = view === this.#view ? this.#current : this.#newer;
+    const of = view === this.#view ? this.#forTargetView : this.#forHigherViews;
     const before = of.get(sender);
     if (before !== undefined && before.message.view >= view)
       return before.message.view === view ? before : null;
@@ -64,13 +67,13 @@ export class ChangeStore<C extends Change> {
   }
 
   get current(): ReadonlyMap<ReplicaId, Held<C>> {
-    return this.#current;
+    return this.#forTargetView;
   }
 
   /** Number of senders that ask for this replica's view or a higher one. */
   get askers(): number {
-    let count = this.#current.size;
-    for (const sender of this.#newer.keys()) if (!this.#current.has(sender)) count += 1;
+    let count = this.#forTargetView.size;
+    for (const sender of this.#forHigherViews.keys()) if (!this.#forTargetView.has(sender)) count += 1;
     return count;
   }
 
@@ -79,14 +82,14 @@ export class ChangeStore<C extends Change> {
    * senders ask for higher views. Otherwise null (the join rule of pbft.md 7).
    */
   joinable(threshold: number): View | null {
-    if (this.#newer.size < threshold) return null;
-    return Math.min(...[...this.#newer.values()].map(({ message }) => message.view));
+    if (this.#forHigherViews.size < threshold) return null;
+    return Math.min(...[...this.#forHigherViews.values()].map(({ message }) => message.view));
   }
 
   acknowledge(from: ReplicaId, { view, sender, digest }: PbftViewChangeAck): void {
-    const about = this.#acks.get(sender) ?? new Map<ReplicaId, Acknowledged>();
+    const about = this.#acks.get(sender) ?? new Map<ReplicaId, Acknowledgement>();
     this.#acks.set(sender, about);
-    this.#counted.delete(sender);
+    this.#ackCounts.delete(sender);
     if ((about.get(from)?.view ?? -1) < view) about.set(from, { view, digest });
   }
 
@@ -94,10 +97,10 @@ export class ChangeStore<C extends Change> {
   isAcknowledged(held: Held<C>, self: ReplicaId, needed: number): boolean {
     const { sender } = held.message;
     if ((this.#acks.get(sender)?.size ?? 0) < needed) return false;
-    let counted = this.#counted.get(sender);
+    let counted = this.#ackCounts.get(sender);
     if (counted?.held !== held) {
       counted = { held, count: this.#acknowledgements(held, self) };
-      this.#counted.set(sender, counted);
+      this.#ackCounts.set(sender, counted);
     }
     return counted.count >= needed;
   }
@@ -113,17 +116,17 @@ export class ChangeStore<C extends Change> {
 
   /** Records that `from` has forwarded a view change that a NewView names, and so vouches for it. */
   vouch(from: ReplicaId, held: Held<C>): void {
-    const known = this.#vouched.get(held.digest) ?? { held, by: new Set<ReplicaId>() };
-    this.#vouched.set(held.digest, known);
+    const known = this.#vouchersByDigest.get(held.digest) ?? { held, by: new Set<ReplicaId>() };
+    this.#vouchersByDigest.set(held.digest, known);
     known.by.add(from);
   }
 
   /** The named view change, if it came directly from its sender or has enough vouchers. */
   find({ sender, digest }: ViewChangeName, view: View): Held<C> | null {
-    for (const held of [this.#current.get(sender), this.#newer.get(sender)]) {
+    for (const held of [this.#forTargetView.get(sender), this.#forHigherViews.get(sender)]) {
       if (held !== undefined && held.digest === digest && held.message.view === view) return held;
     }
-    const vouched = this.#vouched.get(digest);
+    const vouched = this.#vouchersByDigest.get(digest);
     if (vouched === undefined || vouched.by.size < this.#vouchersNeeded) return null;
     const { message } = vouched.held;
     return message.sender === sender && message.view === view ? vouched.held : null;

@@ -17,7 +17,7 @@ export interface Ground {
 }
 
 /** The fields that the decision procedure reads from any protocol's view change. */
-interface Departure {
+interface ViewChangeFields {
   readonly anchor: Anchor | null;
   readonly count: number;
 }
@@ -44,7 +44,7 @@ export interface Decision {
  * for a slot. Returns null if a slot has no safe digest or lies beyond the window, which can happen if disk
  * corruption has altered this replica's own view change.
  */
-export function decideSlots<C extends Departure>(
+export function decideSlots<C extends ViewChangeFields>(
   changes: readonly C[],
   { faults, lowOf, probation, window }: Ground,
   lastOf: (change: C) => SequenceNumber,

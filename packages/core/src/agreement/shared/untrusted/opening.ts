@@ -22,28 +22,28 @@ interface Draft<C extends Change> {
 export class Opening<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #decide: (changes: readonly C[]) => Decision | null;
-  readonly #done: (newView: PbftNewView, changes: readonly Held<C>[]) => void;
+  readonly #onSigned: (newView: PbftNewView, changes: readonly Held<C>[]) => void;
   /** The NewView that is being signed. */
   #draft: Draft<C> | null = null;
   /** Digests of values that the NewView may need and that this replica lacks. */
-  #wanted: ReadonlySet<Digest> = new Set();
-  readonly #fetched = new Map<Digest, Value>();
+  #missingDigests: ReadonlySet<Digest> = new Set();
+  readonly #fetchedValues = new Map<Digest, Value>();
 
   constructor(
     instance: Instance<UntrustedSlot>,
     decide: (changes: readonly C[]) => Decision | null,
-    done: (newView: PbftNewView, changes: readonly Held<C>[]) => void,
+    onSigned: (newView: PbftNewView, changes: readonly Held<C>[]) => void,
   ) {
     this.#instance = instance;
     this.#decide = decide;
-    this.#done = done;
+    this.#onSigned = onSigned;
   }
 
   /** Discards the work in progress, because this replica is changing to another view. */
   abandon(): void {
     this.#draft = null;
-    this.#wanted = new Set();
-    this.#fetched.clear();
+    this.#missingDigests = new Set();
+    this.#fetchedValues.clear();
   }
 
   /** Tries to build the NewView from the view changes authenticated so far. */
@@ -57,19 +57,19 @@ export class Opening<C extends Change> {
   }
 
   onBody(value: Value): void {
-    if (this.#wanted.has(value.digest)) this.#fetched.set(value.digest, value);
+    if (this.#missingDigests.has(value.digest)) this.#fetchedValues.set(value.digest, value);
   }
 
   /** The value with this digest for a slot of the new view; null if this replica lacks the value. */
   value(seq: SequenceNumber, digest: Digest): Value | null {
     const { noop, slots } = this.#instance;
     if (digest === noop.digest) return noop;
-    return this.#fetched.get(digest) ?? slots.find(seq)?.body(digest)?.value ?? null;
+    return this.#fetchedValues.get(digest) ?? slots.find(seq)?.body(digest)?.value ?? null;
   }
 
   askBodies(): void {
-    if (this.#wanted.size === 0) return;
-    this.#instance.context.port.broadcast(new FetchBodies([...this.#wanted].slice(0, BODIES_MAX)));
+    if (this.#missingDigests.size === 0) return;
+    this.#instance.context.port.broadcast(new FetchBodies([...this.#missingDigests].slice(0, BODIES_MAX)));
   }
 
   /**
@@ -84,8 +84,8 @@ export class Opening<C extends Change> {
       if (found !== undefined) chosen.push(found);
       else for (const digest of admitted) missing.add(digest);
     }
-    const asked = [...missing].every((digest) => this.#wanted.has(digest));
-    this.#wanted = missing;
+    const asked = [...missing].every((digest) => this.#missingDigests.has(digest));
+    this.#missingDigests = missing;
     if (missing.size === 0) return chosen;
     if (!asked) this.askBodies();
     return null;
@@ -106,17 +106,17 @@ export class Opening<C extends Change> {
         if (this.#draft !== draft || result.type !== "certified") return;
         selections[i] = { seq, digest, certificate: result.certificate };
         left -= 1;
-        if (left === 0) this.#signWhole(draft, new PbftNewView({ ...unsigned, selections }));
+        if (left === 0) this.#signNewView(draft, new PbftNewView({ ...unsigned, selections }));
       });
     }
-    if (left === 0) this.#signWhole(draft, new PbftNewView({ ...unsigned, selections }));
+    if (left === 0) this.#signNewView(draft, new PbftNewView({ ...unsigned, selections }));
   }
 
-  #signWhole(draft: Draft<C>, newView: PbftNewView): void {
+  #signNewView(draft: Draft<C>, newView: PbftNewView): void {
     const { context, jobs } = this.#instance;
     jobs.certify(newViewClaim(context, newView), (result) => {
       if (this.#draft !== draft || result.type !== "certified") return;
-      this.#done(new PbftNewView({ ...newView, signature: result.certificate }), draft.changes);
+      this.#onSigned(new PbftNewView({ ...newView, signature: result.certificate }), draft.changes);
     });
   }
 }

@@ -29,9 +29,9 @@ type ProposalRules<Slot extends UntrustedSlot> = Pick<
  * Makes and accepts proposals, and delivers decided values (pbft.md 4). The way from a proposal to a
  * decision:
  *
- * 1. A proposal arrives at `onProposal`, and `#take` stores it in its slot.
- * 2. `#consider` has the superior (the layer above) judge the value.
- * 3. `#support` logs the proposal and calls `Phase.onAccepted`, which sends the protocol's vote.
+ * 1. A proposal arrives at `onProposal`, and `#storeProposal` stores it in its slot.
+ * 2. `#judgeAndAccept` has the superior (the layer above) judge the value.
+ * 3. `#acceptAndVote` logs the proposal and calls `Phase.onAccepted`, which sends the protocol's vote.
  * 4. When the phase has counted enough votes it calls `decide`, and `deliver` reports the value to the
  *    superior.
  *
@@ -57,7 +57,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     slot.proposal = new Proposal({ ...place, ...rest });
     slot.accepted = false;
     this.#listener.see(seq);
-    this.#support(slot, slot.proposal);
+    this.#acceptAndVote(slot, slot.proposal);
     this.certifyDraft(slot);
     return seq;
   }
@@ -65,7 +65,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   /** Signs and broadcasts this replica's own proposal, which must already be in the log. */
   certifyDraft(slot: Slot): void {
     const draft = slot.proposal;
-    invariant(draft !== null && draft.value !== null, "a draft with its value");
+    invariant(draft !== null && draft.value !== null, "a proposal must have its value before it is signed");
     const { context, jobs } = this.#instance;
     jobs.certify(headerClaim(context.instance, draft), (result) => {
       if (result.type !== "certified") return this.#instance.suspendSigning();
@@ -97,10 +97,10 @@ export class Proposals<Slot extends UntrustedSlot> {
       this.deliver(slot);
     }
     if (proposal.view > view) this.#listener.ahead(from, proposal.view);
-    if (proposal.view === view && active) return this.#onCurrent(from, slot, proposal);
+    if (proposal.view === view && active) return this.#onProposalOfCurrentView(from, slot, proposal);
     // The proposal is kept for later. When its view is entered, it is treated as if its signer had sent it,
     // so a copy that a relay has corrupted must be dropped now.
-    if (proposal.view >= view && this.#isSpoilt(from, slot, proposal)) return;
+    if (proposal.view >= view && this.#isInvalidRelay(from, slot, proposal)) return;
     if (slot.spare === null || slot.spare.view <= proposal.view) slot.spare = proposal;
     this.deliver(slot);
   }
@@ -108,12 +108,13 @@ export class Proposals<Slot extends UntrustedSlot> {
   /** After a view is entered, processes the slot's proposal of that view if it arrived early. */
   enter(slot: Slot): void {
     const { spare } = slot;
-    if (spare?.view === this.#instance.view) this.#onCurrent(this.#instance.signerOf(spare), slot, spare);
+    if (spare?.view === this.#instance.view)
+      this.#onProposalOfCurrentView(this.#instance.signerOf(spare), slot, spare);
   }
 
   /** Judges the proposals on hold again, because the superior's verdict may have changed. */
   reconsider(): void {
-    for (const slot of this.#instance.live()) this.#consider(slot);
+    for (const slot of this.#instance.live()) this.#judgeAndAccept(slot);
   }
 
   /** Installs a NewView's re-proposal for one slot. `value` is null while the value is missing. */
@@ -122,10 +123,10 @@ export class Proposals<Slot extends UntrustedSlot> {
     const slot = slots.obtain(selection.seq);
     const { seq, digest } = selection;
     const certificate = this.#instance.certificateOf(this.#instance.primary, selection.certificate);
-    invariant(keeps(slot, digest, view), "a new view keeps what was decided");
+    invariant(agreesWithDecision(slot, digest, view), "a new view must keep the decided value");
     const header = { kind: MessageKind.PrePrepare, view, seq, digest, extension: standing.extension };
     const rest = { certificate, share: NOTHING, evidence: [] };
-    this.#take(slot, new Proposal({ ...header, ...rest, value }));
+    this.#storeProposal(slot, new Proposal({ ...header, ...rest, value }));
   }
 
   /** Marks the slot as decided, in any view, and writes `record` to the log. */
@@ -143,7 +144,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   #onHeader(from: ReplicaId, slot: Slot, header: Proposal): void {
     const { seq } = slot;
     if (header.view < this.#instance.view) return;
-    if (header.view === this.#instance.view && this.#isStolen(from, header)) return;
+    if (header.view === this.#instance.view && this.#hasWrongSigner(from, header)) return;
     if (slot.proposal?.view === header.view) {
       if (slot.proposal.digest !== header.digest) this.#onContradiction(slot.proposal, header);
       return;
@@ -152,21 +153,21 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#instance.context.port.send(from, new Pull(seq, seq, true));
   }
 
-  #onCurrent(from: ReplicaId, slot: Slot, proposal: Proposal): void {
+  #onProposalOfCurrentView(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     const { standing, view, context } = this.#instance;
-    if (this.#isStolen(from, proposal)) return;
+    if (this.#hasWrongSigner(from, proposal)) return;
     const known = slot.proposal?.view === view ? slot.proposal : null;
     if (known !== null && known.digest !== proposal.digest) return this.#onContradiction(known, proposal);
-    if (known !== null) return known.value === null ? this.#take(slot, proposal) : undefined;
+    if (known !== null) return known.value === null ? this.#storeProposal(slot, proposal) : undefined;
     if (proposal.seq <= standing.maximum) return; // The NewView does not propose this slot.
     const leader = this.#instance.leaderOf(proposal.seq);
     if (proposal.extension !== standing.extension) return context.port.report(leader, Misbehaviour.BadValue);
     if (leader === this.#instance.self) this.#instance.suspendSigning(); // Own proposal, but missing from the log.
-    if (!this.#isSpoilt(from, slot, proposal)) this.#take(slot, proposal);
+    if (!this.#isInvalidRelay(from, slot, proposal)) this.#storeProposal(slot, proposal);
   }
 
   /** Whether a proposal is signed by a replica other than the slot's leader. If so, reports the sender. */
-  #isStolen(from: ReplicaId, proposal: Proposal): boolean {
+  #hasWrongSigner(from: ReplicaId, proposal: Proposal): boolean {
     if (this.#instance.signerOf(proposal) === this.#instance.leaderOf(proposal.seq)) return false;
     this.#instance.context.port.report(from, Misbehaviour.NotForUs);
     return true;
@@ -188,13 +189,13 @@ export class Proposals<Slot extends UntrustedSlot> {
    * Whether a relayed proposal is judged faulty and must be dropped. The primary is not blamed, because no
    * signature covers the proposal's evidence and the relay may have corrupted it (dqbft.md H29).
    */
-  #isSpoilt(from: ReplicaId, slot: Slot, proposal: Proposal): boolean {
+  #isInvalidRelay(from: ReplicaId, slot: Slot, proposal: Proposal): boolean {
     const { context } = this.#instance;
     const relayed = from !== this.#instance.signerOf(proposal) && slot.decision !== proposal.digest;
     return relayed && context.superior.judge(proposal) === Verdict.Fault;
   }
 
-  #take(slot: Slot, proposal: Proposal): void {
+  #storeProposal(slot: Slot, proposal: Proposal): void {
     slot.proposal = proposal;
     slot.accepted = false;
     slot.refused = false;
@@ -207,11 +208,11 @@ export class Proposals<Slot extends UntrustedSlot> {
       this.#instance.context.superior.proposed(proposal);
     }
     this.#listener.see(slot.seq);
-    this.#consider(slot);
+    this.#judgeAndAccept(slot);
     this.deliver(slot);
   }
 
-  #consider(slot: Slot): void {
+  #judgeAndAccept(slot: Slot): void {
     const { votes, view, standing, context } = this.#instance;
     const { proposal, decision } = slot;
     if (!votes || proposal === null || proposal.view !== view || proposal.value === null) return;
@@ -224,13 +225,13 @@ export class Proposals<Slot extends UntrustedSlot> {
       }
       if (verdict !== Verdict.Accept) return;
     }
-    this.#support(slot, proposal);
+    this.#acceptAndVote(slot, proposal);
   }
 
   /** Accepts a proposal and votes for it. The proposal is durable before any vote is sent (pbft.md 3). */
-  #support(slot: Slot, proposal: Proposal): void {
+  #acceptAndVote(slot: Slot, proposal: Proposal): void {
     if (!this.#rules.mayAccept(slot, proposal)) return;
-    this.#record(slot, proposal);
+    this.#logProposal(slot, proposal);
     slot.bodies.set(proposal.digest, proposal);
     slot.accepted = true;
     this.#rules.onAccepted(slot, proposal);
@@ -240,10 +241,10 @@ export class Proposals<Slot extends UntrustedSlot> {
    * Logs a proposal. A proposal that a NewView makes again needs no record if the log holds its value,
    * because the NewView is in the log too.
    */
-  #record(slot: Slot, proposal: Proposal): void {
+  #logProposal(slot: Slot, proposal: Proposal): void {
     const fresh = slot.seq > this.#instance.standing.maximum;
     if (!fresh && slot.logged === proposal.digest) return;
-    this.#keepPrepared(slot, proposal.digest);
+    this.#logPreparedValue(slot, proposal.digest);
     const { isPrimary, context } = this.#instance;
     if (this.#rules.votesAreLogged === true && !isPrimary) context.port.note(slot.seq, proposal);
     else context.port.persist(slot.seq, proposal);
@@ -253,7 +254,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   /**
    * Logs the prepared value separately before another proposal replaces it, since a later view may need it.
    */
-  #keepPrepared(slot: Slot, next: string): void {
+  #logPreparedValue(slot: Slot, next: string): void {
     const { prepared, logged } = slot;
     if (prepared === null || prepared.digest === next || logged !== prepared.digest) return;
     const value = slot.body(prepared.digest)?.value ?? null;
@@ -284,6 +285,6 @@ export class Proposals<Slot extends UntrustedSlot> {
  * Whether proposing `digest` in `view` is consistent with the slot's decision. A different digest is allowed
  * if the decision is, or may be, of a later view: a delayed NewView cannot know about that decision.
  */
-function keeps({ decision, decidedIn }: UntrustedSlot, digest: Digest, view: View): boolean {
+function agreesWithDecision({ decision, decidedIn }: UntrustedSlot, digest: Digest, view: View): boolean {
   return decision === null || decision === digest || decidedIn === null || decidedIn > view;
 }

@@ -23,7 +23,7 @@ const VIEW_CHANGE_TAG = 0x5256; // "RV"
 /** The minimum size of an encoded report: the six bytes of its slot's number. */
 const REPORT_BYTES_MIN = 6;
 /** Shared messages that their channel alone authenticates. */
-const PLAIN = [Pull, PbftStatus, FetchBodies, Body, FetchNewView];
+const UNSIGNED_MESSAGES = [Pull, PbftStatus, FetchBodies, Body, FetchNewView];
 
 /**
  * The protocol-specific rules of a view change: what a replica reports about a slot when it leaves a view,
@@ -91,7 +91,8 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
     if (message instanceof Proposal) return proposalChecks(address, message);
     if (message instanceof PbftNewView) return newViewChecks(address, message);
     if (message.kind === kinds.change) return this.#changeChecks(address, message as ReportingChange<Report>);
-    if (message.kind !== kinds.forward) return PLAIN.some((kind) => message instanceof kind) ? [] : null;
+    if (message.kind !== kinds.forward)
+      return UNSIGNED_MESSAGES.some((kind) => message instanceof kind) ? [] : null;
     return this.#changeChecks(address, (message as Forward<ReportingChange<Report>>).viewChange);
   }
 

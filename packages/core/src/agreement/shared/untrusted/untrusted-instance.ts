@@ -82,7 +82,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
   }
 
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
-    invariant(this.mayPropose, "only who leads proposes, inside its window");
+    invariant(this.mayPropose, "only a slot's leader proposes, inside its window");
     return this.#hub.proposals.propose(value, evidence);
   }
 
@@ -107,11 +107,11 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
       case kinds.forward:
         return this.#hub.views.onForward(from, message as Forward<C>);
       default:
-        return this.#receiveOfViews(from, message);
+        return this.#receiveViewMessage(from, message);
     }
   }
 
-  #receiveOfViews(from: ReplicaId, message: Message): void {
+  #receiveViewMessage(from: ReplicaId, message: Message): void {
     switch (message.kind) {
       case MessageKind.PbftViewChangeAck:
         return this.#hub.views.onAck(from, message as PbftViewChangeAck);

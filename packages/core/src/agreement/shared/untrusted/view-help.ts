@@ -17,11 +17,11 @@ export class ViewHelp<C extends Change> {
   /** The view changes that `#newView` names, by digest, as far as this replica had them. */
   #changes: ReadonlyMap<Digest, C> = new Map();
   /** For each peer that is ahead, the view in which it was seen. */
-  readonly #ahead = new Map<ReplicaId, View>();
+  readonly #viewsOfPeersAhead = new Map<ReplicaId, View>();
   /**
    * For each peer, the view of its last view change that arrived after this replica had entered that view.
    */
-  readonly #late = new Map<ReplicaId, View>();
+  readonly #lateViewChanges = new Map<ReplicaId, View>();
 
   constructor(instance: Instance<UntrustedSlot>, asksAll: boolean) {
     this.#instance = instance;
@@ -59,8 +59,8 @@ export class ViewHelp<C extends Change> {
    * attempt, because the first may have crossed the NewView in transit.
    */
   answerLate(from: ReplicaId, view: View): void {
-    const again = this.#late.get(from) === view || view < this.#instance.standing.view;
-    this.#late.set(from, view);
+    const again = this.#lateViewChanges.get(from) === view || view < this.#instance.standing.view;
+    this.#lateViewChanges.set(from, view);
     if (again) this.answer(from, view);
   }
 
@@ -70,18 +70,19 @@ export class ViewHelp<C extends Change> {
    */
   ahead(from: ReplicaId, view: View): void {
     const { self, context } = this.#instance;
-    if (from === self || this.#instance.isLate(view) || (this.#ahead.get(from) ?? -1) >= view) return;
+    if (from === self || this.#instance.isLate(view) || (this.#viewsOfPeersAhead.get(from) ?? -1) >= view)
+      return;
     const { port } = context;
-    const first = ![...this.#ahead.values()].some((other) => other >= view);
-    this.#ahead.set(from, view);
+    const first = ![...this.#viewsOfPeersAhead.values()].some((other) => other >= view);
+    this.#viewsOfPeersAhead.set(from, view);
     if (this.#asksAll && first) port.broadcast(new FetchNewView(view));
     else port.send(from, new FetchNewView(view));
   }
 
   /** Asks the peers in higher views for their NewView again. */
   tick(): void {
-    for (const [peer, view] of this.#ahead) {
-      if (this.#instance.isLate(view)) this.#ahead.delete(peer);
+    for (const [peer, view] of this.#viewsOfPeersAhead) {
+      if (this.#instance.isLate(view)) this.#viewsOfPeersAhead.delete(peer);
       else this.#instance.context.port.send(peer, new FetchNewView(view));
     }
   }
