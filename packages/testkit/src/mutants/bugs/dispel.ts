@@ -66,8 +66,8 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     title: "proposes in epochs that have ended without it",
     source: "a real bug: in the end nobody proposed",
     file: `${FOLDER}/dispel.ts`,
-    find: "would ever be decided.\n    this.#next = Math.max(this.#next, seq + 1);",
-    replace: "would ever be decided.",
+    find: "propose in it any more.\n    this.#next = Math.max(this.#next, seq + 1);",
+    replace: "propose in it any more.",
     test: ["packages/testkit/src/complete/complete.test.ts", "'dispel': whichever replica is down"],
   },
   "dispel-same-value": {
