@@ -72,7 +72,7 @@ test.concurrent.each<[string[], RegExp]>([
   [["up", "--http", "65536"], /from 16 to 65535/],
   [["bench", "--clients", "1e9"], /from 1 to/],
   [["bench", "--duration", "0"], /from 0\.1/],
-  [["bench", "--bundle", "4096"], /--bundle 1820 is the most/],
+  [["bench", "--bundle", "4096"], /give --bundle 1820 or less/],
   [["bench", "--payload", "999999999"], /from 0 to/],
   [
     ["bench", "--protocol", "single-sbft", "--replicas", "5", "--slow", "1"],

@@ -37,7 +37,7 @@ async function inspect(folder: string, { json }: { readonly json?: true }): Prom
   else printLine(describe(found, before));
   if (found.damage.length > 0) {
     throw new Failure(
-      `${found.damage.length} damaged: move the data folder away and start the replica, which gets the state from its peers. ` +
+      `the store is damaged: move the data folder away and start the replica, which gets the state from its peers. ` +
         "Never put a backup in its place: an older memory may contradict what the replica has signed",
     );
   }

@@ -39,6 +39,6 @@ export function checkBundle({ bundle, payload }: LoadOptions): void {
   const most = Math.floor(LIMITS.requestBytesMax / (payload + PER_COMMAND_BYTES));
   if (bundle <= most) return;
   throw new UsageError(
-    `a request of ${bundle} values of ${payload} bytes is too long: --bundle ${most} is the most`,
+    `a request of ${bundle} values of ${payload} bytes is too long: give --bundle ${most} or less`,
   );
 }

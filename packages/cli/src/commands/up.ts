@@ -173,7 +173,7 @@ function checkExisting(directory: string, options: UpOptions): void {
   const { replicas, protocol, slow, http, replies, origin } = options;
   if (origin !== undefined) {
     throw new UsageError(
-      `the cluster in ${directory} is there: list sites as "origins" in each replica.json`,
+      `the cluster in ${directory} exists already, so --origin cannot change it: list sites as "origins" in each replica.json`,
     );
   }
   const { genesis } = new LocalCluster(directory);

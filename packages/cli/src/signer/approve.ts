@@ -127,6 +127,6 @@ function checkCanSign(seeds: readonly Uint8Array[], file: string): void {
   try {
     if (isThere(file)) readApprovalFile(file);
   } catch {
-    throw new UsageError(`${file} exists and is no approval: name another file with --out`);
+    throw new UsageError(`${file} exists and is not a file of approvals: name another file with --out`);
   }
 }

@@ -62,7 +62,7 @@ export function protocolOfGenesis({ protocol, protocolFile }: Genesis): Protocol
 export function faultsOf(named: string | Protocol, n: number, slow: number): FaultModel {
   const protocol = typeof named === "string" ? protocolOf(named) : named;
   if (slow > 0 && protocol.fastPath !== true) {
-    throw new ConfigurationError(`${protocol.name} has no fast path for the slow: leave slowReplicas at 0`);
+    throw new ConfigurationError(`${protocol.name} has no fast path, so it makes no allowance for slow replicas: leave slowReplicas at 0`);
   }
   let fewest = 1;
   while (protocol.faults(fewest, slow).f < 1) fewest += 1;
@@ -133,7 +133,7 @@ function ed25519KeysOf({ hostKey, signer, gatewayKey }: GenesisReplica): [string
 function checkEd25519Key(name: string, key: string): void {
   if (isSoundPoint(Buffer.from(key, "hex"))) return;
   throw new ConfigurationError(
-    `${name} is no sound Ed25519 key (of small order, or badly spelt): make it anew`,
+    `${name} is no sound Ed25519 key (it has small order, or an invalid encoding): make a new key`,
   );
 }
 

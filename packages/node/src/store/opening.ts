@@ -178,7 +178,7 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
 /** @throws ConfigurationError when the store has no identity record */
 export function identityIn(database: SealedDatabase, dir: string): Identity {
   const found = database.readJson<Identity>(METADATA_KEYS.identity);
-  if (found === undefined) throw damaged(dataPath(dir), "it does not say whose it is");
+  if (found === undefined) throw damaged(dataPath(dir), "it lacks the record that names its cluster and replica");
   return found;
 }
 
@@ -224,7 +224,7 @@ export function restore(database: SealedDatabase, dir: string, retention: Retent
   for (const { start, end } of RANGES.counted) for (const bytes of database.keys(start, end)) count(bytes);
   const account = database.readJson<Account>(METADATA_KEYS.account);
   if (account?.keys !== keys || account.checksum !== checksum) {
-    throw damaged(dataPath(dir), `it holds ${keys} records and should hold ${account?.keys} others`);
+    throw damaged(dataPath(dir), `its ${keys} records are not the ${account?.keys} that were written`);
   }
   return account;
 }

@@ -81,7 +81,7 @@ export class TreeCheck {
     const found = [this.#branchPages, this.#leafPages, this.#overflowPages, this.#entries];
     const said = [branchPages, leafPages, overflowPages, entries];
     if (found.join() !== said.join())
-      this.#file.refuse(`its tree has ${found} parts, and should have ${said}`);
+      this.#file.refuse(`its tree has ${found} branch pages, leaf pages, overflow pages and entries, and should have ${said}`);
   }
 
   #walk(number: number, depth: number, bounds: Bounds): void {
@@ -179,7 +179,7 @@ export class TreeCheck {
 
   #markUsed(first: number, count: number): void {
     if (!this.#file.usage.take(first, count)) {
-      this.#file.refuse(`page ${first} is named where it cannot be, or named twice`);
+      this.#file.refuse(`page ${first} is outside the file, or is used twice`);
     }
   }
 
