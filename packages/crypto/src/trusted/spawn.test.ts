@@ -57,6 +57,14 @@ describe.skipIf(!existsSync(entry))("a signer in its own process", () => {
     expect(readdirSync(parent)).toEqual(["signer"]);
   });
 
+  test("that folder is also removed when the signer is killed", async () => {
+    socketPath = join(parent, "elsewhere", "socket");
+    const signer = await start();
+    process.kill(signer.pid, "SIGKILL");
+    await signer.exited;
+    expect(readdirSync(parent)).toEqual(["signer"]);
+  });
+
   test("killed at any moment, it remembers what it certified, and certifies the same again bit for bit", async () => {
     const first = await start();
     const requests = [ask(1, "a"), ask(2, "b"), ask(3, "c", "continuing")];

@@ -1,6 +1,6 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
-import { rmdir } from "node:fs/promises";
+import { lstatSync, rmdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
@@ -67,6 +67,8 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
     await Promise.race([once(child.stdout, "data"), loss]);
     lost.signal.throwIfAborted();
     const connection = await connectSigner(options.socketPath, { patience: lost.signal });
+    const removeSocket = socketRemover(options.socketPath, directory);
+    exited.then(removeSocket, removeSocket);
     const disconnect = connection.close.bind(connection);
     const close = async (): Promise<void> => {
       await disconnect();
@@ -74,7 +76,6 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
       const late = new Countdown(STOP_MILLIS, () => child.kill("SIGKILL"));
       await exited;
       late.stop();
-      await removeSocketFolder(options.socketPath, directory);
     };
     return Object.assign(connection, { pid: child.pid ?? 0, exited, close });
   } catch (error) {
@@ -85,9 +86,24 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
   }
 }
 
-/** Removes the folder that was made for a socket outside the signer's directory. A folder that is not empty stays. */
-async function removeSocketFolder(socketPath: string, directory: string): Promise<void> {
-  if (dirname(socketPath) !== directory) await rmdir(dirname(socketPath)).catch(() => undefined);
+/**
+ * Returns the function that cleans up after the signer that listens on `socketPath` now. That function deletes
+ * the socket, which a killed signer leaves behind, and then the socket's folder if it is empty and outside the
+ * signer's directory. It is synchronous, because a replica exits soon after it has lost its signer.
+ */
+function socketRemover(socketPath: string, directory: string): () => void {
+  const createdAt = (): bigint | undefined =>
+    lstatSync(socketPath, { bigint: true, throwIfNoEntry: false })?.mtimeNs;
+  const own = createdAt();
+  return () => {
+    try {
+      // The socket is the journal's lock, so one that a later signer has made must stay.
+      if (own !== undefined && createdAt() === own) rmSync(socketPath);
+      if (dirname(socketPath) !== directory) rmdirSync(dirname(socketPath));
+    } catch {
+      // The folder has other content, or is gone already.
+    }
+  };
 }
 
 function endOf(code: number | null, last: string): string {
