@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
+import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { beforeAll, expect, test, vi } from "vitest";
 import type { InitialCluster } from "../configuration/init-cluster.ts";
@@ -114,6 +115,23 @@ test("a start that fails otherwise, and a replica that fails later, are status 1
   expect([code, stdout.length]).toEqual([ExitCode.Failed, 1]);
   // What follows from an impossible state must not be made durable.
   expect(stop).not.toHaveBeenCalled();
+});
+
+test("a lost signer is logged by its message alone, and any other failure with its error", async () => {
+  const fatal = vi.fn();
+  const failingWith =
+    (error: Error): Start =>
+    async (_, { logger }) => {
+      logger.fatal = fatal;
+      return fakeReplica({ failed: Promise.resolve(error) });
+    };
+  const cause = new Error("read ECONNRESET");
+  const lost = new SignerUnavailable("the signer has lost the connection (read ECONNRESET)", { cause });
+  for (const error of [lost, cause]) await run(["--config", folder], failingWith(error));
+  expect(fatal.mock.calls).toEqual([
+    [{ reason: lost.message }, "the replica failed"],
+    [{ err: cause }, "the replica failed"],
+  ]);
 });
 
 test("where no replica can run, it is refused with the way out", () => {

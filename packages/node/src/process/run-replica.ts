@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import type { ServiceId } from "@destiny/core/service/service";
+import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
 import {
   configurationIn,
   loadReplicaConfiguration,
@@ -240,7 +241,8 @@ function logFailure(error: unknown, { reason }: Surroundings, { logger }: Log): 
   const what =
     error instanceof InvariantViolation ? "broken invariant, please report it" : "the replica failed";
   reason?.(`${what}: ${messageOf(error)}`);
-  logger.fatal({ err: error }, what);
+  // A lost signer is no bug, so its stack would mislead, and its message already includes the cause.
+  logger.fatal(error instanceof SignerUnavailable ? { reason: error.message } : { err: error }, what);
 }
 
 function messageOf(error: unknown): string {
