@@ -88,7 +88,8 @@ function refreshClientFile({ clientFile, epochs }: Survey): void {
 /** A file is replaced only if it is a change, and without `--out` only if no approvals of another open change are lost. */
 function checkReplaceable(file: string, proposal: Proposal, isNamed: boolean): void {
   const saved = savedIn(file);
-  if (saved === null) throw new UsageError(`${file} exists and is not a change.json: name another file with --out`);
+  if (saved === null)
+    throw new UsageError(`${file} exists and is not a change.json: name another file with --out`);
   const isOutdated =
     saved.cluster === proposal.cluster &&
     (saved.epoch !== proposal.epoch || saved.serial !== proposal.serial);

@@ -35,7 +35,9 @@ const TURNS = 3;
 /** `destiny experiment calibrate`: the costs of this machine, and the error of the model. */
 export function calibrateCommand(): Command {
   const command = new Command(NAME)
-    .description("measure this machine's costs for the simulator, and the simulator's error against real clusters")
+    .description(
+      "measure this machine's costs for the simulator, and the simulator's error against real clusters",
+    )
     .addOption(new Option("--keep", "do not overwrite the cost profile named modern"))
     .addOption(
       new Option("--only <protocols...>", "compare only clusters of these protocols").choices([

@@ -72,7 +72,10 @@ export function checkCommand(): Command {
       new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
     )
     .addOption(
-      new Option("--signers <kind>", "the kind of signers; a new external signer needs approvals (default: child)")
+      new Option(
+        "--signers <kind>",
+        "the kind of signers; a new external signer needs approvals (default: child)",
+      )
         .choices(["child", "external"])
         .conflicts("changes"),
     )
@@ -89,9 +92,11 @@ export function checkCommand(): Command {
         .argParser(range)
         .default(range("1..100"), "1..100"),
     )
-    .addOption(new Option("--jobs <n>", "how many processes simulate in parallel").argParser(whole(1, JOBS_MAX)).default(2))
+    .addOption(new Option("--jobs <n>", "processes to run at once").argParser(whole(1, JOBS_MAX)).default(2))
     .addOption(
-      new Option("--replay <seed>", "simulate only this seed, and print its events").argParser(whole(0, SEED_MAX)),
+      new Option("--replay <seed>", "simulate only this seed, and print its events").argParser(
+        whole(0, SEED_MAX),
+      ),
     )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)

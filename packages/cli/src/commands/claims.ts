@@ -30,7 +30,11 @@ interface ClaimsOptions {
 export function claimsCommand(): Command {
   return new Command("claims")
     .description("compare the paper's claims with the records of destiny experiment")
-    .addOption(new Option("--from <folder>", "the folder with the records of destiny experiment").default("experiments"))
+    .addOption(
+      new Option("--from <folder>", "the folder with the records of destiny experiment").default(
+        "experiments",
+      ),
+    )
     .addOption(new Option("--markdown", "print a page in Markdown").conflicts("json"))
     .addOption(new Option("--strict", "exit status 1 if any claim fails"))
     .addOption(jsonOption())

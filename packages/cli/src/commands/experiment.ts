@@ -106,7 +106,10 @@ export function experimentCommand(): Command {
       "start no further run after this many minutes; repeat the command to continue",
       whole(0, MINUTES_MAX),
     )
-    .option("--replace", "with the figure all: first delete the records of earlier code that behaved differently")
+    .option(
+      "--replace",
+      "with the figure all: first delete the records of earlier code that behaved differently",
+    )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(experiment)

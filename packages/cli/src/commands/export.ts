@@ -74,7 +74,12 @@ export function exportCommand(): Command {
       decimal(0.1, 3600),
       30,
     )
-    .addOption(new Option("--config <folder>", "export from the folder of this stopped replica, not from a running cluster").conflicts(ofCluster))
+    .addOption(
+      new Option(
+        "--config <folder>",
+        "export from the folder of this stopped replica, not from a running cluster",
+      ).conflicts(ofCluster),
+    )
     .option(
       "--program <file>",
       "with --config: the module of the service (default: the one that the replica ran)",

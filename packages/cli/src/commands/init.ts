@@ -95,7 +95,12 @@ export function initCommand(): Command {
     .addOption(keepEventsOption())
     .addOption(keepEventsMibOption())
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
-    .addOption(portOption("--base-port <port>", "the first of the consecutive ports on each host: mesh, clients, HTTP"))
+    .addOption(
+      portOption(
+        "--base-port <port>",
+        "the first of the consecutive ports on each host: mesh, clients, HTTP",
+      ),
+    )
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())

@@ -64,10 +64,10 @@ export function keysCommand(): Command {
     .option("--cluster <file>", "the cluster's client.json, for a new machine")
     .option("--signer <file>", "the signer-card.json of an external signer (default: a child process signs)")
     .addOption(
-      new Option("--founding", "make a founding card, for a new cluster that destiny assemble will make").conflicts([
-        "cluster",
-        "program",
-      ]),
+      new Option(
+        "--founding",
+        "make a founding card, for a new cluster that destiny assemble will make",
+      ).conflicts(["cluster", "program"]),
     )
     .addOption(protocolOption().default(undefined, "destiny; only with --founding"))
     .addOption(
@@ -80,7 +80,9 @@ export function keysCommand(): Command {
       "--admin <id>",
       "with --founding: the id of this organisation's administrator, or a file that has it",
     )
-    .addOption(portOption("--base-port <port>", "the first of four consecutive ports: mesh, clients, HTTP, status"))
+    .addOption(
+      portOption("--base-port <port>", "the first of four consecutive ports: mesh, clients, HTTP, status"),
+    )
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())

@@ -29,7 +29,12 @@ export function withLoadOptions(command: Command): Command {
   add("--payload <bytes>", "size of each value written", whole(0, VALUE_BYTES_MAX), 512);
   add("--keys <n>", "how many different keys are written", whole(1, 100_000_000), 10_000);
   add("-d, --duration <seconds>", "how long to measure", decimal(0.1, 7 * DAY_SECONDS), 10);
-  add("--warmup <seconds>", "how long the load runs before the measurement begins", decimal(0, DAY_SECONDS), 3);
+  add(
+    "--warmup <seconds>",
+    "how long the load runs before the measurement begins",
+    decimal(0, DAY_SECONDS),
+    3,
+  );
   add("--generators <n>", "how many processes run the clients", whole(1, 64), 1);
   return command.addOption(jsonOption());
 }

@@ -39,7 +39,9 @@ export function loadCommand(): Command {
   const command = new Command("load")
     .description("measure a running cluster under closed-loop load, for seconds or for hours")
     .addOption(
-      new Option("--interval <seconds>", "time between two lines of progress").argParser(decimal(0.5, 3600)).default(10),
+      new Option("--interval <seconds>", "time between two lines of progress")
+        .argParser(decimal(0.5, 3600))
+        .default(10),
     )
     .addHelpText("after", EXAMPLES);
   return withLoadOptions(withClusterOptions(command)).action(load);

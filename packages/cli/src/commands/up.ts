@@ -109,7 +109,10 @@ export function upCommand(): Command {
     .addOption(clientsOption())
     .addOption(accessOption())
     .addOption(
-      portOption("--http <port>", "HTTP port of replica 0 of a new cluster; each further replica's port is 3 higher"),
+      portOption(
+        "--http <port>",
+        "HTTP port of replica 0 of a new cluster; each further replica's port is 3 higher",
+      ),
     )
     .addOption(originOption())
     .addOption(wanOption())

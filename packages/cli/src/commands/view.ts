@@ -67,7 +67,8 @@ function prepare(file: string, { out, export: exported }: ViewOptions): string |
 function write(path: string, text: string, trace: string): void {
   try {
     const [target, source] = [statSync(path, { throwIfNoEntry: false }), statSync(trace)];
-    if (target?.ino === source.ino && target.dev === source.dev) throw new Error("that would overwrite the trace");
+    if (target?.ino === source.ino && target.dev === source.dev)
+      throw new Error("that would overwrite the trace");
     writeFileSync(path, text);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

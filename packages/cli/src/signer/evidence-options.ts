@@ -12,7 +12,10 @@ export interface EvidenceOptions {
 export function withEvidenceOptions(command: Command): Command {
   return command
     .option("--evidence <file>", "the evidence.json of an attested signer")
-    .option("--policy <file>", "the policy that the signer's hardware report must meet; a signer without evidence is then refused")
+    .option(
+      "--policy <file>",
+      "the policy that the signer's hardware report must meet; a signer without evidence is then refused",
+    )
     .option(
       "--certificates <file>",
       "AMD's certificates in PEM or DER, if the evidence lacks them; may be repeated",

@@ -20,7 +20,7 @@ const HELLO_BYTES = 2 + 32 + 32;
 /** The limit for frames after the hello: version, kind, length and the largest request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
-const FAREWELL_MILLIS = 1_000;
+const LINGER_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
 
 /**
@@ -171,7 +171,7 @@ export class ClientConnection {
     // message.
     this.#socket.resume();
     this.#shut(fault);
-    this.#deadline = new Countdown(FAREWELL_MILLIS, () => this.#socket.destroy());
+    this.#deadline = new Countdown(LINGER_MILLIS, () => this.#socket.destroy());
   }
 
   /** Ends the connection at once. */

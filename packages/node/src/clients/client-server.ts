@@ -42,14 +42,14 @@ const SWEEP_MILLIS = 1_000;
  * A crowded replica notifies about one in this many clients per sweep. If all clients left at once, they
  * would overload the next replica.
  */
-const CLIENTS_PER_TOLD = 20;
+const CLIENTS_PER_NOTICE = 20;
 /** Refusals which mean that the request's timestamp has already passed. */
-const PASSED: readonly RefusalCode[] = [
+const STALE_TIMESTAMP_CODES: readonly RefusalCode[] = [
   RefusalCode.TimestampUsed,
   RefusalCode.Superseded,
   RefusalCode.Expired,
 ];
-const NOBODY: Digest = "\0".repeat(32);
+const NO_CLIENT: Digest = "\0".repeat(32);
 
 /**
  * The server for client connections: TLS 1.3 with the replica's certificate, and one message per frame. A
@@ -107,7 +107,7 @@ export class ClientServer {
     };
     this.#sweep = setInterval(() => {
       this.#closeOverdue();
-      if (options.noticeFor(NOBODY).crowded) this.#askSomeToLeave();
+      if (options.noticeFor(NO_CLIENT).crowded) this.#askSomeToLeave();
     }, SWEEP_MILLIS);
     port.serve((socket, admitted) => this.#onSecure(socket, admitted));
   }
@@ -130,7 +130,7 @@ export class ClientServer {
    */
   send(client: Digest, message: ReplicaMessage): void {
     let encoded: Uint8Array | undefined;
-    const isLate = message.type === "refusal" && PASSED.includes(message.code);
+    const isLate = message.type === "refusal" && STALE_TIMESTAMP_CODES.includes(message.code);
     for (const connection of [...this.#registry.of(client)]) {
       if (isLate) this.#notify(connection, client);
       encoded ??= encodeReplicaMessage(message);
@@ -185,7 +185,7 @@ export class ClientServer {
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
     const [first] = connection.clients;
     this.#frames.release(connection);
-    if (frame === TOO_LONG) return connection.refuse(refusalOf(first ?? NOBODY), "frame-length");
+    if (frame === TOO_LONG) return connection.refuse(refusalOf(first ?? NO_CLIENT), "frame-length");
     if (connection.takesNotices && first !== undefined && isHeartbeat(frame)) {
       return connection.send(HEARTBEAT);
     }
@@ -194,7 +194,7 @@ export class ClientServer {
     }
     const message = unlessMalformed(() => decodeClientMessage(frame, digestOf));
     if (message?.type === "hello") return this.#onHello(connection, message);
-    if (first === undefined) return connection.refuse(refusalOf(NOBODY), "hello");
+    if (first === undefined) return connection.refuse(refusalOf(NO_CLIENT), "hello");
     if (message === null) return connection.refuse(refusalOf(first), "malformed");
     const named = message.type === "submit" ? message.request.client : message.assign.client;
     if (!connection.clients.has(named)) return connection.refuse(refusalOf(first), "impostor");
@@ -321,7 +321,7 @@ export class ClientServer {
 
   #askSomeToLeave(): void {
     const clients = this.#registry.names();
-    for (let told = 0; told < clients.length; told += CLIENTS_PER_TOLD) {
+    for (let told = 0; told < clients.length; told += CLIENTS_PER_NOTICE) {
       const client = clients[randomInt(clients.length)] as Digest;
       for (const connection of this.#registry.of(client)) this.#notify(connection, client);
     }

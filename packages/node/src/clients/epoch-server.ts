@@ -16,7 +16,7 @@ export class EpochServer {
   readonly #limits: ClientLimits;
   readonly #report: (fault: ClientFault) => void;
   /** The connections that have been given a page, oldest first, each with the page's length. */
-  readonly #answered = new Map<TLSSocket, number>();
+  readonly #pageBytesBySocket = new Map<TLSSocket, number>();
   #bytes = 0;
 
   constructor(source: EpochSource, limits: ClientLimits, report: (fault: ClientFault) => void) {
@@ -52,19 +52,19 @@ export class EpochServer {
 
   #send(socket: TLSSocket, after: number): void {
     const page = encodeFrame(Buffer.from(writeEpochPage(this.#source, after)));
-    for (const oldest of this.#answered.keys()) {
+    for (const oldest of this.#pageBytesBySocket.keys()) {
       if (this.#bytes + page.length <= this.#limits.epochBytesMax) break;
       this.#forget(oldest);
       oldest.destroy();
       this.#report("slow-reader");
     }
-    this.#answered.set(socket, page.length);
+    this.#pageBytesBySocket.set(socket, page.length);
     this.#bytes += page.length;
     socket.end(page);
   }
 
   #forget(socket: TLSSocket): void {
-    this.#bytes -= this.#answered.get(socket) ?? 0;
-    this.#answered.delete(socket);
+    this.#bytes -= this.#pageBytesBySocket.get(socket) ?? 0;
+    this.#pageBytesBySocket.delete(socket);
   }
 }

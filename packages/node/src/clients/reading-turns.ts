@@ -14,15 +14,15 @@ type Reader = Pick<ClientConnection, "pause" | "resume">;
  */
 export class ReadingTurns {
   readonly #waiting = new Set<Reader>();
-  #spent = 0;
+  #bytesThisTurn = 0;
   #scheduled = false;
 
   spend(connection: Reader, bytes: number): void {
-    this.#spent += bytes;
+    this.#bytesThisTurn += bytes;
     // Schedule the reset of the budget only when half of it is spent. Light traffic then needs no callback in
     // most turns.
-    if (this.#spent > TURN_BYTES / 2) this.#schedule();
-    if (this.#spent <= TURN_BYTES) return;
+    if (this.#bytesThisTurn > TURN_BYTES / 2) this.#schedule();
+    if (this.#bytesThisTurn <= TURN_BYTES) return;
     this.#waiting.add(connection);
     connection.pause("turn");
   }
@@ -40,7 +40,7 @@ export class ReadingTurns {
 
   #nextTurn(): void {
     this.#scheduled = false;
-    this.#spent = 0;
+    this.#bytesThisTurn = 0;
     let resumed = 0;
     for (const connection of this.#waiting) {
       if (resumed === RESUMED_PER_TURN) return this.#schedule();

@@ -33,19 +33,21 @@ async function askProgram(file: string, flags: readonly string[], founding?: Jso
   // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
   // reason on its standard error.
   child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
-  let told: ServiceId | null = null;
+  let reportedId: ServiceId | null = null;
   child.on("message", (message: ServiceId | null) => {
-    told = message;
+    reportedId = message;
   });
-  const [said, [code]] = await Promise.all([
+  const [errorOutput, [code]] = await Promise.all([
     child.stderr === null ? "" : text(child.stderr),
     once(child, "exit"),
   ]);
-  if (told !== null) return told;
+  if (reportedId !== null) return reportedId;
   if (code === 0) {
     throw new ConfigurationError(
       `the service of ${path} does not say what it is: make it with defineService, or give it an id`,
     );
   }
-  throw new ConfigurationError(said.trim().replace(/^destiny: /, "") || `${path} ended with status ${code}`);
+  throw new ConfigurationError(
+    errorOutput.trim().replace(/^destiny: /, "") || `${path} ended with status ${code}`,
+  );
 }

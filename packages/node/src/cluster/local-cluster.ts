@@ -52,9 +52,11 @@ export class LocalCluster {
   readonly #options: LocalClusterOptions;
   /** All processes by folder, also those of machines that join or leave. */
   readonly #running = new Map<string, ReplicaProcess>();
-  readonly #expected = new Set<ReplicaProcess>();
+  readonly #expectedExits = new Set<ReplicaProcess>();
   readonly #stopping = new AbortController();
-  #described: { readonly epochs: readonly Genesis[]; readonly description: ClusterDescription } | undefined;
+  #cachedDescription:
+    | { readonly epochs: readonly Genesis[]; readonly description: ClusterDescription }
+    | undefined;
 
   /**
    * Throws `ConfigurationError` unless the folder holds a cluster with all its replicas. Members of later
@@ -79,8 +81,9 @@ export class LocalCluster {
 
   get description(): ClusterDescription {
     const epochs = this.machines.epochs();
-    if (this.#described?.epochs !== epochs) this.#described = { epochs, description: describeEpochs(epochs) };
-    return this.#described.description;
+    if (this.#cachedDescription?.epochs !== epochs)
+      this.#cachedDescription = { epochs, description: describeEpochs(epochs) };
+    return this.#cachedDescription.description;
   }
 
   /** Members that run, by id. */
@@ -178,7 +181,7 @@ export class LocalCluster {
   async stopReplica(id: ReplicaId): Promise<void> {
     const running = this.processes.get(id);
     if (running === undefined) return;
-    this.#expected.add(running);
+    this.#expectedExits.add(running);
     await running.stop();
   }
 
@@ -186,7 +189,7 @@ export class LocalCluster {
   async kill(id: ReplicaId): Promise<void> {
     const running = this.processes.get(id);
     if (running === undefined) return;
-    this.#expected.add(running);
+    this.#expectedExits.add(running);
     await running.kill();
   }
 
@@ -197,7 +200,7 @@ export class LocalCluster {
   async stop(reason: unknown = new Error("the cluster stops")): Promise<void> {
     if (!this.#stopping.signal.aborted) this.#stopping.abort(reason);
     const running = [...this.#running.values()];
-    for (const each of running) this.#expected.add(each);
+    for (const each of running) this.#expectedExits.add(each);
     await Promise.all(running.map((each) => each.stop()));
   }
 
@@ -233,14 +236,14 @@ export class LocalCluster {
 
   async #discard(folder: string): Promise<void> {
     const running = this.#running.get(folder);
-    if (running !== undefined) this.#expected.add(running);
+    if (running !== undefined) this.#expectedExits.add(running);
     await running?.kill();
     rmSync(folder, { recursive: true, force: true });
   }
 
   #onExit(ended: ReplicaProcess, exit: Exit): void {
     if (this.#running.get(ended.directory) === ended) this.#running.delete(ended.directory);
-    if (this.#expected.delete(ended)) return;
+    if (this.#expectedExits.delete(ended)) return;
     const hasLeft = exit.code === 0 && this.positionOf(ended.directory) === undefined;
     if (!hasLeft) this.#options.onLost?.(ended, exit);
   }

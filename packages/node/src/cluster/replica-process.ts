@@ -164,20 +164,20 @@ export class ReplicaProcess {
     if (stdout === null) return;
     const waiting = new AbortController();
     const either = signal === undefined ? waiting.signal : AbortSignal.any([waiting.signal, signal]);
-    const spoke = once(createInterface({ input: stdout }), "line", { signal: either });
+    const firstLine = once(createInterface({ input: stdout }), "line", { signal: either });
     let seconds = 0;
     const reminder = setInterval(() => {
       seconds += REMIND_SECONDS;
       onSlow?.(this.id, seconds);
     }, REMIND_SECONDS * 1_000);
-    const end = await Promise.race([spoke, this.exited])
+    const end = await Promise.race([firstLine, this.exited])
       .catch((error: unknown) => {
         throw signal?.reason ?? error;
       })
       .finally(() => {
         clearInterval(reminder);
         waiting.abort();
-        spoke.catch(() => undefined);
+        firstLine.catch(() => undefined);
       });
     if (Array.isArray(end)) return;
     throw new ReplicaStartError(
@@ -196,7 +196,7 @@ export function describeExit({ code, signal, reason }: Exit): string {
 
 function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
   const { directory, runtimeOptions = [], program = entryPath(), service } = options;
-  setAside(logPath);
+  rotateLog(logPath);
   const log = openSync(logPath, "a", 0o600);
   try {
     const args = [...RUNTIME_OPTIONS, ...runtimeOptions, program, "--config", directory, "--exit-with-stdin"];
@@ -210,7 +210,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
   }
 }
 
-function setAside(logPath: string): void {
+function rotateLog(logPath: string): void {
   const size = statSync(logPath, { throwIfNoEntry: false })?.size ?? 0;
   if (size > LOG_BYTES_MAX) renameSync(logPath, `${logPath}.1`);
 }

@@ -16,15 +16,15 @@ export const GATEWAYS = "gateways";
  * is written.
  */
 const NAMES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
-const SAYS = `must be a public key of 64 hexadecimal digits, or one of ${NAMES.map((name) => `"${name}"`).join(", ")}`;
+const CLIENT_MESSAGE = `must be a public key of 64 hexadecimal digits, or one of ${NAMES.map((name) => `"${name}"`).join(", ")}`;
 const REMEDY =
   'write it like {"rules": [{"clients": ["client.key"], "read": ["public/"], "write": ["app/"]}]}';
 
 const client = z
-  .string(SAYS)
+  .string(CLIENT_MESSAGE)
   .trim()
   .toLowerCase()
-  .refine((text) => NAMES.includes(text) || /^[0-9a-f]{64}$/.test(text), SAYS);
+  .refine((text) => NAMES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
 
 /** Reads the file of `init --access`. Throws a `ConfigurationError` that names the invalid place. */
 export function readAccessFile(path: string): readonly GenesisAccessRule[] {

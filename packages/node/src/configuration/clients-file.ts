@@ -3,7 +3,7 @@ import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readText } from "@destiny/system/files/read-text";
 
-const HOW = "destiny key show FILE prints the id of a key";
+const REMEDY = "destiny key show FILE prints the id of a key";
 /** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
 const ID_LIKE = /[0-9a-z]{40,}/gi;
 const HEADING = /\b(ids?|keys?|clients?|names?)\b/i;
@@ -22,9 +22,9 @@ const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
 export function readClientsFile(path: string): string[] {
   const text = readText(path, "name a file with one client id on each line");
   if (/seed"\s*:/i.test(text))
-    throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${HOW}`);
+    throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${REMEDY}`);
   const ids = /^\s*[[{]/.test(text) ? idsInJson(parseJson(text, path), path, "") : idsInLines(text, path);
-  if (ids.length === 0) throw new ConfigurationError(`${path} lists no client: ${HOW}`);
+  if (ids.length === 0) throw new ConfigurationError(`${path} lists no client: ${REMEDY}`);
   return [...new Set(ids)];
 }
 
@@ -65,6 +65,6 @@ function checkId(word: string, place: string): string {
 
 function notAnId(place: string): ConfigurationError {
   return new ConfigurationError(
-    `${place} has no client id, which is a public key in 64 hexadecimal digits: ${HOW}`,
+    `${place} has no client id, which is a public key in 64 hexadecimal digits: ${REMEDY}`,
   );
 }

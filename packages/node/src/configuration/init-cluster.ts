@@ -11,7 +11,7 @@ import { openBls } from "@destiny/crypto/bls/open";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { toJsonText, writeNewFile } from "../files/secret-file.ts";
-import { faultsOf, protocolOf, tryParameters } from "../genesis/check-genesis.ts";
+import { checkParametersFit, faultsOf, protocolOf } from "../genesis/check-genesis.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import {
   type EpochStart,
@@ -188,7 +188,7 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
 export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
   const parameters = withReplies({ ...defaultParameters(n), ...chosen });
   faultsOf(protocol, n, parameters.slowReplicas);
-  tryParameters(parameters);
+  checkParametersFit(parameters);
   return parameters;
 }
 

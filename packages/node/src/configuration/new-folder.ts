@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { syncDirectory } from "@destiny/system/files/writing";
 
 /** Entries that operating systems create in an otherwise empty volume or folder. */
-const OF_SYSTEM: readonly string[] = ["lost+found", ".DS_Store"];
+const SYSTEM_ENTRIES: readonly string[] = ["lost+found", ".DS_Store"];
 
 /**
  * Creates a temporary folder on the same file system as the target, so that a rename can move the files into
@@ -67,7 +67,7 @@ export function checkEmpty(directory: string): void {
   } catch {
     throw new ConfigurationError(`${directory} is no folder that this user may read: choose another`);
   }
-  const [first] = content.filter((name) => !OF_SYSTEM.includes(name));
+  const [first] = content.filter((name) => !SYSTEM_ENTRIES.includes(name));
   if (first !== undefined) {
     throw new ConfigurationError(
       `${directory} is not empty, it has ${first}: choose a new folder, a cluster is never overwritten`,

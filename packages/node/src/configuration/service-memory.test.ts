@@ -7,7 +7,7 @@ import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test } from "vitest";
 import { clusterOf } from "../genesis/genesis.ts";
 import { loadReplicaConfiguration, type ReplicaConfiguration } from "./replica-configuration.ts";
-import { readServiceMemory, settleService } from "./service-memory.ts";
+import { checkAndRecordService, readServiceMemory } from "./service-memory.ts";
 
 const jobs = (version: number): Service =>
   defineService({ name: "jobs", version, initial: () => ({}), commands: {} }).create();
@@ -22,16 +22,16 @@ test("a replica runs the service that the genesis names, in its version, and no 
   const replica = await replicaOf({ service, program: "/app/jobs.js" });
   expect(replica.genesis.service).toEqual(service);
   expect(readServiceMemory(replica.directory)).toEqual({ service, program: "/app/jobs.js" });
-  settleService(replica, jobs(2), "/srv/jobs.js");
+  checkAndRecordService(replica, jobs(2), "/srv/jobs.js");
   expect(readServiceMemory(replica.directory)?.program).toBe("/srv/jobs.js");
-  expect(() => settleService(replica, new KeyValue(), null)).toThrow(
+  expect(() => checkAndRecordService(replica, new KeyValue(), null)).toThrow(
     /runs the service "jobs", version 2, and this program has the service "key-value", version 1: .*--program FILE/,
   );
-  expect(() => settleService(replica, jobs(3), "/srv/jobs.js")).toThrow(
+  expect(() => checkAndRecordService(replica, jobs(3), "/srv/jobs.js")).toThrow(
     /version 2, and .* "jobs", version 3/,
   );
   const nameless = { ...jobs(2), id: undefined } as unknown as Service;
-  expect(() => settleService(replica, nameless, null)).toThrow(/a service without an id/);
+  expect(() => checkAndRecordService(replica, nameless, null)).toThrow(/a service without an id/);
   expect(readServiceMemory(replica.directory)).toEqual({ service, program: "/srv/jobs.js" });
 });
 
@@ -39,26 +39,30 @@ test("a program may have later versions beside the one in force", async () => {
   const common = { name: "jobs", initial: () => ({}), commands: {} };
   const program = defineService({ ...common, version: 2, previous: defineService(common) });
   const replica = await replicaOf({ service: { name: "jobs", version: "1" } });
-  settleService(replica, program, "/srv/jobs.js");
+  checkAndRecordService(replica, program, "/srv/jobs.js");
   expect(readServiceMemory(replica.directory)?.service?.version).toBe("1");
   const later = await replicaOf({ service: { name: "jobs", version: "3" } });
-  expect(() => settleService(later, program, null)).toThrow(/version 3, and .* "jobs", versions 1, 2/);
+  expect(() => checkAndRecordService(later, program, null)).toThrow(
+    /version 3, and .* "jobs", versions 1, 2/,
+  );
 });
 
 test("where the genesis names none, a replica goes on with the service of its first start", async () => {
   const replica = await replicaOf({});
   expect(readServiceMemory(replica.directory)).toBeUndefined();
-  settleService(replica, jobs(1), "/srv/jobs.js");
-  expect(() => settleService(replica, new KeyValue(), null)).toThrow(/runs the service "jobs", version 1/);
-  settleService(replica, jobs(1), "/srv/jobs.js");
+  checkAndRecordService(replica, jobs(1), "/srv/jobs.js");
+  expect(() => checkAndRecordService(replica, new KeyValue(), null)).toThrow(
+    /runs the service "jobs", version 1/,
+  );
+  checkAndRecordService(replica, jobs(1), "/srv/jobs.js");
 });
 
 test("data that does not say which service made it is opened by any, and nothing is remembered", async () => {
   const replica = await replicaOf({});
   mkdirSync(replica.dataDirectory);
   writeFileSync(join(replica.dataDirectory, "data.mdb"), "");
-  settleService(replica, jobs(1), "/srv/jobs.js");
-  settleService(replica, new KeyValue(), null);
+  checkAndRecordService(replica, jobs(1), "/srv/jobs.js");
+  checkAndRecordService(replica, new KeyValue(), null);
   expect(existsSync(join(replica.directory, "service.json"))).toBe(false);
 });
 

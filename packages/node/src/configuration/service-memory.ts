@@ -58,7 +58,7 @@ export function writeServiceMemory(directory: string, { service, program }: Serv
  * in the replica's folder. The cluster's service is the one that the genesis names, or else the one already
  * recorded in the folder. Throws {@link ConfigurationError} on a mismatch.
  */
-export function settleService(
+export function checkAndRecordService(
   configuration: ReplicaConfiguration,
   service: Program,
   program: string | null,

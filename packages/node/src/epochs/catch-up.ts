@@ -1,5 +1,5 @@
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
-import { informantsInFolder } from "./epoch-watch.ts";
+import { addressesInClientFile } from "./epoch-watch.ts";
 import { readEpochs } from "./folder/chain-files.ts";
 import { KnownEpochs } from "./known-epochs.ts";
 
@@ -13,7 +13,10 @@ const ANSWER_MILLIS = 2_000;
 export async function catchUp(directory: string): Promise<boolean> {
   const known = new KnownEpochs(directory, readEpochs(directory));
   const after = known.number;
-  const addresses = [...known.current.replicas.map(({ client }) => client), ...informantsInFolder(directory)];
+  const addresses = [
+    ...known.current.replicas.map(({ client }) => client),
+    ...addressesInClientFile(directory),
+  ];
   const ask = async (address: (typeof addresses)[number]): Promise<void> => {
     const page = await fetchEpochs(address, { after, signal: AbortSignal.timeout(ANSWER_MILLIS) }).catch(
       () => null,

@@ -4,7 +4,7 @@ import { sameBytes } from "@destiny/core/wire/reply";
 import { encodeDescription } from "../genesis/description.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
 import { ChangeFinder, type DescribedChange, describeChange, nextOf } from "./change-finder.ts";
-import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";
+import { addressesInClientFile, EpochWatch, type MachineAddress, machineAddressOf } from "./epoch-watch.ts";
 import { outsidersOf } from "./guests.ts";
 import { Readiness } from "./readiness.ts";
 
@@ -36,7 +36,7 @@ export class ChangeFollower {
   /**
    * Resolves when the `Readiness` objects of all earlier changes have closed the ports that they had opened.
    */
-  #released: Promise<unknown> = Promise.resolve();
+  #portsReleased: Promise<unknown> = Promise.resolve();
   #isCaughtUp: boolean;
   #isStopped = false;
 
@@ -59,9 +59,9 @@ export class ChangeFollower {
 
   /** To be called once the run has started. */
   start(): void {
-    const { known, fail } = this.#run.lasting;
+    const { known, fail } = this.#run.shared;
     this.#watch = new EpochWatch({
-      informants: () => this.#informants(),
+      machinesToAsk: () => this.#machinesToAsk(),
       after: () => known.number,
       pauseMillisMax: this.#run.role === "joining" ? JOINING_PAUSE_MILLIS : PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),
@@ -72,7 +72,7 @@ export class ChangeFollower {
   /**
    * Called when a peer seems to be in another epoch. Polls for handovers as soon as the rate limit allows.
    */
-  onDoubt(): void {
+  onEpochMismatch(): void {
     this.#watch?.soon();
   }
 
@@ -81,7 +81,7 @@ export class ChangeFollower {
    * pending change.
    */
   onChange(approved: ApprovedChange | null): void {
-    const { log } = this.#run.lasting;
+    const { log } = this.#run.shared;
     if (approved === null) log("info", "the pending change is cancelled", {});
     else log("info", "a change is pending", { epoch: approved.change.epoch, serial: approved.change.serial });
     this.#follow(approved && describeChange(approved));
@@ -91,7 +91,7 @@ export class ChangeFollower {
    * Called when the joining machine has fetched a recent state. Checks again whether the machine is ready.
    */
   onCaughtUp(): void {
-    this.#run.lasting.log("info", "the state is fetched", {});
+    this.#run.shared.log("info", "the state is fetched", {});
     this.#isCaughtUp = true;
     this.#readiness?.retry();
   }
@@ -99,15 +99,15 @@ export class ChangeFollower {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#watch?.stop();
-    await Promise.all([this.#released, this.#readiness?.stop()]);
+    await Promise.all([this.#portsReleased, this.#readiness?.stop()]);
   }
 
   #follow(change: DescribedChange | null): void {
     if (this.#isStopped) return;
     this.#pending = change;
     this.#run.expect(nextOf(change));
-    this.#released = Promise.all([this.#released, this.#readiness?.stop()]);
-    const options = { after: this.#released, isCaughtUp: () => this.#isCaughtUp };
+    this.#portsReleased = Promise.all([this.#portsReleased, this.#readiness?.stop()]);
+    const options = { after: this.#portsReleased, isCaughtUp: () => this.#isCaughtUp };
     this.#readiness = change && new Readiness(this.#run, change, options);
   }
 
@@ -115,22 +115,22 @@ export class ChangeFollower {
    * The machines to poll for handovers. A member polls only while a link to a peer is down: a linked peer is
    * in this epoch and knows no later one. A joining machine polls all members.
    */
-  #informants(): readonly Informant[] {
+  #machinesToAsk(): readonly MachineAddress[] {
     const { epoch, role, mesh, configuration } = this.#run;
     const others = epoch.replicas.filter(({ hostKey }) => hostKey !== configuration.self.hostKey);
     const asked = role === "joining" ? others : others.filter(({ id }) => !mesh.linked(id));
     if (asked.length === 0) return [];
-    const members = asked.map(informantOf);
-    if (role === "joining") return [...members, ...informantsInFolder(configuration.directory)];
-    const newcomers = outsidersOf(epoch, nextOf(this.#pending)).map(informantOf);
+    const members = asked.map(machineAddressOf);
+    if (role === "joining") return [...members, ...addressesInClientFile(configuration.directory)];
+    const newcomers = outsidersOf(epoch, nextOf(this.#pending)).map(machineAddressOf);
     const isAlone = asked.length === others.length;
-    const hints = isAlone ? informantsInFolder(configuration.directory) : [];
+    const hints = isAlone ? addressesInClientFile(configuration.directory) : [];
     // No certificate is required: a member may have another one by now, and handovers are verified by their
     // signatures.
     return [...members, ...newcomers, ...hints].map(({ host, port }) => ({ host, port }));
   }
 
-  async #onPage({ handovers, report }: EpochPage, from: Informant): Promise<void> {
+  async #onPage({ handovers, report }: EpochPage, from: MachineAddress): Promise<void> {
     if (handovers.length > 0) return this.#options.onHandovers(handovers);
     if (this.#run.role !== "joining") return;
     this.#finder.note(from.fingerprint, report);

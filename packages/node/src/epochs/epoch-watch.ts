@@ -17,7 +17,7 @@ const ANSWER_MILLIS = 10_000;
 const ASKED_MAX = 8;
 
 /** The client port of a machine that is asked for handovers and for its report. */
-export interface Informant extends HostPort {
+export interface MachineAddress extends HostPort {
   /**
    * The certificate that the machine must have. Needed only if the machine's report is used: handovers are
    * verified by their signatures.
@@ -27,18 +27,18 @@ export interface Informant extends HostPort {
 
 export interface EpochWatchOptions {
   /** Returns the machines that may be asked in this round. The list may be empty. */
-  readonly informants: () => readonly Informant[];
+  readonly machinesToAsk: () => readonly MachineAddress[];
   /** The newest epoch that this machine knows. */
   readonly after: () => number;
   readonly pauseMillisMax: number;
   /** Gets each answer. The same machine is not asked again before the promise settles. */
-  readonly onPage: (page: EpochPage, from: Informant) => Promise<void>;
-  readonly onSilence?: (from: Informant, error: Error) => void;
+  readonly onPage: (page: EpochPage, from: MachineAddress) => Promise<void>;
+  readonly onSilence?: (from: MachineAddress, error: Error) => void;
   readonly failed: (error: Error) => void;
 }
 
 /** A member's client port, with its certificate. */
-export function informantOf({ client, certificate }: GenesisReplica): Informant {
+export function machineAddressOf({ client, certificate }: GenesisReplica): MachineAddress {
   return { ...client, fingerprint: certificate.fingerprint };
 }
 
@@ -46,7 +46,7 @@ export function informantOf({ client, certificate }: GenesisReplica): Informant 
  * The members in a `client.json` that the operator has put into a machine's folder, for a machine that knows
  * no address that still answers.
  */
-export function informantsInFolder(directory: string): Informant[] {
+export function addressesInClientFile(directory: string): MachineAddress[] {
   const path = join(directory, CLUSTER_FILES.client);
   if (!existsSync(path)) return [];
   try {
@@ -64,10 +64,10 @@ export function informantsInFolder(directory: string): Informant[] {
 export class EpochWatch {
   readonly #options: EpochWatchOptions;
   /** The requests that await an answer, by address and certificate. */
-  readonly #asking = new Map<string, AbortController>();
+  readonly #openRequests = new Map<string, AbortController>();
   #timer: NodeJS.Timeout | undefined;
   #pauseMillis = PAUSE_MILLIS_MIN;
-  #askedAt = performance.now();
+  #lastRoundAt = performance.now();
   #isStopped = false;
 
   constructor(options: EpochWatchOptions) {
@@ -88,33 +88,33 @@ export class EpochWatch {
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#timer);
-    for (const question of this.#asking.values()) question.abort();
+    for (const question of this.#openRequests.values()) question.abort();
   }
 
   #schedule(): void {
     clearTimeout(this.#timer);
     if (this.#isStopped) return;
-    const delay = Math.max(0, this.#askedAt + this.#pauseMillis - performance.now());
+    const delay = Math.max(0, this.#lastRoundAt + this.#pauseMillis - performance.now());
     this.#timer = setTimeout(() => this.#round(), delay);
   }
 
   #round(): void {
-    const { informants, pauseMillisMax, failed } = this.#options;
-    this.#askedAt = performance.now();
+    const { machinesToAsk, pauseMillisMax, failed } = this.#options;
+    this.#lastRoundAt = performance.now();
     this.#pauseMillis = Math.min(pauseMillisMax, this.#pauseMillis * 2);
     this.#schedule();
-    const left = [...informants()];
+    const left = [...machinesToAsk()];
     for (let asked = 0; asked < ASKED_MAX && left.length > 0; asked += 1)
       for (const informant of left.splice(randomInt(left.length), 1)) this.#ask(informant).catch(failed);
   }
 
-  async #ask(informant: Informant): Promise<void> {
+  async #ask(informant: MachineAddress): Promise<void> {
     const { after, onPage, onSilence } = this.#options;
     const { host, port, fingerprint } = informant;
     const key = `${host} ${port} ${fingerprint}`;
-    if (this.#asking.has(key)) return;
+    if (this.#openRequests.has(key)) return;
     const question = new AbortController();
-    this.#asking.set(key, question);
+    this.#openRequests.set(key, question);
     const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_MILLIS);
     try {
       const options = { after: after(), fingerprint, signal: question.signal };
@@ -124,7 +124,7 @@ export class EpochWatch {
       else await onPage(page, informant);
     } finally {
       clearTimeout(late);
-      this.#asking.delete(key);
+      this.#openRequests.delete(key);
     }
   }
 }

@@ -16,24 +16,24 @@ export class KnownEpochs {
   /** The bytes whose digest is the cluster's identity. */
   readonly identity: Uint8Array;
   readonly #directory: string;
-  #all: readonly Genesis[];
+  #epochs: readonly Genesis[];
   #handovers: readonly Uint8Array[];
 
   /** `epochs` are those that `readEpochs` has found in the folder. */
   constructor(directory: string, epochs: readonly Genesis[]) {
     this.#directory = directory;
-    this.#all = epochs;
+    this.#epochs = epochs;
     this.#handovers = readHandovers(directory).slice(0, epochs.length - 1);
     this.identity = identityOf(present(epochs[0], "the genesis"));
   }
 
   /** The configurations of all known epochs, from the genesis on. */
   get all(): readonly Genesis[] {
-    return this.#all;
+    return this.#epochs;
   }
 
   get current(): Genesis {
-    return present(this.#all.at(-1), "the genesis");
+    return present(this.#epochs.at(-1), "the genesis");
   }
 
   /** The number of the current epoch. */
@@ -65,7 +65,7 @@ export class KnownEpochs {
       const handover = decodeHandover(bytes, digestOf);
       if (handover.approved.change.epoch !== this.number + 1) continue;
       saveHandover(this.#directory, this.number + 1, bytes);
-      this.#all = [...this.#all, genesisAfter(handover)];
+      this.#epochs = [...this.#epochs, genesisAfter(handover)];
       this.#handovers = [...this.#handovers, bytes];
     }
     return this.number > before;

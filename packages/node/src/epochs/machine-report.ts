@@ -39,7 +39,7 @@ export function reportOf(
   follower: { readonly pending: ApprovedChange | null; readonly unready: string | null },
 ): MachineReport {
   const { configuration, role, epoch, roster, standbyKey } = run;
-  const { services } = run.lasting;
+  const { services } = run.shared;
   const { epoch: own, transfer, stable } = coreStatusOf(run);
   const pending = role === "member" ? own.pending : follower.pending;
   return {

@@ -12,7 +12,7 @@ const WILDCARDS = ["::", "0.0.0.0"];
  * Why a member of the next epoch cannot be reached at its next addresses; null if it can. A member that gets
  * new keys still shows the certificate that it has in the `present` epoch.
  */
-export async function unreachability(next: GenesisReplica, present: Genesis): Promise<string | null> {
+export async function whyUnreachable(next: GenesisReplica, present: Genesis): Promise<string | null> {
   const before = present.replicas.find((replica) => memberOf(replica) === memberOf(next));
   const expected = [next, before ?? next].map(({ certificate }) => certificate.fingerprint);
   for (const address of [next.mesh, next.client]) {

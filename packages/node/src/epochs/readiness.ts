@@ -15,13 +15,13 @@ import {
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
 import type { EpochRun } from "../host/epoch-run.ts";
-import { unfitnessOfSigner } from "../host/external-signer.ts";
+import { flawOfExternalSigner } from "../host/external-signer.ts";
 import type { Listener } from "../mesh/listener.ts";
 import { type DescribedChange, nextOf } from "./change-finder.ts";
 import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "./change-flaws.ts";
 import { readNextKeys } from "./folder/machine-keys.ts";
 import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "./folder/next-keys.ts";
-import { occupyNextAddresses, unreachability } from "./next-addresses.ts";
+import { occupyNextAddresses, whyUnreachable } from "./next-addresses.ts";
 
 const RETRY_MILLIS_MIN = 100;
 const RETRY_MILLIS_MAX = 1_000;
@@ -30,7 +30,7 @@ const CHECKING = "it is checking the change";
  * The reason for not being ready is logged only this long after the checks began, because a new machine takes
  * a moment to answer.
  */
-const PATIENCE_MILLIS = 3_000;
+const LOG_DELAY_MILLIS = 3_000;
 
 export interface ReadinessOptions {
   /** The checks begin when this promise has resolved. */
@@ -48,11 +48,11 @@ export class Readiness {
   readonly #change: DescribedChange;
   readonly #options: ReadinessOptions;
   readonly #startedAt = performance.now();
-  #unready: string | null = null;
-  #logged: string | null = null;
+  #unreadyReason: string | null = null;
+  #loggedReason: string | null = null;
   #areKeysSound = false;
   /** The listeners at the next addresses. Undefined again after a failure. */
-  #occupied: Promise<Listener[]> | undefined;
+  #nextListeners: Promise<Listener[]> | undefined;
   #wake: () => void = () => {};
   #isStopped = false;
 
@@ -60,13 +60,13 @@ export class Readiness {
     this.#run = run;
     this.#change = change;
     this.#options = options;
-    if (this.#isRequired()) this.#unready = CHECKING;
-    options.after.then(() => this.#repeat()).catch(run.lasting.fail);
+    if (this.#isRequired()) this.#unreadyReason = CHECKING;
+    options.after.then(() => this.#checkUntilReady()).catch(run.shared.fail);
   }
 
   /** Why the machine is not ready, as a sentence for operators; null if it is ready or not required. */
   get unready(): string | null {
-    return this.#unready;
+    return this.#unreadyReason;
   }
 
   /** Checks again at once. */
@@ -78,7 +78,7 @@ export class Readiness {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#wake();
-    const listeners = (await this.#occupied?.catch(() => undefined)) ?? [];
+    const listeners = (await this.#nextListeners?.catch(() => undefined)) ?? [];
     await Promise.all(listeners.map((listener) => listener.close()));
   }
 
@@ -88,32 +88,32 @@ export class Readiness {
    */
   #isRequired(): boolean {
     const own = hostKeysIn(this.#run.configuration);
-    return this.#required().some((key) => own.includes(key));
+    return this.#requiredHostKeys().some((key) => own.includes(key));
   }
 
   /**
    * A reason for not being ready if the change requires a machine at this address whose keys this machine
    * lacks; otherwise null.
    */
-  #lackOfKeys(): string | null {
+  #missingKeysReason(): string | null {
     const { host, port } = this.#run.configuration.self.client;
     const here = nextOf(this.#change)?.replicas.find(
       ({ client }) => client.host === host && client.port === port,
     );
-    if (here === undefined || !this.#required().includes(here.hostKey)) return null;
+    if (here === undefined || !this.#requiredHostKeys().includes(here.hostKey)) return null;
     return "the change names keys at its address that are not in next/ of its folder";
   }
 
-  #required(): string[] {
+  #requiredHostKeys(): string[] {
     return this.#change.approved.change.required.map(toHex);
   }
 
-  async #repeat(): Promise<void> {
+  async #checkUntilReady(): Promise<void> {
     for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
-      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : this.#lackOfKeys();
+      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : this.#missingKeysReason();
       if (this.#isStopped) return;
       if (outcome !== null && typeof outcome !== "string") return this.#sayReady(outcome);
-      this.#note(outcome);
+      this.#recordReason(outcome);
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, pause);
         this.#wake = () => resolve(clearTimeout(timer));
@@ -121,12 +121,12 @@ export class Readiness {
     }
   }
 
-  #note(unready: string | null): void {
-    this.#unready = unready;
-    if (unready === null || unready === this.#logged) return;
-    if (performance.now() - this.#startedAt < PATIENCE_MILLIS) return;
-    this.#logged = unready;
-    this.#run.lasting.log("warn", "not ready for the pending change", { reason: unready });
+  #recordReason(unready: string | null): void {
+    this.#unreadyReason = unready;
+    if (unready === null || unready === this.#loggedReason) return;
+    if (performance.now() - this.#startedAt < LOG_DELAY_MILLIS) return;
+    this.#loggedReason = unready;
+    this.#run.shared.log("warn", "not ready for the pending change", { reason: unready });
   }
 
   /**
@@ -134,24 +134,24 @@ export class Readiness {
    * the reason why not. A `ConfigurationError` that is thrown is such a reason too.
    */
   async #check(): Promise<ReplicaConfiguration | string> {
-    const { epoch, configuration, lasting } = this.#run;
+    const { epoch, configuration, shared } = this.#run;
     const { next } = this.#change;
     if (next instanceof ConfigurationError) return `it cannot run the description: ${next.message}`;
-    const required = this.#required();
+    const required = this.#requiredHostKeys();
     const flaw = flawOfChange(epoch, next, required) ?? this.#flawOfOthers(next);
     if (flaw !== null) return flaw;
-    const own = nextConfigurationOf(configuration, lasting.known.all, next);
+    const own = nextConfigurationOf(configuration, shared.known.all, next);
     if (own === null) return `the description names its host key, but not as replica ${configuration.member}`;
     const otherSigner = await this.#checkSigner(own);
     if (otherSigner !== null) return otherSigner;
     await this.#checkKeys(next, own);
-    await this.#occupy(own);
+    await this.#listenAtNextAddresses(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
-    const reasons = await Promise.all(others.map((other) => unreachability(other, epoch)));
+    const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
-    return lasting.services.readiness(next) ?? own;
+    return shared.services.readiness(next) ?? own;
   }
 
   /**
@@ -167,10 +167,10 @@ export class Readiness {
 
   /** Why the machine cannot run the signer that the description names; null if it can. */
   async #checkSigner(own: ReplicaConfiguration): Promise<string | null> {
-    const { configuration, lasting } = this.#run;
+    const { configuration, shared } = this.#run;
     const { directory, self } = configuration;
     const isRotating = own.self.hostKey !== self.hostKey;
-    const signer = isRotating ? nextSignerOf(directory) : lasting.disk.signer.description;
+    const signer = isRotating ? nextSignerOf(directory) : shared.disk.signer.description;
     const flaw = flawOfSigner(own.genesis, own.self, signer);
     if (flaw !== null) return flaw;
     const { external } = (isRotating ? readNextKeys(directory)?.card.signer : undefined) ?? self.signer;
@@ -178,21 +178,21 @@ export class Readiness {
       return `its signer is ${external ? "" : "not "}external, and the description says otherwise: make the change again`;
     // Only a new external signer is probed. The present signer was checked when the machine connected to it,
     // and a second connection would displace that connection.
-    return isRotating && external ? unfitnessOfSigner(own) : null;
+    return isRotating && external ? flawOfExternalSigner(own) : null;
   }
 
-  async #occupy(own: ReplicaConfiguration): Promise<void> {
+  async #listenAtNextAddresses(own: ReplicaConfiguration): Promise<void> {
     if (this.#isStopped) return;
-    this.#occupied ??= occupyNextAddresses(this.#run.configuration, own);
-    await this.#occupied.catch((error: unknown) => {
-      this.#occupied = undefined;
+    this.#nextListeners ??= occupyNextAddresses(this.#run.configuration, own);
+    await this.#nextListeners.catch((error: unknown) => {
+      this.#nextListeners = undefined;
       throw error;
     });
   }
 
   async #checkKeys(next: Genesis, own: ReplicaConfiguration): Promise<void> {
     if (this.#areKeysSound) return;
-    const { backend } = this.#run.lasting;
+    const { backend } = this.#run.shared;
     await openSchemes(next, backend, new CheckQueue(backend));
     openReplyShares(own, backend);
     openFastShares(own, backend);
@@ -200,15 +200,15 @@ export class Readiness {
   }
 
   #sayReady({ self, secrets }: ReplicaConfiguration): void {
-    const { epoch, driver, lasting } = this.#run;
+    const { epoch, driver, shared } = this.#run;
     const { change, digest } = this.#change.approved;
     const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
     const fields = readyFields(toDigest(Buffer.from(self.hostKey, "hex")), { ...change, change: digest });
     const request = Request.create(fields, digestOf, (own) =>
       key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
     );
-    this.#unready = null;
-    lasting.log("info", "ready for the pending change", { epoch: change.epoch, serial: change.serial });
+    this.#unreadyReason = null;
+    shared.log("info", "ready for the pending change", { epoch: change.epoch, serial: change.serial });
     driver.sayReady(request);
   }
 }

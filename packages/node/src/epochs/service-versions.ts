@@ -27,7 +27,7 @@ import {
  * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
  * many times the trial's duration, so that trials take a small share of a replica's time.
  */
-const PAUSE_PER_COST = 30;
+const CACHE_TIME_FACTOR = 30;
 
 export interface ServiceVersionsOptions {
   readonly log: HostLog;
@@ -38,7 +38,7 @@ export interface ServiceVersionsOptions {
 }
 
 /** The service of the epoch that was opened last. */
-interface Running {
+interface OpenEpoch {
   readonly genesis: Genesis;
   /** The index of the service's version among the program's versions. */
   readonly place: number;
@@ -60,8 +60,8 @@ export class ServiceVersions {
    * The state that all epochs share, if the program is a service instance and so cannot create a new service
    * for each epoch.
    */
-  readonly #lasting: PagedState | undefined;
-  #running: Running | null = null;
+  readonly #sharedState: PagedState | undefined;
+  #running: OpenEpoch | null = null;
   #failure: string | null = null;
   #trial: { readonly place: number; readonly failure: string | null; readonly until: number } | null = null;
 
@@ -71,17 +71,17 @@ export class ServiceVersions {
     this.#options = options;
     this.#ids = versionsOf(this.#program);
     this.versions = this.#ids.filter((id) => id !== null);
-    this.#lasting = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
+    this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
   }
 
   /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
-  get current(): Pick<Running, "genesis" | "service"> | null {
+  get current(): Pick<OpenEpoch, "genesis" | "service"> | null {
     return this.#running;
   }
 
   /** The id and the description of an epoch's service, for a machine that does not execute yet. */
   preview(genesis: Genesis): Pick<Service, "id" | "describe"> {
-    return this.#make(Math.max(0, this.#placeOf(genesis)));
+    return this.#createService(Math.max(0, this.#versionIndexOf(genesis)));
   }
 
   /** Why the last conversion in this epoch has failed; null if none has. */
@@ -96,12 +96,12 @@ export class ServiceVersions {
    */
   open(genesis: Genesis): Service {
     const { log, watch } = this.#options;
-    const place = this.#placeOf(genesis);
-    if (place < 0) throw this.#lacking(genesis, "the cluster runs");
-    const made = this.#make(place);
+    const place = this.#versionIndexOf(genesis);
+    if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
+    const made = this.#createService(place);
     applyAccessRules(made, genesis);
     const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
-    const convertible = new Convertible(this.#lasting ? withState(made, this.#lasting) : made, line);
+    const convertible = new Convertible(this.#sharedState ? withState(made, this.#sharedState) : made, line);
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log);
@@ -119,15 +119,15 @@ export class ServiceVersions {
    * called between events. The call may be repeated.
    */
   readiness(next: Genesis): string | null {
-    const place = this.#placeOf(next);
-    if (place < 0) return this.#lacking(next, "the next epoch runs").message;
+    const place = this.#versionIndexOf(next);
+    if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
     const running = (this.#running?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#running : null;
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
-    if (running !== null && place < running.place) return this.#earlier(place, running);
+    if (running !== null && place < running.place) return this.#downgradeReason(place, running);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
-    return this.#try(running, place);
+    return this.#runTrial(running, place);
   }
 
   /**
@@ -138,20 +138,20 @@ export class ServiceVersions {
   readonly convert = ({ description }: Change): boolean => {
     const running = present(this.#running ?? undefined, "an open epoch");
     const next = decodeDescription(description);
-    const place = this.#placeOf(next);
-    if (place < 0) throw this.#lacking(next, "the cluster changes to");
-    if (place < running.place) throw new ConfigurationError(this.#earlier(place, running));
+    const place = this.#versionIndexOf(next);
+    if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
+    if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
     this.#failure = place === running.place ? null : runConversion(running.convertible, this.#version(place));
     if (this.#failure !== null) this.#options.log("error", "the change is cancelled", { why: this.#failure });
     return this.#failure === null;
   };
 
-  #try(running: Running, place: number): string | null {
+  #runTrial(running: OpenEpoch, place: number): string | null {
     const start = performance.now();
     if (this.#trial?.place !== place || start >= this.#trial.until) {
       const failure = tryConversion(running.convertible, this.#version(place));
       const end = performance.now();
-      this.#trial = { place, failure, until: end + PAUSE_PER_COST * (end - start) };
+      this.#trial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }
     return this.#trial.failure === null ? null : `in a trial, ${this.#trial.failure}`;
   }
@@ -167,22 +167,26 @@ export class ServiceVersions {
     const level = before && parametersOf(before).featureLevel;
     if (place === this.#running?.place && level === featureLevel) return null;
     try {
-      (this.#lasting ?? this.#make(place).state).setFeatureLevel?.(featureLevel, next.founding, true);
+      (this.#sharedState ?? this.#createService(place).state).setFeatureLevel?.(
+        featureLevel,
+        next.founding,
+        true,
+      );
       return null;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
     } finally {
-      if (level !== undefined) this.#lasting?.setFeatureLevel?.(level, next.founding, true);
+      if (level !== undefined) this.#sharedState?.setFeatureLevel?.(level, next.founding, true);
     }
   }
 
-  #make(place: number): Service {
+  #createService(place: number): Service {
     const program = this.#program;
     return isInstance(program) ? program : present(lineOf(program)[place], "a version").create();
   }
 
   /** The index of the version that runs in an epoch, or -1. */
-  #placeOf({ service }: Genesis): number {
+  #versionIndexOf({ service }: Genesis): number {
     const id = service ?? this.#options.assumed;
     return id === undefined ? 0 : this.#ids.findIndex((each) => isSameService(each, id));
   }
@@ -191,7 +195,7 @@ export class ServiceVersions {
     return present(this.versions[place], "a version").version;
   }
 
-  #lacking({ service }: Genesis, subject: string): ConfigurationError {
+  #missingVersionError({ service }: Genesis, subject: string): ConfigurationError {
     const needed = describeService(service ?? this.#options.assumed ?? null);
     return new ConfigurationError(
       `${subject} ${needed}, and this program has ${describeVersions(this.#ids)}: ` +
@@ -199,7 +203,7 @@ export class ServiceVersions {
     );
   }
 
-  #earlier(place: number, running: Running): string {
+  #downgradeReason(place: number, running: OpenEpoch): string {
     return (
       `version ${this.#version(place)} precedes version ${this.#version(running.place)}, which is in force: ` +
       "to go back, make a further version with revertTo, and upgrade to that version"

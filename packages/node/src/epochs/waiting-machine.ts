@@ -6,10 +6,10 @@ import type { ServiceId } from "@destiny/core/service/service";
 import { ClientPort } from "../clients/client-port.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import { unfitnessOfSigner } from "../host/external-signer.ts";
+import { flawOfExternalSigner } from "../host/external-signer.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { ChangeFinder, nextOf } from "./change-finder.ts";
-import { EpochWatch, type Informant, informantOf, informantsInFolder } from "./epoch-watch.ts";
+import { addressesInClientFile, EpochWatch, type MachineAddress, machineAddressOf } from "./epoch-watch.ts";
 import { readEpochs } from "./folder/chain-files.ts";
 import type { MachineKeys } from "./folder/machine-keys.ts";
 import { KnownEpochs } from "./known-epochs.ts";
@@ -40,9 +40,9 @@ export class WaitingMachine {
   #finder: ChangeFinder;
   #watch: EpochWatch | undefined;
   #port: ClientPort | undefined;
-  #heardAt = performance.now();
+  #lastAnswerAt = performance.now();
   /** Why the external signer cannot serve in the pending change that names this machine. */
-  #unfitSigner: string | null = null;
+  #signerProblem: string | null = null;
   #signerCheck: Promise<void> | undefined;
   #isClosed = false;
   #resolve: (configuration: ReplicaConfiguration) => void = () => {};
@@ -73,7 +73,10 @@ export class WaitingMachine {
       epochs: { identity: known.identity, handovers: () => known.handovers, report: () => this.#report() },
     });
     this.#watch = new EpochWatch({
-      informants: () => [...known.current.replicas.map(informantOf), ...informantsInFolder(directory)],
+      machinesToAsk: () => [
+        ...known.current.replicas.map(machineAddressOf),
+        ...addressesInClientFile(directory),
+      ],
       after: () => known.number,
       pauseMillisMax: PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),
@@ -91,9 +94,9 @@ export class WaitingMachine {
     await this.#port?.close();
   }
 
-  async #onPage({ handovers, report }: EpochPage, from: Informant): Promise<void> {
+  async #onPage({ handovers, report }: EpochPage, from: MachineAddress): Promise<void> {
     const known = this.#known;
-    this.#heardAt = performance.now();
+    this.#lastAnswerAt = performance.now();
     if (known.append(await known.verified(handovers))) this.#finder = new ChangeFinder(known.current);
     this.#finder.note(from.fingerprint, report);
     const pending = nextOf(this.#finder.pending);
@@ -102,7 +105,7 @@ export class WaitingMachine {
       each?.replicas.some((one) => one.hostKey === hostKey),
     );
     const configuration = isNamed ? configurationIn(this.#options.directory, known.all, { pending }) : null;
-    if (configuration === null) this.#unfitSigner = null;
+    if (configuration === null) this.#signerProblem = null;
     else if (configuration.genesis === pending && configuration.externalSigner)
       this.#checkSigner(configuration);
     else this.#resolve(configuration);
@@ -115,17 +118,17 @@ export class WaitingMachine {
   #checkSigner(configuration: ReplicaConfiguration): void {
     const note = (reason: string | null): void => {
       if (reason === null) return this.#resolve(configuration);
-      if (reason !== this.#unfitSigner)
+      if (reason !== this.#signerProblem)
         this.#options.log("warn", "not ready for the pending change", { reason });
-      this.#unfitSigner = reason;
+      this.#signerProblem = reason;
       this.#signerCheck = undefined;
     };
-    if (!this.#isClosed) this.#signerCheck ??= unfitnessOfSigner(configuration).then(note, this.#reject);
+    if (!this.#isClosed) this.#signerCheck ??= flawOfExternalSigner(configuration).then(note, this.#reject);
   }
 
-  #onSilence({ host, port }: Informant, { message }: Error): void {
-    if (performance.now() - this.#heardAt < SILENCE_MILLIS) return;
-    this.#heardAt = performance.now();
+  #onSilence({ host, port }: MachineAddress, { message }: Error): void {
+    if (performance.now() - this.#lastAnswerAt < SILENCE_MILLIS) return;
+    this.#lastAnswerAt = performance.now();
     this.#options.log("warn", "no member of the cluster answers", {
       address: `${host}:${port}`,
       reason: message,
@@ -140,7 +143,7 @@ export class WaitingMachine {
     const unready =
       next instanceof ConfigurationError
         ? `it cannot run the description: ${next.message}`
-        : this.#unfitSigner;
+        : this.#signerProblem;
     if (unready === null || !approved?.change.required.map(toHex).includes(hostKey)) return report;
     return { ...report, serial: approved.change.serial, pending: pendingReportOf(approved), unready };
   }

@@ -6,7 +6,7 @@ export class ByteQueue {
   readonly #source: AsyncIterator<Uint8Array>;
   readonly #chunks: Uint8Array[] = [];
   /** The number of bytes that were already taken from the first chunk. */
-  #at = 0;
+  #firstChunkOffset = 0;
   #length = 0;
   #position = 0;
 
@@ -59,13 +59,13 @@ export class ByteQueue {
 
   #takeOfChunk(most: number): Uint8Array {
     const chunk = this.#chunks[0] ?? new Uint8Array(0);
-    const piece = chunk.subarray(this.#at, this.#at + most);
-    this.#at += piece.length;
+    const piece = chunk.subarray(this.#firstChunkOffset, this.#firstChunkOffset + most);
+    this.#firstChunkOffset += piece.length;
     this.#length -= piece.length;
     this.#position += piece.length;
-    if (this.#at === chunk.length) {
+    if (this.#firstChunkOffset === chunk.length) {
       this.#chunks.shift();
-      this.#at = 0;
+      this.#firstChunkOffset = 0;
     }
     return piece;
   }

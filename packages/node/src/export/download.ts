@@ -59,7 +59,7 @@ export async function* download(address: ReplicaAddress, options: Download): Asy
     if (socket.alpnProtocol !== EXPORT_PROTOCOL)
       throw new SourceError("it runs a version of Destiny that cannot export: install this version there");
     socket.write(encodeRequest(socket, cluster, key, slot));
-    yield* afterAnswer(watched(socket, patience));
+    yield* afterAnswer(readAtMinimumRate(socket, patience));
   } catch (error) {
     signal.throwIfAborted();
     throw error instanceof SourceError ? error : new SourceError((error as Error).message);
@@ -96,7 +96,10 @@ function dial(
  * Yields what a socket reads, and destroys the socket if it is too slow. The time that the consumer takes
  * does not count.
  */
-async function* watched(socket: TLSSocket, { bytesPerSecond, lagMillis }: Patience): AsyncGenerator<Buffer> {
+async function* readAtMinimumRate(
+  socket: TLSSocket,
+  { bytesPerSecond, lagMillis }: Patience,
+): AsyncGenerator<Buffer> {
   let credit = 2 * lagMillis;
   let since: number | null = runningMillis();
   const watch = setInterval(() => {

@@ -86,13 +86,13 @@ export async function saveExport(
 ): Promise<ExportFacts> {
   const folder = dirname(resolve(path));
   const draft = join(folder, `.${basename(path)}-${randomBytes(4).toString("hex")}`);
-  const file = await writing(path, open(draft, "wx", 0o600));
+  const file = await withWriteAdvice(path, open(draft, "wx", 0o600));
   const removeAtExit = (): void => rmSync(draft, { force: true });
   process.once("exit", removeAtExit);
   try {
-    const facts = await readExport(copied(chunks, file, path), options);
-    await writing(path, file.sync());
-    await writing(path, rename(draft, path));
+    const facts = await readExport(writtenThrough(chunks, file, path), options);
+    await withWriteAdvice(path, file.sync());
+    await withWriteAdvice(path, rename(draft, path));
     syncDirectory(folder);
     return facts;
   } finally {
@@ -105,7 +105,7 @@ export async function saveExport(
 /**
  * Yields the chunks unchanged, and also writes them to the file. A write runs while the next chunks are read.
  */
-async function* copied(
+async function* writtenThrough(
   chunks: AsyncIterable<Uint8Array>,
   file: FileHandle,
   path: string,
@@ -115,7 +115,7 @@ async function* copied(
   let underWay: Promise<void> = Promise.resolve();
   const flush = async (): Promise<void> => {
     await underWay;
-    underWay = writing(path, file.writeFile(Buffer.concat(batch)));
+    underWay = withWriteAdvice(path, file.writeFile(Buffer.concat(batch)));
     underWay.catch(() => undefined); // The next flush reports the failure.
     [batch, size] = [[], 0];
   };
@@ -129,7 +129,7 @@ async function* copied(
   await underWay;
 }
 
-async function writing<T>(path: string, work: Promise<T>): Promise<T> {
+async function withWriteAdvice<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {

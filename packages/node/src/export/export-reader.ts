@@ -52,7 +52,7 @@ export async function readExport(
     await readTree(queue, tree, options);
     if (options.isPreview !== true && (await queue.fill(1)))
       throw new ExportError(`it has been changed: it goes on after its end at byte ${queue.position}`);
-    return { ...withEnding(head, tree), bytes: queue.position };
+    return { ...withFinalDescription(head, tree), bytes: queue.position };
   } finally {
     await queue.close();
   }
@@ -107,7 +107,7 @@ function changedAt(position: number): ExportError {
  * Adjusts the head if the exported state is the final state of an epoch. The end of an epoch converts the
  * service's data, so that state belongs to the next epoch's description.
  */
-function withEnding(head: ExportHead, tree: TreeCheck): ExportHead {
+function withFinalDescription(head: ExportHead, tree: TreeCheck): ExportHead {
   if (head.slot === head.genesis.start?.slot) return head;
   const members = new Membership({ self: ROOT, hash: digestOf, identities: null, push: () => undefined });
   const epoch = new EpochState({ hash: digestOf, members });

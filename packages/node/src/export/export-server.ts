@@ -16,7 +16,7 @@ import { digestOfTree, exportChunks, type StoredTree } from "./tree-frames.ts";
 /** Exports that one replica serves at once. Each keeps one state on the disk. */
 export const EXPORTS_MAX = 2;
 /** How long a replica waits for a stable checkpoint, and for a reader to take more bytes. */
-const PATIENCE_MILLIS = 60_000;
+const TIMEOUT_MILLIS = 60_000;
 const REQUEST_MILLIS = 5_000;
 const POLL_MILLIS = 20;
 
@@ -28,7 +28,7 @@ export interface ExportServerOptions {
 }
 
 /** A stable checkpoint that stays on the disk until it is released. */
-interface Held {
+interface PinnedCheckpoint {
   readonly anchor: Anchor;
   readonly tree: StoredTree;
   readonly release: () => void;
@@ -41,7 +41,7 @@ interface Held {
 export class ExportServer {
   readonly #options: ExportServerOptions;
   readonly #sockets = new Set<TLSSocket>();
-  #running = 0;
+  #exportCount = 0;
   #isClosed = false;
 
   constructor(options: ExportServerOptions) {
@@ -80,24 +80,24 @@ export class ExportServer {
     const request = await within(REQUEST_MILLIS, socket, readRequest(socket, signal));
     const slot = openRequest(request, socket, { cluster: clusterOf(genesis), ...administratorsOf(genesis) });
     if (slot === null) return refuse(socket, Answer.NotAdministrator, signal);
-    if (this.#running >= EXPORTS_MAX) return refuse(socket, Answer.Busy, signal);
+    if (this.#exportCount >= EXPORTS_MAX) return refuse(socket, Answer.Busy, signal);
     admitted();
-    this.#running += 1;
+    this.#exportCount += 1;
     try {
-      const held = await this.#hold(slot - epochOf(genesis).slotsBefore, socket);
+      const held = await this.#pinStableCheckpoint(slot - epochOf(genesis).slotsBefore, socket);
       if (typeof held === "number") return await refuse(socket, held, signal);
       const administrator = Buffer.from(request.subarray(0, 32)).toString("hex");
       log("info", "exporting the state", { administrator, to: socket.remoteAddress ?? "" });
       await this.#send(held, socket, signal).finally(held.release);
     } finally {
-      this.#running -= 1;
+      this.#exportCount -= 1;
     }
   }
 
   /** Waits for a stable checkpoint at or after a slot of this epoch. */
-  async #hold(seq: number, socket: TLSSocket): Promise<Held | Answer> {
+  async #pinStableCheckpoint(seq: number, socket: TLSSocket): Promise<PinnedCheckpoint | Answer> {
     const { store } = this.#options;
-    const end = runningMillis() + PATIENCE_MILLIS;
+    const end = runningMillis() + TIMEOUT_MILLIS;
     const isWanted = (): boolean => !socket.destroyed && runningMillis() < end;
     for (; isWanted(); await setTimeout(POLL_MILLIS)) {
       const anchor = anchorIn(store);
@@ -127,17 +127,17 @@ export class ExportServer {
     return null;
   }
 
-  async #send({ anchor, tree }: Held, socket: TLSSocket, signal: AbortSignal): Promise<void> {
+  async #send({ anchor, tree }: PinnedCheckpoint, socket: TLSSocket, signal: AbortSignal): Promise<void> {
     const { configuration } = this.#options;
     const { slotsBefore } = epochOf(configuration.genesis);
     const state = { slot: slotsBefore + anchor.seq, state: digestOfTree(tree), anchor, word: null };
     socket.write(Uint8Array.of(Answer.Granted));
     for (const chunk of exportChunks({ ...chainOf(configuration), ...state }, tree)) {
-      if (!socket.write(chunk)) await within(PATIENCE_MILLIS, socket, once(socket, "drain", { signal }));
+      if (!socket.write(chunk)) await within(TIMEOUT_MILLIS, socket, once(socket, "drain", { signal }));
       await setImmediate();
       if (socket.destroyed) return;
     }
-    await within(PATIENCE_MILLIS, socket, once(socket.end(), "close", { signal }));
+    await within(TIMEOUT_MILLIS, socket, once(socket.end(), "close", { signal }));
   }
 }
 

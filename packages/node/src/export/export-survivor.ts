@@ -73,7 +73,9 @@ async function contentOf(
       `${configuration.directory} lacks the handover to epoch ${store.epoch}: copy epochs/ from another replica's folder`,
     );
   await store.beginEpoch(number);
-  return execution === null ? certified(configuration, store) : ownWord(configuration, copy, execution);
+  return execution === null
+    ? certified(configuration, store)
+    : contentWithoutCertificate(configuration, copy, execution);
 }
 
 function certified(configuration: ReplicaConfiguration, store: Store): Content {
@@ -89,7 +91,7 @@ function certified(configuration: ReplicaConfiguration, store: Store): Content {
   return { header: { ...chainOf(configuration), slot, state: digestOfTree(tree), anchor, word: null }, tree };
 }
 
-async function ownWord(
+async function contentWithoutCertificate(
   configuration: ReplicaConfiguration,
   copy: StoreCopy,
   execution: Execution,

@@ -110,13 +110,13 @@ class Fetch {
 
   async run(): Promise<ExportFacts> {
     const { rounds = ROUNDS, log, signal } = this.#options;
-    await this.#follow();
+    await this.#learnLaterEpochs();
     for (let round = 0; round < rounds.length; round += 1) {
       const facts = await this.#round(rounds[round] as Patience);
       if (facts !== null) return facts;
       await setTimeout(ROUND_PAUSE_MILLIS);
       signal.throwIfAborted();
-      if (!(await this.#follow())) continue;
+      if (!(await this.#learnLaterEpochs())) continue;
       log?.(`epoch ${this.#chain.epoch} has begun meanwhile: asking its replicas`);
       round = -1;
     }
@@ -134,7 +134,7 @@ class Fetch {
         const isRefused = error instanceof ExportError;
         const failure = isRefused ? new SourceError(`its export is refused: ${error.message}`) : error;
         if (!(failure instanceof SourceError)) throw error;
-        this.#note(replica.id, failure);
+        this.#recordFailure(replica.id, failure);
       }
     }
     return null;
@@ -144,7 +144,7 @@ class Fetch {
    * Records why a replica has given no export. Throws once f + 1 replicas give the same final reason, because
    * one of them is correct.
    */
-  #note(replica: number, failure: SourceError): void {
+  #recordFailure(replica: number, failure: SourceError): void {
     this.#failures.set(replica, failure);
     if (!failure.isFinal) return this.#options.log?.(`replica ${replica} is given up: ${failure.message}`);
     const same = [...this.#failures.values()].filter(({ message }) => message === failure.message);
@@ -168,7 +168,7 @@ class Fetch {
   }
 
   /** Asks all replicas for later epochs. Returns whether there is one. */
-  async #follow(): Promise<boolean> {
+  async #learnLaterEpochs(): Promise<boolean> {
     const { epoch: after, current } = this.#chain;
     const signal = AbortSignal.timeout(EPOCHS_MILLIS);
     const ask = async ({ clientHost: host, clientPort: port }: ReplicaAddress): Promise<void> =>
@@ -176,7 +176,7 @@ class Fetch {
     await Promise.allSettled(current.replicas.map(ask));
     if (this.#chain.epoch === after) return false;
     this.#failures.clear();
-    await this.#follow();
+    await this.#learnLaterEpochs();
     return true;
   }
 }

@@ -14,7 +14,7 @@ import { dataPath } from "../store/opening.ts";
 import { Store } from "../store/store.ts";
 
 /** Files of a data folder that an export does not need. */
-const UNNEEDED = /^(audit-\d+\.log|lock|data\.mdb-lock|compacting)$/;
+const UNNEEDED_FILES = /^(audit-\d+\.log|lock|data\.mdb-lock|compacting)$/;
 
 /** An open copy of a replica's store. */
 export interface StoreCopy {
@@ -34,14 +34,15 @@ export async function withStoreCopy<T>(
   const { dataDirectory, preamble, member, limits } = configuration;
   if (!existsSync(dataPath(dataDirectory)))
     throw new ConfigurationError(`${dataDirectory} has no store: name the folder of a replica that has run`);
-  const dir = copying(parent, () => mkdtempSync(join(parent, ".destiny-export-")));
+  const dir = withCopyAdvice(parent, () => mkdtempSync(join(parent, ".destiny-export-")));
   const remove = (): void => rmSync(dir, { recursive: true, force: true });
   process.once("exit", remove);
   try {
     const keeper = await whileStopped(dataDirectory, () => {
-      const filter = (path: string): boolean => path === dataDirectory || !UNNEEDED.test(basename(path));
+      const filter = (path: string): boolean =>
+        path === dataDirectory || !UNNEEDED_FILES.test(basename(path));
       const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
-      copying(parent, () => cpSync(dataDirectory, dir, how));
+      withCopyAdvice(parent, () => cpSync(dataDirectory, dir, how));
       return keeperOf(configuration, log);
     });
     const options = {
@@ -131,7 +132,7 @@ function childRecords({ signerDirectory }: ReplicaConfiguration, warn: (why: str
   }
 }
 
-function copying<T>(parent: string, work: () => T): T {
+function withCopyAdvice<T>(parent: string, work: () => T): T {
   try {
     return work();
   } catch (error) {

@@ -29,7 +29,7 @@ export class TreeCheck {
   readonly members: Entry[] = [];
   readonly #root: Pick<ChildSummary, "digest" | "depth" | "isBranch">;
   readonly #sink: NodeSink | undefined;
-  readonly #open: OpenBranch[] = [];
+  readonly #openBranches: OpenBranch[] = [];
   #isDone = false;
   #pageBytes = 0;
   #pageBytesTotal = 0;
@@ -58,18 +58,18 @@ export class TreeCheck {
    * names.
    */
   add(bytes: Uint8Array): void {
-    const parent = this.#open.at(-1);
+    const parent = this.#openBranches.at(-1);
     const { digest, depth, isBranch } = parent?.children[parent.ids.length] ?? this.#root;
     if (digestOf(bytes) !== digest) throw new DecodeError("a node with another digest");
     if (!isBranch) return this.#addPage(bytes);
     const children = decodeBranch(bytes, depth);
     if (parent === undefined) this.#pageBytesTotal = children.reduce((sum, { length }) => sum + length, 0);
-    this.#open.push({ encoded: bytes.slice(), children, ids: [] });
+    this.#openBranches.push({ encoded: bytes.slice(), children, ids: [] });
   }
 
   /** The child of the root below which the next node lies. */
   get #childOfRoot(): ChildSummary | undefined {
-    const [root] = this.#open;
+    const [root] = this.#openBranches;
     return root?.children[root.ids.length];
   }
 
@@ -80,9 +80,9 @@ export class TreeCheck {
         if (entry.key[0] === Part.Members) this.members.push(entry);
     this.#pageBytes += bytes.length;
     let id = this.#sink?.(bytes) ?? 0;
-    for (let parent = this.#open.at(-1); parent !== undefined; parent = this.#open.at(-1)) {
+    for (let parent = this.#openBranches.at(-1); parent !== undefined; parent = this.#openBranches.at(-1)) {
       if (parent.ids.push(id) < parent.children.length) return;
-      this.#open.pop();
+      this.#openBranches.pop();
       id = this.#sink?.(recordOf(parent)) ?? 0;
     }
     this.#isDone = true;

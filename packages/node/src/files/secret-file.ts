@@ -36,6 +36,8 @@ function openNew(path: string, mode: number): number {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EEXIST")
       throw new ConfigurationError(`${path} exists, and is never overwritten: take a new directory`);
-    throw new ConfigurationError(`${path} cannot be written (${code}): choose a folder that this user may write to`);
+    throw new ConfigurationError(
+      `${path} cannot be written (${code}): choose a folder that this user may write to`,
+    );
   }
 }

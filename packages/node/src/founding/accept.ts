@@ -60,13 +60,13 @@ export async function acceptGenesis(plan: AcceptPlan): Promise<Accepted> {
     throw new ConfigurationError(
       `${directory} is no replica's folder: name the folder of destiny keys --founding`,
     );
-  const isNew = !hasDecided(directory, genesis);
+  const isNew = !isCommittedTo(directory, genesis);
   await reviewGenesis(genesis, plan);
   const id = numberOfFounder(genesis, readFounder(directory));
   const opened = plan.from && (await openFirstState(genesis, plan.from));
   if (isNew) await decide(directory, { ...plan, id, opened });
   // Check again: another process may have committed the folder to another genesis meanwhile.
-  if (!hasDecided(directory, genesis))
+  if (!isCommittedTo(directory, genesis))
     throw new ConfigurationError(`${directory} has changed: run destiny accept again`);
   withAdvice(directory, () => complete(directory));
   if (plan.program !== undefined)
@@ -80,7 +80,7 @@ interface Decision extends AcceptPlan {
 }
 
 /** Whether the folder is already committed to this genesis. Throws if it is committed to another. */
-function hasDecided(directory: string, genesis: Genesis): boolean {
+function isCommittedTo(directory: string, genesis: Genesis): boolean {
   const settings = readSettings(join(directory, FILES.settings));
   const path = [resolve(directory, settings.genesis), join(directory, FILES.accepted, FILES.genesis)].find(
     existsSync,

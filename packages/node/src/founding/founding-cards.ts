@@ -121,7 +121,7 @@ function checkDistinct(founders: readonly Founder[]): void {
   for (const founder of founders) {
     for (const key of keysOfSeat(founder.seat)) {
       const other = owners.get(key);
-      if (other !== undefined) throw repeated(other, founder);
+      if (other !== undefined) throw duplicateKeyError(other, founder);
       owners.set(key, founder);
     }
   }
@@ -134,7 +134,7 @@ function checkDistinct(founders: readonly Founder[]): void {
   }
 }
 
-function repeated(one: Founder, other: Founder): ConfigurationError {
+function duplicateKeyError(one: Founder, other: Founder): ConfigurationError {
   const both = `${one.label} and ${other.label}`;
   if (one === other)
     return new ConfigurationError(`${one.label} has one key twice: its organisation must make a new card`);

@@ -3,11 +3,11 @@ import { hasBrowserHeaders } from "./browser-headers.ts";
 import { HttpError } from "./http-error.ts";
 
 /** The entry in the list of origins that allows every origin. */
-const ANY = "*";
+const ANY_ORIGIN = "*";
 /** The `Origin` value that browsers send for an opaque or hidden origin. */
-const HIDDEN = "null";
+const HIDDEN_ORIGIN = "null";
 /** How long a browser may cache a preflight response, in seconds. */
-const REMEMBERED = "600";
+const PREFLIGHT_MAX_AGE = "600";
 
 /**
  * The gateway's CORS policy. Pages of other origins may use the gateway only if the operator lists their
@@ -38,7 +38,7 @@ export class CrossOrigin {
     return {
       "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
       "Access-Control-Allow-Headers": "Content-Type, If-Match, If-None-Match, Last-Event-ID",
-      "Access-Control-Max-Age": REMEMBERED,
+      "Access-Control-Max-Age": PREFLIGHT_MAX_AGE,
     };
   }
 
@@ -56,7 +56,8 @@ export class CrossOrigin {
     if (!hasBrowserHeaders(headers) || site === "same-origin" || site === "none") return;
     const origin = headers.origin ?? originOf(headers.referer);
     if (this.#allows(origin) || (site === undefined && isOwn(origin, headers.host))) return;
-    const pages = origin === HIDDEN ? "Pages that hide their origin" : `Pages of ${origin.slice(0, 256)}`;
+    const pages =
+      origin === HIDDEN_ORIGIN ? "Pages that hide their origin" : `Pages of ${origin.slice(0, 256)}`;
     throw new HttpError(
       403,
       "origin",
@@ -65,7 +66,7 @@ export class CrossOrigin {
   }
 
   #allows(origin: string): boolean {
-    return this.#allowed.has(ANY) || this.#allowed.has(origin);
+    return this.#allowed.has(ANY_ORIGIN) || this.#allowed.has(origin);
   }
 }
 
@@ -75,5 +76,5 @@ function isOwn(origin: string, host: string | undefined): boolean {
 }
 
 function originOf(referer: string | undefined): string {
-  return referer !== undefined && URL.canParse(referer) ? new URL(referer).origin : HIDDEN;
+  return referer !== undefined && URL.canParse(referer) ? new URL(referer).origin : HIDDEN_ORIGIN;
 }

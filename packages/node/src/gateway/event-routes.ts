@@ -6,7 +6,7 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type Answer, notAllowed } from "./answer.ts";
 import type { RouteContext } from "./backend.ts";
 import { lastEventIdOf } from "./event-streams.ts";
-import { needApplications } from "./execute.ts";
+import { requireApplications } from "./execute.ts";
 import { queryOf } from "./target.ts";
 
 /**
@@ -14,7 +14,7 @@ import { queryOf } from "./target.ts";
  */
 export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw notAllowed("GET");
-  needApplications(context, "Events");
+  requireApplications(context, "Events");
   const { events, streams } = context.backend;
   const query = queryOf(request, ["after"]);
   const after = await startOf(lastEventIdOf(request) ?? query.after, context);

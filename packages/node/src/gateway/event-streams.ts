@@ -46,12 +46,12 @@ export interface StreamOptions {
 }
 
 /** A reservation under the limit of streams. `end` frees the reservation and aborts the signal. */
-interface Reserved {
+interface Reservation {
   readonly signal: AbortSignal;
   readonly end: () => void;
 }
 
-interface Opened extends Reserved {
+interface OpenedStream extends Reservation {
   readonly events: AsyncIterator<StreamedEvent>;
   readonly first: Promise<IteratorResult<StreamedEvent>>;
 }
@@ -80,7 +80,7 @@ export class EventStreams {
    */
   async answer(request: IncomingMessage, feed: EventFeed): Promise<Answer> {
     const { signal, end } = this.reserve(request);
-    let opened: Opened;
+    let opened: OpenedStream;
     try {
       const events = feed.read(signal)[Symbol.asyncIterator]();
       opened = { signal, end, events, first: events.next() };
@@ -101,7 +101,7 @@ export class EventStreams {
    * Takes one of the places for streams, until `end` or the end of the connection. Throws an
    * {@link HttpError} if none is free.
    */
-  reserve({ socket }: IncomingMessage): Reserved {
+  reserve({ socket }: IncomingMessage): Reservation {
     const { streamsMax } = this.#options;
     if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");
     if (this.#count >= streamsMax) {
@@ -122,7 +122,7 @@ export class EventStreams {
     return { signal: controller.signal, end };
   }
 
-  async #send({ events, first, signal, end }: Opened, response: ServerResponse): Promise<void> {
+  async #send({ events, first, signal, end }: OpenedStream, response: ServerResponse): Promise<void> {
     const write = (text: string): boolean => response.writableEnded || response.write(text);
     const beat = (): void => void (response.writableNeedDrain || write(":\n\n"));
     const heartbeats = setInterval(beat, this.#options.heartbeatMillis);

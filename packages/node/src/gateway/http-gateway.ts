@@ -51,7 +51,7 @@ const CHECK_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
 const CLOSING_MILLIS = 2_000;
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
-const SAFETY = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
+const SECURITY_HEADERS = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
 
 /**
  * The HTTP server of the gateway and of the status listener. A request passes the host check, the
@@ -145,7 +145,7 @@ export class HttpGateway {
     const answer = await this.#answer(request).catch((error: unknown) => this.#failure(error));
     const bare = answer.status === 204 || answer.status === 304 || answer.stream !== undefined;
     response.writeHead(answer.status, {
-      ...SAFETY,
+      ...SECURITY_HEADERS,
       ...answer.headers,
       ...this.#crossOrigin.headers(request, answer.headers["Vary"]),
       ...(this.#closing ? { Connection: "close" } : {}),

@@ -75,14 +75,21 @@ export async function route(request: IncomingMessage, context: RouteContext): Pr
   if (path === RELAY || path.startsWith(`${RELAY}/`)) return relay(request, path, context);
   if (path.startsWith(SLOTS)) return read(request, json(backend.slot(slotOf(path))));
   const answer = STATUS_PATHS.get(path);
-  return read(request, await (answer === undefined ? describing(request, path, backend) : answer(backend)));
+  return read(
+    request,
+    await (answer === undefined ? descriptionRoute(request, path, backend) : answer(backend)),
+  );
 }
 
 /**
  * Answers the routes that describe the gateway: the help text, the live page and its data, and the
  * descriptions of the service.
  */
-async function describing(request: IncomingMessage, path: string, backend: GatewayBackend): Promise<Answer> {
+async function descriptionRoute(
+  request: IncomingMessage,
+  path: string,
+  backend: GatewayBackend,
+): Promise<Answer> {
   switch (path) {
     case "/": {
       const html = prefersPage(request.headers.accept) ? await page("/page.html") : null;

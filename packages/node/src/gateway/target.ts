@@ -52,7 +52,7 @@ function decodeParameter(text: string): string {
 }
 
 /** The whole number in a parameter; undefined if the parameter is absent. Throws an {@link HttpError}. */
-export function wholeOf(name: string, text: string | undefined): number | undefined {
+export function wholeNumberOf(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw badQuery(`The parameter ${name} must be a whole number.`);

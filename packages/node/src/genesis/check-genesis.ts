@@ -26,7 +26,7 @@ export function checkGenesis(genesis: Genesis): void {
       '"identity" is for format 1 only, since later ones allow for new addresses: drop it',
     );
   }
-  tryParameters(genesis.parameters);
+  checkParametersFit(genesis.parameters);
   checkProvable(genesis);
   for (const [place, replica] of genesis.replicas.entries()) checkReplica(replica, place);
   checkDistinct(genesis);
@@ -62,7 +62,9 @@ export function protocolOfGenesis({ protocol, protocolFile }: Genesis): Protocol
 export function faultsOf(named: string | Protocol, n: number, slow: number): FaultModel {
   const protocol = typeof named === "string" ? protocolOf(named) : named;
   if (slow > 0 && protocol.fastPath !== true) {
-    throw new ConfigurationError(`${protocol.name} has no fast path, so it makes no allowance for slow replicas: leave slowReplicas at 0`);
+    throw new ConfigurationError(
+      `${protocol.name} has no fast path, so it makes no allowance for slow replicas: leave slowReplicas at 0`,
+    );
   }
   let fewest = 1;
   while (protocol.faults(fewest, slow).f < 1) fewest += 1;
@@ -81,7 +83,7 @@ export function faultsOfGenesis(genesis: Genesis): FaultModel {
 }
 
 /** Refuses, with a {@link ConfigurationError}, parameters that do not go together. */
-export function tryParameters(parameters: Parameters): void {
+export function checkParametersFit(parameters: Parameters): void {
   try {
     checkParameters(parameters);
   } catch (error) {

@@ -165,14 +165,14 @@ export function identityOf(genesis: Genesis): Uint8Array {
     const { mesh: _m, client: _c, http: _h, ...who } = replica;
     return who;
   });
-  return encodeJson({ ...genesis, parameters: bornWith(genesis.parameters), replicas });
+  return encodeJson({ ...genesis, parameters: identityParametersOf(genesis.parameters), replicas });
 }
 
 /**
  * The parameters as they count for the cluster's identity. A non-zero `treeFrom` is omitted, so that
  * switching to the state tree later keeps the identity.
  */
-function bornWith(parameters: Parameters): Parameters {
+function identityParametersOf(parameters: Parameters): Parameters {
   const { treeFrom, ...others } = parameters;
   return treeFrom === 0 ? parameters : others;
 }

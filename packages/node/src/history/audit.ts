@@ -49,7 +49,7 @@ export interface AuditReport extends AuditProgress {
   readonly finding: Finding | null;
 }
 
-const NOTHING: Omit<AuditReport, "finding"> = {
+const EMPTY_REPORT: Omit<AuditReport, "finding"> = {
   cluster: null,
   after: 0,
   changes: [],
@@ -75,7 +75,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   try {
     beginning = readBeginning(dir, options.cluster);
   } catch (error) {
-    if (error instanceof FindingError) return { ...NOTHING, finding: error.finding };
+    if (error instanceof FindingError) return { ...EMPTY_REPORT, finding: error.finding };
     throw error;
   }
   const epochs = new HistoryEpochs(beginning.identity);
@@ -85,7 +85,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   // An audit from the genesis goes on despite an invalid handover, to verify the slots before it, and
   // `auditPages` reports the handover. An audit from an export stops here.
   const finding = await epochs.read(dir);
-  if (finding !== null && options.from !== undefined) return { ...NOTHING, cluster, finding };
+  if (finding !== null && options.from !== undefined) return { ...EMPTY_REPORT, cluster, finding };
   return { cluster, ...(await execute(epochs, beginning, options)) };
 }
 

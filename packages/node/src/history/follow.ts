@@ -146,28 +146,28 @@ function lastSlotBefore({ slot }: Position): SequenceNumber {
 
 /** Reports why no pages come, and aborts a run with `once` that gets no page before its deadline. */
 class Watch {
-  readonly #late = new AbortController();
+  readonly #timeout = new AbortController();
   readonly #deadline: NodeJS.Timeout | undefined;
-  readonly #looking: NodeJS.Timeout;
+  readonly #obstacleTimer: NodeJS.Timeout;
 
   constructor(
     fetcher: Pick<PageFetcher, "obstacle">,
     { once, onObstacle }: Pick<FollowOptions, "once" | "onObstacle">,
   ) {
-    let told: string | null = null;
-    this.#looking = setInterval(() => {
-      if (fetcher.obstacle !== told) onObstacle?.(fetcher.obstacle);
-      told = fetcher.obstacle;
+    let reportedObstacle: string | null = null;
+    this.#obstacleTimer = setInterval(() => {
+      if (fetcher.obstacle !== reportedObstacle) onObstacle?.(fetcher.obstacle);
+      reportedObstacle = fetcher.obstacle;
     }, WATCH_MILLIS);
     if (once === undefined) return;
     this.#deadline = setTimeout(() => {
       const reason = fetcher.obstacle ?? "the replicas do not answer, or cannot reach each other";
-      this.#late.abort(new Error(`no page has come for ${once.deadlineMillis / 1_000} s: ${reason}`));
+      this.#timeout.abort(new Error(`no page has come for ${once.deadlineMillis / 1_000} s: ${reason}`));
     }, once.deadlineMillis);
   }
 
   get late(): AbortSignal {
-    return this.#late.signal;
+    return this.#timeout.signal;
   }
 
   onPage(): void {
@@ -176,6 +176,6 @@ class Watch {
 
   stop(): void {
     clearTimeout(this.#deadline);
-    clearInterval(this.#looking);
+    clearInterval(this.#obstacleTimer);
   }
 }

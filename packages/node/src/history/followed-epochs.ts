@@ -26,7 +26,7 @@ const RETRY_MILLIS = 500;
  */
 export class FollowedEpochs {
   readonly #dir: string;
-  readonly #given: ClusterDescription;
+  readonly #givenDescription: ClusterDescription;
   readonly #fetch: typeof fetchEpochs;
   /** Null until the folder or a machine has given the genesis. */
   #epochs: HistoryEpochs | null = null;
@@ -34,14 +34,14 @@ export class FollowedEpochs {
 
   constructor(dir: string, given: ClusterDescription, fetch: typeof fetchEpochs = fetchEpochs) {
     this.#dir = dir;
-    this.#given = given;
+    this.#givenDescription = given;
     this.#fetch = fetch;
   }
 
   /** The later of the given description and the folder's newest epoch. */
   get description(): ClusterDescription {
-    const isLater = this.#known > (this.#given.epoch ?? 0);
-    return isLater && this.#epochs !== null ? this.#epochs.description : this.#given;
+    const isLater = this.#newestEpoch > (this.#givenDescription.epoch ?? 0);
+    return isLater && this.#epochs !== null ? this.#epochs.description : this.#givenDescription;
   }
 
   /** Why {@link reach} waits, as a clause; null if it does not. */
@@ -58,7 +58,11 @@ export class FollowedEpochs {
       this.#epochs = this.#fromFolder();
     } catch (error) {
       if (!(error instanceof FindingError)) throw error;
-      return verifyRead(this.#given, { ...last, topic: ReadTopic.History, question: encodeSpan(last) });
+      return verifyRead(this.#givenDescription, {
+        ...last,
+        topic: ReadTopic.History,
+        question: encodeSpan(last),
+      });
     }
     await this.#epochs.read(this.#dir); // What does not hold is fetched again.
     return true;
@@ -73,7 +77,7 @@ export class FollowedEpochs {
   /** Asks each member once for later epochs, until one has some. */
   async look(signal: AbortSignal): Promise<void> {
     const { replicas, epoch = 0 } = this.description;
-    for (const replica of replicas) if (this.#known <= epoch) await this.#ask(replica, signal);
+    for (const replica of replicas) if (this.#newestEpoch <= epoch) await this.#ask(replica, signal);
   }
 
   /**
@@ -81,9 +85,9 @@ export class FollowedEpochs {
    * them.
    */
   async reach({ replicas, epoch = 0 }: ClusterDescription, signal: AbortSignal): Promise<void> {
-    for (let asked = 0; this.#known < epoch; asked += 1) {
+    for (let asked = 0; this.#newestEpoch < epoch; asked += 1) {
       if (asked > 0 && asked % replicas.length === 0) {
-        this.#obstacle = `no replica gives ${this.#epochs === null ? "a genesis whose digest is the cluster's identity, and " : ""}the handover that ends epoch ${this.#known}`;
+        this.#obstacle = `no replica gives ${this.#epochs === null ? "a genesis whose digest is the cluster's identity, and " : ""}the handover that ends epoch ${this.#newestEpoch}`;
         await sleep(RETRY_MILLIS, undefined, { signal });
       }
       await this.#ask(replicas[asked % replicas.length] as ReplicaAddress, signal);
@@ -97,38 +101,40 @@ export class FollowedEpochs {
     const first = this.firstSlot();
     if (slot < first) return `This cluster has recorded its history only from slot ${first} on.`;
     const epoch = this.#epochs.epochOf(slot);
-    const [then, now] = [this.#epochs.at(epoch), this.#epochs.at(this.#known)];
+    const [then, now] = [this.#epochs.at(epoch), this.#epochs.at(this.#newestEpoch)];
     const keys = new Set(then.replicas.map(({ hostKey }) => hostKey));
     const newcomers = now.replicas.filter(({ hostKey }) => !keys.has(hostKey)).length;
     if (newcomers === 0) return null;
     const { n, oneCorrect } = faultsOfGenesis(now);
     return (
-      `Slot ${slot} is of epoch ${epoch}, and the cluster is in epoch ${this.#known}. Since then ${newcomers} of its ${n} members ` +
+      `Slot ${slot} is of epoch ${epoch}, and the cluster is in epoch ${this.#newestEpoch}. Since then ${newcomers} of its ${n} members ` +
       `${newcomers === 1 ? "has" : "have"} joined or got new keys. A new machine has no earlier history, and ${oneCorrect} members must have each page.`
     );
   }
 
-  get #known(): number {
+  get #newestEpoch(): number {
     return this.#epochs?.handovers.length ?? 0;
   }
 
   #fromFolder(): HistoryEpochs {
-    return new HistoryEpochs(readBeginning(this.#dir, this.#given.cluster).identity);
+    return new HistoryEpochs(readBeginning(this.#dir, this.#givenDescription.cluster).identity);
   }
 
   async #ask({ clientHost: host, clientPort: port }: ReplicaAddress, signal: AbortSignal): Promise<void> {
     const within = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MILLIS)]);
     // Any machine may answer, because handovers are verified by their signatures. A machine that fails is
     // skipped.
-    const page = await this.#fetch({ host, port }, { after: this.#known, signal: within }).catch(() => null);
+    const page = await this.#fetch({ host, port }, { after: this.#newestEpoch, signal: within }).catch(
+      () => null,
+    );
     signal.throwIfAborted();
     if (page === null || page.handovers.length === 0) return;
-    if (this.#epochs === null && digestOf(page.identity) !== this.#given.cluster) return;
+    if (this.#epochs === null && digestOf(page.identity) !== this.#givenDescription.cluster) return;
     this.#epochs ??= new HistoryEpochs(page.identity);
     try {
       for (const handover of page.handovers) {
         await this.#epochs.add(handover);
-        saveHandover(this.#dir, this.#known, handover);
+        saveHandover(this.#dir, this.#newestEpoch, handover);
       }
     } catch (error) {
       if (!(error instanceof HandoverError)) throw error;

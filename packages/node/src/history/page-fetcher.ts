@@ -33,7 +33,7 @@ type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
 /** Gets certified pages of the history from a cluster, and notices when the replicas do not have them. */
 export class PageFetcher {
   readonly #reader: Reader;
-  readonly #refusers = new Set<ReplicaId>();
+  readonly #refusingReplicas = new Set<ReplicaId>();
   #slot = 0;
 
   constructor(reader: Reader) {
@@ -45,8 +45,8 @@ export class PageFetcher {
     const { cluster, troubles } = this.#reader;
     const { n, oneCorrect } = cluster.faults;
     const unreachable = [...troubles].map(([id, reason]) => `replica ${id} cannot be reached (${reason})`);
-    if (new Set([...troubles.keys(), ...this.#refusers]).size <= n - oneCorrect) return null;
-    const refusing = [...this.#refusers].map(
+    if (new Set([...troubles.keys(), ...this.#refusingReplicas]).size <= n - oneCorrect) return null;
+    const refusing = [...this.#refusingReplicas].map(
       (id) => `replica ${id} cannot have slot ${this.#slot} certified`,
     );
     const reasons = [...refusing, ...unreachable];
@@ -76,7 +76,7 @@ export class PageFetcher {
     for (let rounds = 0; rounds < ROUNDS; ) {
       const { epoch } = this.#reader.cluster;
       const page = await this.#unlessAllRefuse(from, signal);
-      this.#refusers.clear();
+      this.#refusingReplicas.clear();
       if (page !== null) return page;
       // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
       // when they can, so wait for that.
@@ -101,9 +101,9 @@ export class PageFetcher {
           return comparePositions(span.from, from) === 0 && comparePositions(span.to, from) > 0;
         },
         onRefusal: (replica, refusal) => {
-          if (refusal === ReadRefusal.Unavailable) this.#refusers.add(replica);
-          else this.#refusers.delete(replica);
-          if (this.#refusers.size >= this.#reader.cluster.faults.n) stop.abort();
+          if (refusal === ReadRefusal.Unavailable) this.#refusingReplicas.add(replica);
+          else this.#refusingReplicas.delete(replica);
+          if (this.#refusingReplicas.size >= this.#reader.cluster.faults.n) stop.abort();
         },
       });
       return { ...decodeSpan(question), ...rest };

@@ -19,7 +19,7 @@ import { comparePositions, FIRST_SLOT, type Position, START } from "./questions.
 
 /** The largest size of the frame that precedes a page's answer in a file. */
 const PAGE_FRAME_BYTES_MAX = 1_200;
-const CHANGED = "A byte was changed, added or removed.";
+const CHANGED_BYTE_TEXT = "A byte was changed, added or removed.";
 
 /** The body of a record, and the place of its bytes in the page in which it ends. */
 export interface StoredRecord extends FilePlace {
@@ -43,9 +43,9 @@ export class PageReader {
   readonly #firstSlotMax: SequenceNumber;
   #position: Position = START;
   /** The beginning of a record that the next page continues. */
-  #begun: Buffer = Buffer.alloc(0);
+  #partialRecord: Buffer = Buffer.alloc(0);
   /** The end of the last page. */
-  #last: FilePlace = { file: fileName(1), offset: 0, length: 0 };
+  #lastPageEnd: FilePlace = { file: fileName(1), offset: 0, length: 0 };
 
   /** After the genesis, the history may begin at any slot up to `firstSlotMax`. */
   constructor(dir: string, firstSlotMax: SequenceNumber = 1) {
@@ -92,17 +92,17 @@ export class PageReader {
       const message =
         `The history begins with slot ${page.from.slot}: the follower began there, or the pages before are missing. ` +
         `To audit the rest, give --from an export of slot ${page.from.slot - 1} or later.`;
-      throw new FindingError({ kind: "missing", message, ...this.#last, slot: this.#firstSlotMax });
+      throw new FindingError({ kind: "missing", message, ...this.#lastPageEnd, slot: this.#firstSlotMax });
     }
     if (order !== 0 && !beginsLate) {
       const message = `The page after this place begins in slot ${page.from.slot}: pages are missing, repeated or in the wrong order.`;
-      throw new FindingError({ kind: "missing", message, ...this.#last, slot });
+      throw new FindingError({ kind: "missing", message, ...this.#lastPageEnd, slot });
     }
     const { records, rest, bad } = this.#split(page, place.file);
     if (bad !== null) throw new FindingError(bad);
-    this.#begun = rest;
+    this.#partialRecord = rest;
     this.#position = page.to;
-    this.#last = { file: place.file, offset: page.end, length: 0 };
+    this.#lastPageEnd = { file: place.file, offset: page.end, length: 0 };
     return { ...page, place, records };
   }
 
@@ -110,10 +110,10 @@ export class PageReader {
    * Cuts an answer into records. In a page that is not whole, the first record that is not intact is `bad`.
    */
   #split(page: StoredPage, file: string): { records: StoredRecord[]; rest: Buffer; bad: Finding | null } {
-    const bytes = Buffer.concat([this.#begun, page.answer]);
+    const bytes = Buffer.concat([this.#partialRecord, page.answer]);
     const placeOf = (start: number, end: number): FilePlace => {
-      const from = Math.max(start, this.#begun.length);
-      return { file, offset: page.answerOffset + from - this.#begun.length, length: end - from };
+      const from = Math.max(start, this.#partialRecord.length);
+      return { file, offset: page.answerOffset + from - this.#partialRecord.length, length: end - from };
     };
     const records: StoredRecord[] = [];
     let at = 0;
@@ -125,14 +125,14 @@ export class PageReader {
     const rest = bytes.subarray(at);
     if (page.isWhole && body === "short") return { records, rest, bad: null };
     const end = body === "short" ? bytes.length : frameEnd(bytes, at);
-    const message = `A record does not match its checksum. ${CHANGED}`;
+    const message = `A record does not match its checksum. ${CHANGED_BYTE_TEXT}`;
     const slot = slotOf(rest, records.at(-1)?.body, page);
     return { records, rest, bad: { kind: "damaged", message, ...placeOf(at, end), slot } };
   }
 
   #damage(page: StoredPage | null, rest: FilePlace): Finding {
     const inAnswer = page === null ? null : this.#split(page, rest.file).bad;
-    const message = `The beginning of a page does not match its checksum. ${CHANGED}`;
+    const message = `The beginning of a page does not match its checksum. ${CHANGED_BYTE_TEXT}`;
     const length = Math.min(rest.length, PAGE_FRAME_BYTES_MAX);
     return inAnswer ?? { kind: "damaged", message, ...rest, length, slot: this.#position.slot };
   }
@@ -156,13 +156,13 @@ export class PageReader {
       throw new FindingError({ kind: "missing", message, file: HEAD_FILE });
     }
     if (head === null) {
-      const message = `The file does not match its checksum. ${CHANGED}`;
+      const message = `The file does not match its checksum. ${CHANGED_BYTE_TEXT}`;
       throw new FindingError({ kind: "damaged", message, file: HEAD_FILE });
     }
     if (comparePositions(this.#position, head.end) >= 0) return;
     if (files < head.file) throw this.#missingFile(fileName(files + 1));
     const message = `The file ends here, but the follower had written up to slot ${head.end.slot - 1}.`;
-    throw new FindingError({ kind: "missing", message, ...this.#last, slot: this.#position.slot });
+    throw new FindingError({ kind: "missing", message, ...this.#lastPageEnd, slot: this.#position.slot });
   }
 }
 

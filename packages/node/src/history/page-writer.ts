@@ -39,7 +39,7 @@ export class PageWriter {
    * The head file as it was when the folder was opened. If files of pages were deleted, the head is not
    * overwritten until the pages have reached it again.
    */
-  #promised: Head | null = null;
+  #headAtOpening: Head | null = null;
   #file: { readonly number: number; readonly fd: number; bytes: number } | null = null;
   #end: Position = START;
 
@@ -108,7 +108,7 @@ export class PageWriter {
   }
 
   async #resume(isOurs: (page: Page) => Promise<boolean>): Promise<void> {
-    this.#promised = decodeHead(readFileSync(this.#headFd));
+    this.#headAtOpening = decodeHead(readFileSync(this.#headFd));
     const numbers = fileNumbersIn(this.#dir);
     const gap = numbers.findIndex((number, index) => number !== index + 1);
     if (gap >= 0) throw this.#refusal(gap + 1, "is missing");
@@ -130,7 +130,7 @@ export class PageWriter {
       fdatasyncSync(this.#file.fd);
       this.#end = last.to;
     }
-    if (this.#promised === null) ftruncateSync(this.#headFd, 0);
+    if (this.#headAtOpening === null) ftruncateSync(this.#headFd, 0);
     this.#writeHead();
     fdatasyncSync(this.#headFd);
     syncDirectory(this.#dir);
@@ -145,7 +145,7 @@ export class PageWriter {
     const bytes = readFileSync(join(this.#dir, fileName(number)));
     let last: StoredPage | null = null;
     for (let page = pageAt(bytes, 0); page?.isWhole === true; page = pageAt(bytes, page.end)) last = page;
-    const head = this.#promised;
+    const head = this.#headAtOpening;
     if ((last?.end ?? 0) === bytes.length || head === null || number > head.file) return last;
     if (last !== null && comparePositions(last.to, head.end) >= 0) return last;
     throw this.#refusal(number, `is damaged after byte ${last?.end ?? 0}`);
@@ -168,7 +168,7 @@ export class PageWriter {
   }
 
   #writeHead(): void {
-    if (this.#promised !== null && comparePositions(this.#end, this.#promised.end) < 0) return;
+    if (this.#headAtOpening !== null && comparePositions(this.#end, this.#headAtOpening.end) < 0) return;
     writeAll(this.#headFd, encodeHead({ end: this.#end, file: this.#file?.number ?? 0 }), 0);
   }
 }

@@ -27,8 +27,8 @@ export class Recorder implements HistoryObserver {
    * The slots that are not in the audit log yet, oldest first. They wait behind a checkpoint whose root is
    * not computed yet, at most until the next checkpoint.
    */
-  readonly #open: OpenSlot[] = [];
-  #finished: SequenceNumber = 0;
+  readonly #openSlots: OpenSlot[] = [];
+  #lastFinishedSlot: SequenceNumber = 0;
   #isPartitioned = false;
   #checksums: Uint8Array = new Uint8Array(0);
 
@@ -64,24 +64,24 @@ export class Recorder implements HistoryObserver {
   }
 
   onRoot(seq: SequenceNumber, root: Digest): void {
-    const slot = this.#open.find((each) => each.seq === seq);
+    const slot = this.#openSlots.find((each) => each.seq === seq);
     if (slot === undefined || slot.part === null) return;
     slot.parts.push(...encodeRecord({ type: "checkpoint", seq, part: slot.part, root }));
     slot.part = null;
-    this.onFinished(this.#finished);
+    this.onFinished(this.#lastFinishedSlot);
   }
 
   onFinished(seq: SequenceNumber): void {
-    this.#finished = seq;
-    for (let slot = this.#open[0]; slot !== undefined; slot = this.#open[0]) {
+    this.#lastFinishedSlot = seq;
+    for (let slot = this.#openSlots[0]; slot !== undefined; slot = this.#openSlots[0]) {
       if (slot.seq > seq || slot.part !== null) return;
-      this.#open.shift();
+      this.#openSlots.shift();
       this.#log.append(slot.seq, slot.parts);
     }
   }
 
   onInstalled(seq: SequenceNumber): void {
-    this.#open.length = 0;
+    this.#openSlots.length = 0;
     this.#log.skip(seq);
   }
 
@@ -90,10 +90,10 @@ export class Recorder implements HistoryObserver {
   }
 
   #slot(seq: SequenceNumber): OpenSlot {
-    const last = this.#open.at(-1);
+    const last = this.#openSlots.at(-1);
     if (last?.seq === seq) return last;
     const slot = { seq, parts: [], part: null };
-    this.#open.push(slot);
+    this.#openSlots.push(slot);
     return slot;
   }
 }

@@ -36,7 +36,7 @@ export interface ReplayStart {
  */
 export class Replay {
   readonly #nodes: ScratchNodes;
-  readonly #hot: HotNodes;
+  readonly #nodeCache: HotNodes;
   #state: ExecutionState;
   #form: TreeForm;
   #executed: readonly ExecutedRequest[] = [];
@@ -46,7 +46,7 @@ export class Replay {
 
   constructor(options: ReplayOptions, nodes: ScratchNodes, start: ReplayStart | null = null) {
     this.#nodes = nodes;
-    this.#hot = new HotNodes(options.hash, nodes);
+    this.#nodeCache = new HotNodes(options.hash, nodes);
     this.#checkpoint = start?.slot ?? 0;
     [this.#state, this.#form] = this.#open(options, start);
   }
@@ -103,9 +103,9 @@ export class Replay {
         this.#executed = executed;
       },
     });
-    const form = new TreeForm(this.#hot, state);
+    const form = new TreeForm(this.#nodeCache, state);
     if (start === null) return [state, form];
-    const { pages } = savedTree(NO_PART, start.rootId, { end: this.#hot.end, dropped: [] });
+    const { pages } = savedTree(NO_PART, start.rootId, { end: this.#nodeCache.end, dropped: [] });
     const restore = (): void => void form.restore(pages.map(({ bytes }) => bytes));
     if (start.opensEpoch) state.enterEpoch(restore);
     else restore();

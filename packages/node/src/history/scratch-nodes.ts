@@ -20,8 +20,8 @@ export class ScratchNodes implements NodeStore {
   readonly left: readonly number[] = [];
   readonly isBehind: boolean = false;
   readonly #memoryBytesMax: number;
-  readonly #young = new Map<number, Uint8Array>();
-  #youngBytes = 0;
+  readonly #memoryNodes = new Map<number, Uint8Array>();
+  #memoryBytes = 0;
   #end = 1;
   /** Dropped nodes that are still in the database. */
   #dropped: number[] = [];
@@ -45,23 +45,23 @@ export class ScratchNodes implements NodeStore {
   }
 
   read(id: number): Uint8Array | undefined {
-    const bytes = this.#young.get(id) ?? this.#disk?.database.getBinary(id);
+    const bytes = this.#memoryNodes.get(id) ?? this.#disk?.database.getBinary(id);
     return bytes === undefined ? undefined : new Uint8Array(bytes);
   }
 
   write(id: number, bytes: Uint8Array): void {
-    this.#young.set(id, bytes);
-    this.#youngBytes += bytes.length + NODE_OVERHEAD;
-    if (this.#youngBytes > this.#memoryBytesMax) this.#spill();
+    this.#memoryNodes.set(id, bytes);
+    this.#memoryBytes += bytes.length + NODE_OVERHEAD;
+    if (this.#memoryBytes > this.#memoryBytesMax) this.#spill();
   }
 
   /** Frees nodes that the state no longer has. */
   drop(ids: readonly number[]): void {
     for (const id of ids) {
-      const bytes = this.#young.get(id);
+      const bytes = this.#memoryNodes.get(id);
       if (bytes === undefined) this.#dropped.push(id);
-      else this.#youngBytes -= bytes.length + NODE_OVERHEAD;
-      this.#young.delete(id);
+      else this.#memoryBytes -= bytes.length + NODE_OVERHEAD;
+      this.#memoryNodes.delete(id);
     }
   }
 
@@ -82,10 +82,10 @@ export class ScratchNodes implements NodeStore {
     const { database } = this.#disk;
     database.transactionSync(() => {
       for (const id of this.#dropped) database.removeSync(id);
-      for (const [id, bytes] of this.#young) database.putSync(id, bytes);
+      for (const [id, bytes] of this.#memoryNodes) database.putSync(id, bytes);
     });
     this.#dropped = [];
-    this.#young.clear();
-    this.#youngBytes = 0;
+    this.#memoryNodes.clear();
+    this.#memoryBytes = 0;
   }
 }

@@ -11,7 +11,7 @@ export interface Durability {
   readonly entrustedPosition: number;
 }
 
-interface Held {
+interface HeldEffect {
   readonly effect: Effect;
   /** Store position that must be durable before the effect is performed. */
   readonly position: number;
@@ -26,13 +26,13 @@ export class EffectGate {
   readonly #perform: (effect: Effect) => void;
   /** Store position of the latest `persist`. Effects that arrive now wait until this position is durable. */
   #position = 0;
-  #held: Held[] = [];
+  #heldEffects: HeldEffect[] = [];
   /**
    * Waiting `certify` effects. They wait only until the earlier records are handed to the signer, which makes
    * the records durable before its counter. All of them pass through this queue in order, because a trusted
    * counter that has advanced refuses lower values.
    */
-  #certifying: Held[] = [];
+  #heldCertifyEffects: HeldEffect[] = [];
 
   constructor(durability: Durability, perform: (effect: Effect) => void) {
     this.#durability = durability;
@@ -41,7 +41,7 @@ export class EffectGate {
 
   /** Number of effects that are waiting. */
   get held(): number {
-    return this.#held.length + this.#certifying.length;
+    return this.#heldEffects.length + this.#heldCertifyEffects.length;
   }
 
   /** Called after a `persist` record was appended: all later effects wait until that record is durable. */
@@ -52,21 +52,21 @@ export class EffectGate {
   pass(effect: Effect): void {
     const held = { effect, position: this.#position };
     if (effect.type === "certify") {
-      this.#certifying.push(held);
-      this.#certifying = this.#release(this.#certifying, this.#durability.entrustedPosition);
-    } else if (this.#held.length === 0 && this.#position <= this.#durability.durablePosition) {
+      this.#heldCertifyEffects.push(held);
+      this.#heldCertifyEffects = this.#release(this.#heldCertifyEffects, this.#durability.entrustedPosition);
+    } else if (this.#heldEffects.length === 0 && this.#position <= this.#durability.durablePosition) {
       this.#perform(effect);
-    } else this.#held.push(held);
+    } else this.#heldEffects.push(held);
   }
 
   /** Called when the store's durable position advances; performs the effects that no longer have to wait. */
   open(): void {
-    this.#certifying = this.#release(this.#certifying, this.#durability.entrustedPosition);
-    this.#held = this.#release(this.#held, this.#durability.durablePosition);
+    this.#heldCertifyEffects = this.#release(this.#heldCertifyEffects, this.#durability.entrustedPosition);
+    this.#heldEffects = this.#release(this.#heldEffects, this.#durability.durablePosition);
   }
 
   /** Performs the queued effects whose position is at most `reached`, and returns the rest of the queue. */
-  #release(queue: Held[], reached: number): Held[] {
+  #release(queue: HeldEffect[], reached: number): HeldEffect[] {
     let released = 0;
     for (const { effect, position } of queue) {
       if (position > reached) break;

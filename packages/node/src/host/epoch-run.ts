@@ -61,7 +61,7 @@ const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
 };
 
 /** The parts of a machine that stay open from one `EpochRun` to the next. */
-export interface Lasting extends HostOptions {
+export interface SharedParts extends HostOptions {
   readonly known: KnownEpochs;
   readonly disk: Disk;
   readonly port: ClientPort;
@@ -83,7 +83,7 @@ export interface EpochRunOptions {
   readonly gathers: boolean;
   readonly onNews: (news: EpochNews) => void;
   /** Called on a sign that a peer is in another epoch. */
-  readonly onDoubt: () => void;
+  readonly onEpochMismatch: () => void;
 }
 
 /**
@@ -95,7 +95,7 @@ export class EpochRun {
   readonly epoch: Genesis;
   readonly role: Role;
   readonly configuration: ReplicaConfiguration;
-  readonly lasting: Lasting;
+  readonly shared: SharedParts;
   readonly #options: EpochRunOptions;
   readonly #previous: Genesis | undefined;
   readonly #parts = new StopList();
@@ -107,11 +107,11 @@ export class EpochRun {
   #next: Genesis | undefined;
   #approvals: OwnApprovals | undefined;
 
-  constructor(lasting: Lasting, options: EpochRunOptions) {
-    this.lasting = lasting;
+  constructor(shared: SharedParts, options: EpochRunOptions) {
+    this.shared = shared;
     this.#options = options;
-    this.epoch = lasting.known.current;
-    this.#previous = lasting.known.all.at(-2);
+    this.epoch = shared.known.current;
+    this.#previous = shared.known.all.at(-2);
     this.role = options.role;
     this.configuration = options.configuration;
     this.#next = options.role === "joining" ? options.configuration.genesis : undefined;
@@ -155,7 +155,7 @@ export class EpochRun {
    */
   get standbyKey(): MultisigMember | null {
     if (this.epoch.schemes.replies.kind !== "threshold") return null;
-    this.#standbyKey ??= standbyKeyOf(this.configuration.secrets, this.lasting.backend).member;
+    this.#standbyKey ??= standbyKeyOf(this.configuration.secrets, this.shared.backend).member;
     return this.#standbyKey;
   }
 
@@ -165,7 +165,7 @@ export class EpochRun {
    */
   async start(): Promise<void> {
     const { configuration, epoch } = this;
-    const { backend, signatures, disk, port, refusals, log } = this.lasting;
+    const { backend, signatures, disk, port, refusals, log } = this.shared;
     const self = this.#self();
     this.#verifying = await openVerifier(epoch, backend, signatures);
     const create = this.role === "member" ? await this.#replicaMaker() : this.#learnerMaker(self);
@@ -227,7 +227,7 @@ export class EpochRun {
     const look = (): void => {
       const reason = this.awaitedApproval;
       if (reason !== null && reason !== logged)
-        this.lasting.log("warn", "the new signer awaits approval, and the replica does not vote", { reason });
+        this.shared.log("warn", "the new signer awaits approval, and the replica does not vote", { reason });
       logged = reason;
     };
     look();
@@ -245,7 +245,7 @@ export class EpochRun {
 
   async #replicaMaker(): Promise<(outbox: Outbox) => Replica> {
     const { configuration, epoch } = this;
-    const { disk, known, services, observerOf, log, fail, hasFailed } = this.lasting;
+    const { disk, known, services, observerOf, log, fail, hasFailed } = this.shared;
     const { store, signer } = disk;
     if (configuration.externalSigner !== undefined)
       this.#approvals = new OwnApprovals(configuration, signer.description);
@@ -292,7 +292,7 @@ export class EpochRun {
     { verifier, ...keys }: Verifying,
   ): ReplicaDriver<Replica | Learner> {
     const { configuration, epoch } = this;
-    const { disk, backend, recorder, refusals, fail } = this.lasting;
+    const { disk, backend, recorder, refusals, fail } = this.shared;
     return new ReplicaDriver({
       ...{ self, create, verifier, recorder, store: disk.store, failed: fail },
       separateCertificates: hasFeature(parametersOf(epoch), "separateCertificates"),

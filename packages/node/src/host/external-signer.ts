@@ -108,7 +108,7 @@ export async function awaitOwnSigner(
  * Why the external signer that a pending description names cannot serve in that epoch; null if it can. This
  * connects to the signer and so displaces any other connection: no replica may be using the signer.
  */
-export async function unfitnessOfSigner(next: ReplicaConfiguration): Promise<string | null> {
+export async function flawOfExternalSigner(next: ReplicaConfiguration): Promise<string | null> {
   try {
     const signer = await connectOwnSigner(next);
     await signer.close();

@@ -1,12 +1,12 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 
 /** The queue of one peer. */
-interface Line {
+interface PeerQueue {
   readonly frames: Uint8Array[];
   /** Index of the first waiting frame; earlier frames have been taken. */
   head: number;
   /** Total cost charged to the peer. Raised to the virtual time when the peer resumes after being idle. */
-  spent: number;
+  totalCost: number;
 }
 
 /** Number of taken frames above which they are removed from the array. */
@@ -17,32 +17,33 @@ const COMPACT_FRAMES = 1_024;
  * delays only its own frames. Costs are in any unit. The caller must bound the size of the queue.
  */
 export class FairQueue {
-  readonly #lines = new Map<ReplicaId, Line>();
+  readonly #queues = new Map<ReplicaId, PeerQueue>();
   /**
    * Virtual time: the accumulated cost of the peer served last. An idle peer resumes here, without credit.
    */
-  #now = 0;
+  #virtualTime = 0;
 
   push(from: ReplicaId, frame: Uint8Array): void {
-    let line = this.#lines.get(from);
+    let line = this.#queues.get(from);
     if (line === undefined) {
-      line = { frames: [], head: 0, spent: 0 };
-      this.#lines.set(from, line);
+      line = { frames: [], head: 0, totalCost: 0 };
+      this.#queues.set(from, line);
     }
-    if (line.head === line.frames.length) line.spent = Math.max(line.spent, this.#now);
+    if (line.head === line.frames.length) line.totalCost = Math.max(line.totalCost, this.#virtualTime);
     line.frames.push(frame);
   }
 
   /** Takes the next frame of the least-served peer that `may` allows; null if no such peer has a frame. */
   take(may: (peer: ReplicaId) => boolean): { readonly from: ReplicaId; readonly frame: Uint8Array } | null {
-    let least: { readonly from: ReplicaId; readonly line: Line } | null = null;
-    for (const [from, line] of this.#lines) {
-      if (line.head === line.frames.length || (least !== null && line.spent >= least.line.spent)) continue;
+    let least: { readonly from: ReplicaId; readonly line: PeerQueue } | null = null;
+    for (const [from, line] of this.#queues) {
+      if (line.head === line.frames.length || (least !== null && line.totalCost >= least.line.totalCost))
+        continue;
       if (may(from)) least = { from, line };
     }
     if (least === null) return null;
     const { from, line } = least;
-    this.#now = line.spent;
+    this.#virtualTime = line.totalCost;
     const frame = line.frames[line.head];
     line.head += 1;
     if (line.head === line.frames.length || line.head > COMPACT_FRAMES) {
@@ -54,7 +55,7 @@ export class FairQueue {
 
   /** Adds the cost of processing a frame to the peer's total. */
   charge(from: ReplicaId, cost: number): void {
-    const line = this.#lines.get(from);
-    if (line !== undefined) line.spent += cost;
+    const line = this.#queues.get(from);
+    if (line !== undefined) line.totalCost += cost;
   }
 }

@@ -10,10 +10,10 @@ const SHORT_BYTES = 256;
  * message is stored with the bytes it arrived in, which is valid because the encoding is canonical.
  */
 export class Frames {
-  readonly #known: WeakMap<Message, Uint8Array> = new WeakMap();
+  readonly #encodings: WeakMap<Message, Uint8Array> = new WeakMap();
 
   of(instance: InstanceId, message: Message): Uint8Array {
-    const known = this.#known.get(message);
+    const known = this.#encodings.get(message);
     if (known !== undefined && instanceIn(known) === instance) return known;
     const bytes = encodeFrame(instance, message);
     this.remember(message, bytes);
@@ -22,6 +22,6 @@ export class Frames {
 
   /** Caches `bytes` as the encoding of `message`, unless the frame is short. */
   remember(message: Message, bytes: Uint8Array): void {
-    if (bytes.length >= SHORT_BYTES) this.#known.set(message, bytes);
+    if (bytes.length >= SHORT_BYTES) this.#encodings.set(message, bytes);
   }
 }

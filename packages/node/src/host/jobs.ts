@@ -43,15 +43,15 @@ interface HostShare {
   readonly statement: Uint8Array;
 }
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Carries out the core's jobs off the event loop. Jobs asked for in one tick go out together. */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
-  #slots: { readonly job: Job; readonly request: CertifyRequest }[] = [];
-  #shares: HostShare[] = [];
+  #trustedRequests: { readonly job: Job; readonly request: CertifyRequest }[] = [];
+  #hostShares: HostShare[] = [];
   /** Shares made by this replica, which need no verification. */
-  readonly #own = new WeakSet<Uint8Array>();
+  readonly #ownShares = new WeakSet<Uint8Array>();
   #scheduled = false;
   #underWay = 0;
 
@@ -68,8 +68,8 @@ export class JobRunner {
     this.#underWay += 1;
     if (claim.type === "request") return this.#signRequest(job, claim);
     if (isTrusted(claim)) {
-      this.#slots.push({ job, request: requestOfClaim(claim) });
-    } else this.#shares.push({ job, signer: this.#signerOf(claim), statement: this.#statement(claim) });
+      this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
+    } else this.#hostShares.push({ job, signer: this.#signerOf(claim), statement: this.#statement(claim) });
     this.#schedule();
   }
 
@@ -77,7 +77,7 @@ export class JobRunner {
     this.#underWay += 1;
     const scheme = this.#schemeFor(claim);
     const start = performance.now();
-    this.#watch(
+    this.#failOnRejection(
       scheme.combine(this.#statement(claim), this.#markOwn(shares)).then((combined) => {
         this.#options.recorder.combined((performance.now() - start) / 1_000);
         const { certificate: aggregate = null, culprits = [] } = combined;
@@ -87,7 +87,7 @@ export class JobRunner {
   }
 
   #markOwn(shares: readonly Share[]): readonly Share[] {
-    return shares.map(({ signer, share }) => ({ signer, share, own: this.#own.has(share) }));
+    return shares.map(({ signer, share }) => ({ signer, share, own: this.#ownShares.has(share) }));
   }
 
   #schemeFor(claim: Claim): CertificateScheme {
@@ -99,7 +99,7 @@ export class JobRunner {
   /** Signs a request with the host key. Readmission requests are rare, so they are not batched. */
   #signRequest(job: Job, claim: RequestClaim): void {
     const certificate = present(this.#options.hostKey, "a host key").sign(this.#statement(claim));
-    queueMicrotask(() => this.#complete(job, { type: "certified", share: NOTHING, certificate }));
+    queueMicrotask(() => this.#complete(job, { type: "certified", share: NO_BYTES, certificate }));
   }
 
   #schedule(): void {
@@ -107,14 +107,14 @@ export class JobRunner {
     this.#scheduled = true;
     queueMicrotask(() => {
       this.#scheduled = false;
-      const slots = this.#slots;
-      const shares = this.#shares;
-      this.#slots = [];
-      this.#shares = [];
-      if (slots.length > 0) this.#watch(this.#certifySlots(slots));
+      const slots = this.#trustedRequests;
+      const shares = this.#hostShares;
+      this.#trustedRequests = [];
+      this.#hostShares = [];
+      if (slots.length > 0) this.#failOnRejection(this.#certifySlots(slots));
       for (const signer of new Set(shares.map((share) => share.signer))) {
         const own = shares.filter((share) => share.signer === signer);
-        this.#watch(this.#certifyShares(signer, own));
+        this.#failOnRejection(this.#certifyShares(signer, own));
       }
     });
   }
@@ -127,8 +127,8 @@ export class JobRunner {
     for (const [index, { job }] of slots.entries()) {
       const outcome = outcomes[index];
       if (outcome?.ok === true) {
-        const { share = NOTHING, certificate, old } = outcome;
-        if (outcome.share !== undefined) this.#own.add(outcome.share);
+        const { share = NO_BYTES, certificate, old } = outcome;
+        if (outcome.share !== undefined) this.#ownShares.add(outcome.share);
         const result = { type: "certified", share, certificate } as const;
         this.#complete(job, old === undefined ? result : { ...result, old });
       } else this.#complete(job, { type: "refused" });
@@ -140,9 +140,9 @@ export class JobRunner {
     const made = await signer.sign(shares.map(({ statement }) => statement));
     this.#options.recorder.certified(shares.length, (performance.now() - start) / 1_000);
     for (const [index, { job }] of shares.entries()) {
-      const share = made[index] ?? NOTHING;
-      this.#own.add(share);
-      this.#complete(job, { type: "certified", share, certificate: NOTHING });
+      const share = made[index] ?? NO_BYTES;
+      this.#ownShares.add(share);
+      this.#complete(job, { type: "certified", share, certificate: NO_BYTES });
     }
   }
 
@@ -160,7 +160,7 @@ export class JobRunner {
     return statementOf(claim, this.#options.preamble, digestOf);
   }
 
-  #watch(work: Promise<void>): void {
+  #failOnRejection(work: Promise<void>): void {
     work.catch((error: unknown) => {
       this.#options.failed(error instanceof Error ? error : new Error(String(error)));
     });

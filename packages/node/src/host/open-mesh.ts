@@ -33,13 +33,14 @@ export interface EpochMeshOptions {
   readonly isChangePending: () => boolean;
   readonly report: (peer: ReplicaId | undefined, fault: MeshFault) => void;
   /** Called on a sign that a peer is in another epoch. */
-  readonly onDoubt: () => void;
+  readonly onEpochMismatch: () => void;
   readonly log: HostLog;
 }
 
 /** Opens the links to the members of one epoch. */
 export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
-  const { configuration, epoch, self, driver, gathers, isChangePending, report, onDoubt, log } = options;
+  const { configuration, epoch, self, driver, gathers, isChangePending, report, onEpochMismatch, log } =
+    options;
   const gathersUntil = performance.now() + (gathers ? GATHER_MILLIS : 0);
   const isChanging = (): boolean => isChangePending() || performance.now() < gathersUntil;
   return Mesh.open({
@@ -55,10 +56,10 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     onLink: (peer, up) => {
       log("info", up ? "link up" : "link down", peer < epoch.replicas.length ? { peer } : { guest: peer });
       if (up) driver.onLink();
-      else onDoubt();
+      else onEpochMismatch();
     },
     report: (peer, fault) => {
-      if (fault === "cluster") onDoubt();
+      if (fault === "cluster") onEpochMismatch();
       if (!isChanging() || !FAULTS_OF_A_CHANGE.includes(fault)) report(peer, fault);
     },
     log: (event, fields) => log("debug", event, fields),

@@ -24,7 +24,7 @@ interface Parts {
  * The lifetime of one `Replica`. The functions that are registered with `onStop` must have run before the
  * next epoch's replica is made.
  */
-interface Life {
+interface ReplicaLifetime {
   onStop(stop: () => Promise<void>): void;
   fail(error: Error): void;
   readonly hasFailed: boolean;
@@ -38,7 +38,7 @@ export interface CheckedService {
 
 /** Opens the result log for one epoch's replica, whose state the store must hold. */
 export function openReplayCheck(
-  node: Life,
+  node: ReplicaLifetime,
   { dataDirectory, acceptsChangedResults, genesis }: ReplicaConfiguration,
   { store, service, log }: Parts,
 ): CheckedService {
@@ -69,11 +69,11 @@ export function openReplayCheck(
  */
 class StateRecorder {
   readonly #check: ReplayCheck;
-  readonly #node: Life;
+  readonly #node: ReplicaLifetime;
   #timer: NodeJS.Timeout | undefined;
   #delayMillis = DELAY_MILLIS_MIN;
 
-  constructor(check: ReplayCheck, node: Life) {
+  constructor(check: ReplayCheck, node: ReplicaLifetime) {
     this.#check = check;
     this.#node = node;
   }

@@ -2,9 +2,12 @@ import { performance } from "node:perf_hooks";
 
 /** Shortest time over which the load is measured. */
 const PERIOD_MILLIS = 2_000;
-/** Processor utilisation above which a replica becomes crowded; it stays crowded until it falls to `FREE`. */
-const CROWDED = 0.85;
-const FREE = 0.6;
+/**
+ * Processor utilisation above which a replica becomes crowded; it stays crowded until it falls to
+ * `FREE_BELOW`.
+ */
+const CROWDED_ABOVE = 0.85;
+const FREE_BELOW = 0.6;
 
 /** Clocks for measuring load, in milliseconds: elapsed time, and the processor time of this process. */
 export interface LoadSource {
@@ -30,27 +33,27 @@ const PROCESS: LoadSource = {
  */
 export class OverloadDetector {
   readonly #source: LoadSource;
-  #at: number;
-  #processor: number;
-  #active: number;
+  #measuredAt: number;
+  #processorMillis: number;
+  #activeMillis: number;
   #crowded = false;
 
   constructor(source: LoadSource = PROCESS) {
     this.#source = source;
-    this.#at = source.elapsed();
-    this.#processor = source.processor();
-    this.#active = source.active();
+    this.#measuredAt = source.elapsed();
+    this.#processorMillis = source.processor();
+    this.#activeMillis = source.active();
   }
 
   /** Whether the load since the last measurement is high. Measured at most once per {@link PERIOD_MILLIS}. */
   get crowded(): boolean {
     const at = this.#source.elapsed();
-    const span = at - this.#at;
+    const span = at - this.#measuredAt;
     if (span < PERIOD_MILLIS) return this.#crowded;
     const [processor, active] = [this.#source.processor(), this.#source.active()];
-    const busy = Math.min(processor - this.#processor, active - this.#active) / span;
-    [this.#at, this.#processor, this.#active] = [at, processor, active];
-    this.#crowded = busy > (this.#crowded ? FREE : CROWDED);
+    const busy = Math.min(processor - this.#processorMillis, active - this.#activeMillis) / span;
+    [this.#measuredAt, this.#processorMillis, this.#activeMillis] = [at, processor, active];
+    this.#crowded = busy > (this.#crowded ? FREE_BELOW : CROWDED_ABOVE);
     return this.#crowded;
   }
 }

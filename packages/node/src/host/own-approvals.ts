@@ -26,7 +26,7 @@ export class OwnApprovals {
    */
   readonly approved: AdmissionApprovals | undefined;
   /** The file with its valid approvals only, or the reason why it is of no use. */
-  readonly #found: ApprovalFile | string;
+  readonly #approvalsOrReason: ApprovalFile | string;
   readonly #bootEpoch: number;
 
   /**
@@ -37,7 +37,7 @@ export class OwnApprovals {
     const { tier, bootEpoch, identityKey, shareKey } = signer;
     const card = { tier, bootEpoch, identityKey: hexOf(identityKey), shareKey: hexOf(shareKey) };
     const found = approvalsIn(configuration, card);
-    this.#found = found;
+    this.#approvalsOrReason = found;
     this.#bootEpoch = card.bootEpoch;
     this.approved = typeof found === "string" ? undefined : admissionApprovalsOf(found, card);
   }
@@ -47,7 +47,7 @@ export class OwnApprovals {
    * sentence for operators; null if they do, or this signer is in force.
    */
   lack(inForce: number): string | null {
-    const found = this.#found;
+    const found = this.#approvalsOrReason;
     if (inForce === this.#bootEpoch) return null;
     if (typeof found === "string") return `${found}: ${REMEDY}`;
     if (found.replaces === inForce) return null;
@@ -58,7 +58,7 @@ export class OwnApprovals {
 function approvalsIn(configuration: ReplicaConfiguration, card: ApprovedSigner): ApprovalFile | string {
   const { externalSigner, genesis, preamble, self } = configuration;
   const { approvalsPath } = present(externalSigner, "an external signer");
-  const file = readIfSound(approvalsPath);
+  const file = readOrExplain(approvalsPath);
   if (typeof file === "string") return file;
   const isOwn = digestOfHex(file.cluster) === preamble.cluster && file.hostKey === self.hostKey;
   if (!isOwn || file.bootEpoch !== card.bootEpoch)
@@ -82,7 +82,7 @@ function approvalsIn(configuration: ReplicaConfiguration, card: ApprovedSigner):
  * Reads the approvals, or returns why they cannot be read. A damaged file must not stop a replica whose
  * signer was admitted long ago.
  */
-function readIfSound(path: string): ApprovalFile | string {
+function readOrExplain(path: string): ApprovalFile | string {
   if (!existsSync(path)) return `${path} is missing`;
   try {
     return readApprovalFile(path);

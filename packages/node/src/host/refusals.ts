@@ -16,7 +16,7 @@ export class Refusals {
   readonly counts: Map<string, number> = new Map();
   readonly #log: HostLog;
   readonly #loggedAt = new Map<string, number>();
-  #toldOfStates = false;
+  #hasLoggedDivergence = false;
 
   constructor(log: HostLog) {
     this.#log = log;
@@ -30,15 +30,15 @@ export class Refusals {
     if (now - (this.#loggedAt.get(key) ?? Number.NEGATIVE_INFINITY) < REPORT_MILLIS) return;
     this.#loggedAt.set(key, now);
     this.#log("warn", "refused", { ...(peer === undefined ? {} : { peer }), reason, count });
-    if (reason === Misbehaviour.OtherState && !this.#toldOfStates) this.#tellOfStates(peer);
+    if (reason === Misbehaviour.OtherState && !this.#hasLoggedDivergence) this.#logDivergence(peer);
   }
 
   /**
    * Tells the operator once that states diverge: nothing repairs this automatically, and the cluster may
    * stall.
    */
-  #tellOfStates(peer: ReplicaId | undefined): void {
-    this.#toldOfStates = true;
+  #logDivergence(peer: ReplicaId | undefined): void {
+    this.#hasLoggedDivergence = true;
     const event =
       "states differ after the same commands: the service is not deterministic, or a replica is faulty; " +
       "destiny status shows which replicas agree";

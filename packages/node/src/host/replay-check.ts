@@ -18,7 +18,7 @@ export interface ReplayCheckOptions {
 const SHOWN_MAX = 120;
 /** Operations of a batch that a message names. */
 const NAMED_MAX = 3;
-const WAY_OUT =
+const REMEDY =
   "The service or the runtime was changed, or the service is not deterministic. The stored data is unchanged. " +
   "To keep what clients were told, start the replica with the previous code; destiny up then saves a checkpoint " +
   "when it is stopped with Ctrl-C, after which the code can be edited. To replace what clients were told by the new results, " +
@@ -28,7 +28,7 @@ const WAY_OUT =
 export class ReplayCheck {
   readonly #options: ReplayCheckOptions;
   /** The record of the entry executed last; null before the first entry and after a rejected difference. */
-  #last: EntryResults | null = null;
+  #lastRecord: EntryResults | null = null;
   #loadsAtLast = 0;
 
   constructor(options: ReplayCheckOptions) {
@@ -50,13 +50,13 @@ export class ReplayCheck {
     const now = { seq, entry, batch, results: checksumsOf(executed), writes: checksums.takeWrites(), state };
     const difference = recorded === undefined ? null : describeDifference(recorded, now, executed);
     if (difference !== null) {
-      this.#last = null;
+      this.#lastRecord = null;
       const text = `Replaying the log differs from what was recorded in slot ${seq}: ${difference}.`;
-      if (accept === undefined) throw new ConfigurationError(`${text} ${WAY_OUT}`);
+      if (accept === undefined) throw new ConfigurationError(`${text} ${REMEDY}`);
       accept(text);
     }
     if (recorded === undefined || difference !== null) log.append(now);
-    this.#last = now;
+    this.#lastRecord = now;
     this.#loadsAtLast = checksums.loads;
     return now.results;
   }
@@ -67,11 +67,12 @@ export class ReplayCheck {
    */
   recordState(): void {
     const { log, checksums } = this.#options;
-    if (this.#last === null || this.#last.state !== null || this.#loadsAtLast !== checksums.loads) return;
+    if (this.#lastRecord === null || this.#lastRecord.state !== null || this.#loadsAtLast !== checksums.loads)
+      return;
     const state = checksums.ofWholeState();
     if (state === null) return;
-    this.#last = { ...this.#last, state };
-    log.append(this.#last);
+    this.#lastRecord = { ...this.#lastRecord, state };
+    log.append(this.#lastRecord);
   }
 }
 

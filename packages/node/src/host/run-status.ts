@@ -15,7 +15,7 @@ const NO_CLIENTS: ClientServerStatistics = {
 /** The status of a machine in any role. */
 export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: number): NodeStatus {
   const { epoch, configuration, driver, mesh, clients } = run;
-  const { disk, refusals } = run.lasting;
+  const { disk, refusals } = run.shared;
   const { n, f, quorum } = faultsOfGenesis(epoch);
   const core = fromGenesis(coreStatusOf(run));
   const { tier, bootEpoch } = disk.signer.description;

@@ -17,7 +17,7 @@ import { type DescribedChange, nextOf } from "../epochs/change-finder.ts";
 import { ChangeFollower } from "../epochs/change-follower.ts";
 import { promoteNextKeys } from "../epochs/folder/machine-keys.ts";
 import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
-import { isLongGone, removeMachine } from "../epochs/folder/removal.ts";
+import { leftBeforePreviousEpoch, removeMachine } from "../epochs/folder/removal.ts";
 import { KnownEpochs } from "../epochs/known-epochs.ts";
 import { idleReportOf, reportOf } from "../epochs/machine-report.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
@@ -78,7 +78,7 @@ export class RunningNode implements RunningReplica {
    */
   #steps: Promise<unknown> = Promise.resolve();
   #onRun: (() => Promise<void>) | undefined;
-  #quietUntil = 0;
+  #ignoreHandshakesUntil = 0;
   /** The commands that earlier runs of this process have executed. */
   #commandsBefore = 0;
   #isOver = false;
@@ -128,7 +128,7 @@ export class RunningNode implements RunningReplica {
   }
 
   get ports(): { mesh: number; client: number } {
-    return { mesh: this.#run.mesh.port, client: this.#run.lasting.port.port };
+    return { mesh: this.#run.mesh.port, client: this.#run.shared.port.port };
   }
 
   /** Starts the first run. Call {@link stop} if it rejects. */
@@ -184,17 +184,18 @@ export class RunningNode implements RunningReplica {
   };
 
   /** Queues a step. It is dropped if another run has started meanwhile. */
-  #then(run: EpochRun, step: () => Promise<void>): void {
+  #queueStep(run: EpochRun, step: () => Promise<void>): void {
     const isWanted = (): boolean => !this.#isOver && !this.#hasFailed && this.#current?.run === run;
     this.#steps = this.#steps.then(() => (isWanted() ? step() : undefined)).catch(this.#onFailure);
   }
 
   #onNews(run: EpochRun, follower: ChangeFollower, news: EpochNews): void {
     if (news.type === "change") follower.onChange(news.pending);
-    else if (news.type === "handover") this.#then(run, () => this.#advance([encodeHandover(news.handover)]));
-    else if (news.type === "leave") this.#then(run, () => this.#remove());
+    else if (news.type === "handover")
+      this.#queueStep(run, () => this.#advance([encodeHandover(news.handover)]));
+    else if (news.type === "leave") this.#queueStep(run, () => this.#remove());
     else if (run.role === "joining") follower.onCaughtUp();
-    else this.#then(run, () => this.#restart());
+    else this.#queueStep(run, () => this.#restart());
   }
 
   /** Takes handovers that another machine has sent. */
@@ -204,7 +205,7 @@ export class RunningNode implements RunningReplica {
     const { replica } = run.driver;
     const isNear = handovers.length === 1 && replica instanceof Replica && replica.status().epoch.pending;
     if (isNear) await sleep(OWN_END_MILLIS);
-    this.#then(run, () => this.#advance(handovers));
+    this.#queueStep(run, () => this.#advance(handovers));
   }
 
   async #advance(handovers: readonly Uint8Array[]): Promise<void> {
@@ -213,7 +214,7 @@ export class RunningNode implements RunningReplica {
     const slot = this.#known.all[ended + 1]?.start?.slot ?? 0;
     this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#known.number });
     this.#refusals = new Refusals(this.#options.log);
-    this.#quietUntil = performance.now() + QUIET_MILLIS;
+    this.#ignoreHandshakesUntil = performance.now() + QUIET_MILLIS;
     await this.#restart();
   }
 
@@ -243,7 +244,7 @@ export class RunningNode implements RunningReplica {
     this.#configuration = configuration;
     const { current: epoch, number } = this.#known;
     const distance = (configuration.genesis.epoch ?? 0) - number;
-    if (isLongGone(configuration)) return this.#remove();
+    if (leftBeforePreviousEpoch(configuration)) return this.#remove();
     this.#disk ??= await openDisk(configuration, this.#options, this.#onFailure);
     const disk = this.#disk;
     const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
@@ -251,19 +252,19 @@ export class RunningNode implements RunningReplica {
     const asGuest = distance > 0 ? "joining" : "leaving";
     const role = distance === 0 ? roleOfMember(epoch, disk.store) : asGuest;
     const port = await this.#openPort(configuration);
-    const lasting = {
+    const shared = {
       ...{ ...this.#options, known: this.#known, disk, port, refusals: this.#refusals },
       ...{ backend: this.#backend, signatures: this.#signatures },
       ...{ fail: this.#onFailure, hasFailed: () => this.#hasFailed },
     };
-    const run: EpochRun = new EpochRun(lasting, {
+    const run: EpochRun = new EpochRun(shared, {
       ...{ configuration, role, memory, gathers: this.#current !== undefined || role !== "member" },
       onNews: (news) => this.#onNews(run, follower, news),
-      onDoubt: () => follower.onDoubt(),
+      onEpochMismatch: () => follower.onEpochMismatch(),
     });
     const follower: ChangeFollower = new ChangeFollower(run, {
       onHandovers: (handovers) => this.#onHandovers(run, handovers),
-      onReplaced: (change) => this.#then(run, () => this.#onReplaced(change)),
+      onReplaced: (change) => this.#queueStep(run, () => this.#onReplaced(change)),
     });
     await this.#startRun(run, follower);
   }
@@ -294,7 +295,7 @@ export class RunningNode implements RunningReplica {
     await this.#port?.open.close();
     const open = await openClientPort(configuration, this.epochs, {
       report: (peer, reason) => {
-        if (reason !== "client-handshake" || performance.now() > this.#quietUntil)
+        if (reason !== "client-handshake" || performance.now() > this.#ignoreHandshakesUntil)
           this.#refusals.report(peer, reason);
       },
     });

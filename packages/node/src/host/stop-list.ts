@@ -10,11 +10,11 @@ export class StopList {
 
   /** Stops all parts, and continues when one of them throws. Repeated calls have no further effect. */
   stop(): Promise<void> {
-    this.#stopping ??= this.#undo();
+    this.#stopping ??= this.#stopInReverse();
     return this.#stopping;
   }
 
-  async #undo(): Promise<void> {
+  async #stopInReverse(): Promise<void> {
     const errors: unknown[] = [];
     for (const stop of this.#stops.reverse()) {
       try {

@@ -35,7 +35,7 @@ export async function openKeeper(
       `replica ${member} runs at ${self.client.host}:${self.client.port} from another folder, and would lose its connection to the signer`,
     );
   }
-  return explained(connectOwnSigner(configuration));
+  return withSignerAdvice(connectOwnSigner(configuration));
 }
 
 /** The records that a stopped replica's signer keeps. The conditions are those of {@link openKeeper}. */
@@ -43,10 +43,10 @@ export async function recallRecords(
   configuration: ReplicaConfiguration,
 ): Promise<readonly KeptRecord[] | undefined> {
   const keeper = await openKeeper(configuration);
-  return keeper && explained(keeper.recall().finally(() => keeper.close()));
+  return keeper && withSignerAdvice(keeper.recall().finally(() => keeper.close()));
 }
 
-function explained<T>(work: Promise<T>): Promise<T> {
+function withSignerAdvice<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     if (!(error instanceof SignerUnavailable)) throw error;
     throw new ConfigurationError(`the signer may have the newest records of the store, and ${error.message}`);

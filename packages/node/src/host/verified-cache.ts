@@ -5,10 +5,10 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
  * Caches finished and pending signature checks, as one header arrives in a proposal and again as evidence.
  */
 export class VerifiedCache {
-  readonly #known: BoundedMap<string, Promise<boolean>>;
+  readonly #verdicts: BoundedMap<string, Promise<boolean>>;
 
   constructor(sizeMax: number) {
-    this.#known = new BoundedMap(sizeMax);
+    this.#verdicts = new BoundedMap(sizeMax);
   }
 
   /**
@@ -17,10 +17,10 @@ export class VerifiedCache {
    */
   answer(about: readonly Uint8Array[], verify: () => Promise<boolean>): Promise<boolean> {
     const key = digestOf(...about);
-    const found = this.#known.get(key);
+    const found = this.#verdicts.get(key);
     if (found !== undefined) return found;
     const answer = verify();
-    this.#known.set(key, answer);
+    this.#verdicts.set(key, answer);
     return answer;
   }
 }

@@ -49,11 +49,11 @@ export class BatchTrace implements BatchObserver {
   }
 
   onStage(stage: BatchStage, instance: InstanceId, slot: SequenceNumber): void {
-    this.#of(instance, slot)[stage] ??= this.#now();
+    this.#traceOf(instance, slot)[stage] ??= this.#now();
   }
 
   onExecuted(instance: InstanceId, slot: SequenceNumber, delivery: Delivery): void {
-    const trace = this.#of(instance, slot);
+    const trace = this.#traceOf(instance, slot);
     trace.seq = delivery.seq;
     trace.entry = delivery.entry;
     trace.coordinator = this.#memberAt(delivery.coordinator);
@@ -125,7 +125,7 @@ export class BatchTrace implements BatchObserver {
     }
   }
 
-  #of(instance: InstanceId, slot: SequenceNumber): Trace {
+  #traceOf(instance: InstanceId, slot: SequenceNumber): Trace {
     const key = slot * INSTANCES + instance;
     const known = this.#traces.get(key);
     if (known !== undefined) return known;

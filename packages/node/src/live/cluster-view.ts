@@ -198,9 +198,9 @@ function stateByPeers(said: readonly StatusReport["peers"][number][], asked: boo
   return { condition: "away", state: asked ? "not answering" : "not linked" };
 }
 
-type Sight = Omit<ClusterView, "remarks"> & Pick<Known, "cluster" | "statuses">;
+type RemarkInput = Omit<ClusterView, "remarks"> & Pick<Known, "cluster" | "statuses">;
 
-function remarksOn(sight: Sight): readonly Remark[] {
+function remarksOn(sight: RemarkInput): readonly Remark[] {
   const { replicas, statuses } = sight;
   const failures = [disagreementOf(statuses), missingQuorumOf(sight) ?? stallOf(statuses)];
   const bad = failures.flatMap((text): Remark[] => (text === null ? [] : [{ level: "bad", text }]));
@@ -232,7 +232,7 @@ function disagreementOf(statuses: readonly StatusReport[]): string | null {
  * A sentence that says that too few replicas can vote; null if there is a quorum. A replica cannot vote while
  * it is away, is cut off from the others, awaits admission, or lacks the state.
  */
-function missingQuorumOf({ replicas, cluster: { n, quorum } }: Sight): string | null {
+function missingQuorumOf({ replicas, cluster: { n, quorum } }: RemarkInput): string | null {
   const present = replicas.filter(({ condition }) => condition !== "away");
   const voting = present.filter(
     ({ status }) => status === null || !(has(status, "admission") || status.role === "fetching"),
@@ -261,7 +261,7 @@ function stallOf(statuses: readonly StatusReport[]): string | null {
 }
 
 /** The remark on whether commands execute, for a cluster that has a quorum. */
-function progressOf(sight: Sight): Remark {
+function progressOf(sight: RemarkInput): Remark {
   const { replicas, cluster } = sight;
   const { n, f, quorum } = cluster;
   const away = replicas.filter(({ condition }) => condition === "away");
@@ -286,7 +286,10 @@ function verbBefore(state: string): string {
 }
 
 /** Explains why commands wait although there is a quorum; null if commands execute. */
-function interruptionOf({ replicas, order, instances }: Sight, away: readonly ReplicaView[]): string | null {
+function interruptionOf(
+  { replicas, order, instances }: RemarkInput,
+  away: readonly ReplicaView[],
+): string | null {
   if (order === null) {
     // Without an ordering instance, every round needs a contribution from each instance.
     const awaited = away.find(({ id }) => instances[id]?.primary === id);
@@ -316,7 +319,7 @@ function pendingChange(statuses: readonly StatusReport[]): Remark[] {
   ];
 }
 
-function suspicions({ order, cluster }: Sight): Remark[] {
+function suspicions({ order, cluster }: RemarkInput): Remark[] {
   if (order === null || order.primary === null || order.complainers.length === 0) return [];
   const complainers = order.complainers.map((id) => memberAt(cluster, id));
   const primary = memberAt(cluster, order.primary);
@@ -331,7 +334,7 @@ function suspicions({ order, cluster }: Sight): Remark[] {
  * Remarks on working replicas that do not coordinate. Other replicas are omitted, because their clients move
  * elsewhere anyway.
  */
-function absentCoordinators({ replicas, instances }: Sight): Remark[] {
+function absentCoordinators({ replicas, instances }: RemarkInput): Remark[] {
   if (instances.length === 1) return [];
   const idle = replicas.filter(({ condition, coordinates }) => condition === "working" && !coordinates);
   if (idle.length === 0) return [];

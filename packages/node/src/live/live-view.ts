@@ -32,10 +32,10 @@ export class LiveView {
   /**
    * By peer: the number of frames received from it so far, and the time at which that number last changed.
    */
-  readonly #heard = new Map<ReplicaId, { readonly frames: number; readonly at: number }>();
+  readonly #lastFrameByPeer = new Map<ReplicaId, { readonly frames: number; readonly at: number }>();
   readonly #startedAt: number;
   #timer: NodeJS.Timeout | undefined;
-  readonly #answered: (GatewayTimes & { readonly seq: SequenceNumber })[] = [];
+  readonly #answeredCommands: (GatewayTimes & { readonly seq: SequenceNumber })[] = [];
   #report: { readonly at: number; readonly text: string } | null = null;
 
   constructor(trace: BatchTrace, now: () => number = wallClock) {
@@ -83,19 +83,20 @@ export class LiveView {
   notePeers(peers: LiveSource["peers"]): void {
     const at = this.#now();
     for (const { peer, framesIn } of peers) {
-      if (this.#heard.get(peer)?.frames !== framesIn) this.#heard.set(peer, { frames: framesIn, at });
+      if (this.#lastFrameByPeer.get(peer)?.frames !== framesIn)
+        this.#lastFrameByPeer.set(peer, { frames: framesIn, at });
     }
   }
 
   /** Records that the gateway has answered a command that arrived at time `received`. */
   answered({ seq, entry }: { readonly seq: SequenceNumber; readonly entry: number }, received: number): void {
-    if (this.#answered.length === COMMANDS_MAX) this.#answered.shift();
-    this.#answered.push({ seq, entry, received, answered: this.#now() });
+    if (this.#answeredCommands.length === COMMANDS_MAX) this.#answeredCommands.shift();
+    this.#answeredCommands.push({ seq, entry, received, answered: this.#now() });
   }
 
   /** Whole seconds since the last frame from a peer. Peers send at least one frame per second. */
   silentSeconds(peer: ReplicaId): number {
-    return Math.floor((this.#now() - (this.#heard.get(peer)?.at ?? this.#startedAt)) / 1_000);
+    return Math.floor((this.#now() - (this.#lastFrameByPeer.get(peer)?.at ?? this.#startedAt)) / 1_000);
   }
 
   /** A {@link LiveReport} as JSON, no older than a quarter of a second. */
@@ -126,7 +127,7 @@ export class LiveView {
   }
 
   slot(replica: ReplicaId, seq: SequenceNumber): SlotReport {
-    const commands = this.#answered
+    const commands = this.#answeredCommands
       .filter((command) => command.seq === seq)
       .map(({ entry, received, answered }) => ({ entry, received, answered }));
     return { replicas: [{ replica, batches: this.#trace.slot(seq), commands }], clients: [] };

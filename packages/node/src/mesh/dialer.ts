@@ -29,7 +29,7 @@ export class Dialer {
   #timer: NodeJS.Timeout | undefined;
   #deadline: Countdown | undefined;
   #securedMillis = Number.POSITIVE_INFINITY;
-  #wasAway = false;
+  #wasUnreachable = false;
   #stopped = false;
 
   constructor(options: DialerOptions) {
@@ -71,8 +71,8 @@ export class Dialer {
         this.#securedMillis = performance.now();
         // Reset the backoff for a peer that was unreachable: after a restart it may close this link again
         // once it has fetched the state, and should be redialled quickly.
-        if (this.#wasAway) this.#backoff.reset();
-        this.#wasAway = false;
+        if (this.#wasUnreachable) this.#backoff.reset();
+        this.#wasUnreachable = false;
         onSecure(socket);
       },
       failed: (error, reached) =>
@@ -83,7 +83,7 @@ export class Dialer {
   #fail(error: Error, fault: MeshFault | undefined): void {
     this.#deadline?.stop();
     if (this.#stopped) return;
-    this.#wasAway ||= fault === undefined;
+    this.#wasUnreachable ||= fault === undefined;
     this.#options.onFailure(error, fault);
     this.retry();
   }

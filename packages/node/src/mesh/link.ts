@@ -51,7 +51,7 @@ export class Link {
   #opened = false;
   #closed = false;
   #scheduled = false;
-  #lingering: NodeJS.Timeout | null = null;
+  #lingerTimer: NodeJS.Timeout | null = null;
   /** Bytes passed to the socket and not yet accepted by the kernel; 0 if no write is in progress. */
   #bytesInFlight = 0;
   #framesInFlight = 0;
@@ -61,8 +61,8 @@ export class Link {
    * Whether anything was written to the socket, and whether anything was read from it, in this heartbeat
    * interval.
    */
-  #hasSpoken = false;
-  #hasHeard = false;
+  #hasWritten = false;
+  #hasRead = false;
   #silentHeartbeats = 0;
 
   constructor(socket: TLSSocket, options: LinkOptions) {
@@ -131,11 +131,11 @@ export class Link {
    */
   beat(heartbeat: Uint8Array): boolean {
     if (!this.#heartbeats || !this.#opened) return false;
-    if (!this.#hasSpoken && this.backlogBytes === 0) this.send(heartbeat);
-    this.#hasSpoken = false;
-    const excused = this.#hasHeard || this.#socket.isPaused();
+    if (!this.#hasWritten && this.backlogBytes === 0) this.send(heartbeat);
+    this.#hasWritten = false;
+    const excused = this.#hasRead || this.#socket.isPaused();
     this.#silentHeartbeats = excused ? 0 : this.#silentHeartbeats + 1;
-    this.#hasHeard = false;
+    this.#hasRead = false;
     return this.#silentHeartbeats >= this.#limits.silentHeartbeatsMax;
   }
 
@@ -154,7 +154,7 @@ export class Link {
 
   #read(chunk: Uint8Array): void {
     this.peer.statistics.bytesIn += chunk.length;
-    this.#hasHeard = true;
+    this.#hasRead = true;
     // Convert to a plain Uint8Array: `Buffer.slice` returns a view, which would keep the whole chunk alive
     // where decoders expect a copy.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
@@ -172,8 +172,8 @@ export class Link {
   }
 
   #linger(): void {
-    if (this.#lingering !== null) return;
-    this.#lingering = setTimeout(this.#flush, LINGER_MILLIS);
+    if (this.#lingerTimer !== null) return;
+    this.#lingerTimer = setTimeout(this.#flush, LINGER_MILLIS);
   }
 
   /**
@@ -182,8 +182,8 @@ export class Link {
    */
   readonly #flush = (): void => {
     this.#scheduled = false;
-    if (this.#lingering !== null) clearTimeout(this.#lingering);
-    this.#lingering = null;
+    if (this.#lingerTimer !== null) clearTimeout(this.#lingerTimer);
+    this.#lingerTimer = null;
     if (this.#closed || this.#bytesInFlight > 0) return;
     const waiting = this.#queue.length;
     const pieces = this.#queue.take(WRITE_BYTES);
@@ -193,15 +193,15 @@ export class Link {
     this.#framesInFlight = waiting - this.#queue.length;
     this.#bytesInFlight = pieces.reduce((sum, piece) => sum + piece.length, last.length);
     this.#progressMillis = runningMillis();
-    this.#hasSpoken = true;
-    if (pieces.length === 0) return void this.#socket.write(last, this.#written);
+    this.#hasWritten = true;
+    if (pieces.length === 0) return void this.#socket.write(last, this.#onWritten);
     this.#socket.cork();
     for (const piece of pieces) this.#socket.write(piece);
-    this.#socket.write(last, this.#written);
+    this.#socket.write(last, this.#onWritten);
     this.#socket.uncork();
   };
 
-  readonly #written = (error?: Error | null): void => {
+  readonly #onWritten = (error?: Error | null): void => {
     if (this.#closed || error) return; // The socket's close event follows an error.
     this.peer.statistics.bytesOut += this.#bytesInFlight;
     this.peer.statistics.framesOut += this.#framesInFlight;

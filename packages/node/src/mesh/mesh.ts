@@ -33,7 +33,7 @@ export class Mesh {
   readonly #hello: Hello;
   readonly #peers = new Map<ReplicaId, Peer>();
   readonly #guests = new Map<ReplicaId, Peer>();
-  readonly #pins = new Map<Fingerprint, Peer>();
+  readonly #peersByFingerprint = new Map<Fingerprint, Peer>();
   readonly #dialers = new Map<ReplicaId, Dialer>();
   /** Peers whose current outage has been logged, so that each outage is logged only once. */
   readonly #unreachable = new Set<ReplicaId>();
@@ -43,13 +43,13 @@ export class Mesh {
   /** For each link, the callback that removes it from the listener's count of unauthenticated connections. */
   readonly #onAuthenticated = new WeakMap<Link, () => void>();
   #listener: Listener | undefined;
-  #watch: NodeJS.Timeout | undefined;
+  #stallTimer: NodeJS.Timeout | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   /**
    * The timer of the first period after opening (`gatherMillis`), in which peers are expected to connect at
    * any moment; undefined afterwards.
    */
-  #gathering: NodeJS.Timeout | undefined;
+  #gatherTimer: NodeJS.Timeout | undefined;
   #closed = false;
 
   private constructor(options: MeshOptions, limits: MeshLimits) {
@@ -60,7 +60,7 @@ export class Mesh {
       const peer = newPeer(address);
       if (options.gatherMillis !== undefined) peer.early = { frames: [], bytes: 0 };
       this.#peers.set(peer.id, peer);
-      this.#pins.set(address.fingerprint, peer);
+      this.#peersByFingerprint.set(address.fingerprint, peer);
     }
     this.#owner = {
       onHello: (link, frame) => this.#onHello(link, frame),
@@ -93,14 +93,14 @@ export class Mesh {
       const { id, fingerprint } = peer.address;
       if (guests.some((guest) => guest.id === id && guest.fingerprint === fingerprint)) continue;
       this.#guests.delete(id);
-      this.#pins.delete(fingerprint);
+      this.#peersByFingerprint.delete(fingerprint);
       for (const link of [...this.#links]) if (link.peer === peer) link.close();
     }
-    for (const guest of guests.filter(({ fingerprint }) => !this.#pins.has(fingerprint))) {
+    for (const guest of guests.filter(({ fingerprint }) => !this.#peersByFingerprint.has(fingerprint))) {
       const peer = newPeer({ ...guest, host: "", port: 0, certPem: "" });
-      if (this.#gathering !== undefined) peer.early = { frames: [], bytes: 0 };
+      if (this.#gatherTimer !== undefined) peer.early = { frames: [], bytes: 0 };
       this.#guests.set(guest.id, peer);
-      this.#pins.set(guest.fingerprint, peer);
+      this.#peersByFingerprint.set(guest.fingerprint, peer);
     }
   }
 
@@ -162,8 +162,8 @@ export class Mesh {
   /** Closes all links and the port; frames that wait are dropped. No callback comes after it has returned. */
   async close(): Promise<void> {
     this.#closed = true;
-    clearTimeout(this.#gathering);
-    clearInterval(this.#watch);
+    clearTimeout(this.#gatherTimer);
+    clearInterval(this.#stallTimer);
     clearInterval(this.#heartbeat);
     for (const dialer of this.#dialers.values()) dialer.stop();
     for (const link of [...this.#links]) link.close();
@@ -180,15 +180,15 @@ export class Mesh {
       onSecure: (socket, admitted) => this.#onSecure(socket, undefined, admitted),
       onFault: (fault) => this.#report(undefined, fault),
     });
-    this.#watch = setInterval(() => this.#closeStalled(), Math.ceil(limits.stallTimeoutMillis / 4));
+    this.#stallTimer = setInterval(() => this.#closeStalled(), Math.ceil(limits.stallTimeoutMillis / 4));
     this.#heartbeat = setInterval(() => this.#beat(), limits.heartbeatMillis);
-    if (gatherMillis !== undefined) this.#gathering = setTimeout(() => this.#endGathering(), gatherMillis);
+    if (gatherMillis !== undefined) this.#gatherTimer = setTimeout(() => this.#endGathering(), gatherMillis);
     for (const peer of this.#peers.values()) if (peer.id < self) this.#startDialer(peer, tls);
   }
 
   #endGathering(): void {
-    this.#gathering = undefined;
-    for (const peer of this.#pins.values()) {
+    this.#gatherTimer = undefined;
+    for (const peer of this.#peersByFingerprint.values()) {
       peer.statistics.framesDropped += peer.early?.frames.length ?? 0;
       peer.early = undefined;
     }
@@ -221,7 +221,7 @@ export class Mesh {
       peer: peer.address,
       tls,
       limits: this.#limits,
-      isExpected: () => this.#gathering !== undefined && peer.early !== undefined,
+      isExpected: () => this.#gatherTimer !== undefined && peer.early !== undefined,
       onSecure: (socket) => this.#onSecure(socket, peer, () => undefined),
       onFailure: (error, fault) => this.#onDialFailure(peer, error, fault),
     });
@@ -234,7 +234,7 @@ export class Mesh {
    * is the expected peer of an outgoing connection, and undefined for an incoming one.
    */
   #onSecure(socket: TLSSocket, dialled: Peer | undefined, admitted: () => void): void {
-    const peer = identify(socket, this.#pins);
+    const peer = identify(socket, this.#peersByFingerprint);
     const fault = this.#faultOfIdentity(peer, dialled);
     if (typeof peer === "string" || fault !== undefined || this.#closed) {
       socket.on("error", () => undefined); // An unhandled error would end the process.

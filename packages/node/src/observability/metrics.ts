@@ -65,7 +65,7 @@ function addProcessMetrics(registry: Registry): void {
  * Buffers values for a metric. The library records a batch of values much faster than single values, because
  * its code drops out of the processor's caches between slots.
  */
-class Recorded {
+class ValueBuffer {
   readonly #values: Float64Array = new Float64Array(64);
   readonly #take: (value: number) => void;
   #count = 0;
@@ -93,14 +93,14 @@ type SpanRecorders = Pick<
 
 function spanRecorders(registry: Registry): SpanRecorders {
   const registers = [registry];
-  const histogram = (name: string, help: string, buckets: number[]): Recorded => {
+  const histogram = (name: string, help: string, buckets: number[]): ValueBuffer => {
     const made: Histogram = new Histogram({ name, help, buckets, registers, collect: () => values.flush() });
-    const values: Recorded = new Recorded((value) => made.observe(value));
+    const values: ValueBuffer = new ValueBuffer((value) => made.observe(value));
     return values;
   };
-  const counter = (name: string, help: string): Recorded => {
+  const counter = (name: string, help: string): ValueBuffer => {
     const made: Counter = new Counter({ name, help, registers, collect: () => values.flush() });
-    const values: Recorded = new Recorded((value) => made.inc(value));
+    const values: ValueBuffer = new ValueBuffer((value) => made.inc(value));
     return values;
   };
   const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BYTES);

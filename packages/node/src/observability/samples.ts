@@ -162,16 +162,16 @@ interface Family<T> {
 /** Updates the metrics that are derived from the replica's state, at each scrape. */
 export class Samples {
   readonly #registry: Registry;
-  readonly #takers: readonly ((source: MetricsSource) => void)[];
+  readonly #updaters: readonly ((source: MetricsSource) => void)[];
 
   constructor(registry: Registry) {
     this.#registry = registry;
-    this.#takers = [
-      this.#taker(single(REPLICA, ({ core }) => core)),
-      this.#taker(single(STORE, ({ store }) => store)),
-      this.#taker(single(CLIENTS, ({ clients }) => clients)),
-      this.#taker(single(HOST, (source) => source)),
-      this.#taker({
+    this.#updaters = [
+      this.#updaterOf(single(REPLICA, ({ core }) => core)),
+      this.#updaterOf(single(STORE, ({ store }) => store)),
+      this.#updaterOf(single(CLIENTS, ({ clients }) => clients)),
+      this.#updaterOf(single(HOST, (source) => source)),
+      this.#updaterOf({
         readings: INSTANCE,
         // Prometheus uses the label `instance` for the scraped target and renames ours, so
         // `protocol_instance` has the same value. `instance` stays for existing dashboards.
@@ -187,14 +187,14 @@ export class Samples {
             primary: each.primary === null ? null : (epoch.members[each.primary] ?? null),
           })),
       }),
-      this.#taker({
+      this.#updaterOf({
         readings: PEER,
         labelNames: ["peer"],
         labels: ({ peer }) => ({ peer }),
         states: ({ peers, epoch }) =>
           peers.map((each) => ({ ...each, peer: epoch.members[each.peer] ?? each.peer })),
       }),
-      this.#taker({
+      this.#updaterOf({
         readings: REFUSED,
         labelNames: ["peer", "reason"],
         labels: ({ peer, reason }) => ({ peer, reason }),
@@ -204,10 +204,10 @@ export class Samples {
   }
 
   take(source: MetricsSource): void {
-    for (const taker of this.#takers) taker(source);
+    for (const taker of this.#updaters) taker(source);
   }
 
-  #taker<T>({ readings, labelNames, labels, states }: Family<T>): (source: MetricsSource) => void {
+  #updaterOf<T>({ readings, labelNames, labels, states }: Family<T>): (source: MetricsSource) => void {
     const setters = readings.map((reading) => ({ read: reading[2], ...this.#setter(reading, labelNames) }));
     return (source) => {
       // Reset first, so that the labels of an earlier epoch's peers and instances disappear.

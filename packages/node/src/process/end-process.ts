@@ -4,7 +4,7 @@ import { STOP_SIGNALS } from "./stop-requests.ts";
 /** Requests that a thread of Node's pool works on, by their names in `process.getActiveResourcesInfo`. */
 const POOL_REQUEST = /^(FSReq|GetAddrInfo|GetNameInfo)/;
 /** Maximum wait for pending thread-pool requests before the process is ended by a signal. */
-const PATIENCE_MILLIS = 1_000;
+const POOL_WAIT_MILLIS = 1_000;
 const RETRY_MILLIS = 20;
 
 /**
@@ -15,7 +15,7 @@ const RETRY_MILLIS = 20;
  */
 export async function endProcess(status: number): Promise<never> {
   for (let waited = 0; isPoolBusy(); waited += RETRY_MILLIS) {
-    if (waited >= PATIENCE_MILLIS) return endBySignal(status === 0 ? "SIGTERM" : "SIGKILL");
+    if (waited >= POOL_WAIT_MILLIS) return endBySignal(status === 0 ? "SIGTERM" : "SIGKILL");
     await sleep(RETRY_MILLIS);
   }
   process.exit(status);

@@ -7,7 +7,7 @@ import { type ReplicaSettings, readSettings } from "../configuration/replica-set
 import { readEpochs } from "../epochs/folder/chain-files.ts";
 import { type MachineKeys, readMachineKeys } from "../epochs/folder/machine-keys.ts";
 import { CARD_FILE, fingerprintOfCard } from "../epochs/folder/member-card.ts";
-import { isLongGone, removeMachine } from "../epochs/folder/removal.ts";
+import { leftBeforePreviousEpoch, removeMachine } from "../epochs/folder/removal.ts";
 import { WaitingMachine } from "../epochs/waiting-machine.ts";
 import { StopList } from "../host/stop-list.ts";
 import type { Ending } from "../host/types.ts";
@@ -93,7 +93,7 @@ class NewMachine implements Serving {
     const waiting = await WaitingMachine.open(options);
     parts.onStop(() => waiting.close());
     log.logger.info({ fingerprint: fingerprintOfCard(keys.card) }, WAITING);
-    waiting.named.then((configuration) => this.#then(() => this.#run(configuration)), this.#fail);
+    waiting.named.then((configuration) => this.#queueStep(() => this.#run(configuration)), this.#fail);
   }
 
   async stop(): Promise<void> {
@@ -103,7 +103,7 @@ class NewMachine implements Serving {
   }
 
   async #run(configuration: ReplicaConfiguration): Promise<void> {
-    if (isLongGone(configuration)) {
+    if (leftBeforePreviousEpoch(configuration)) {
       removeMachine(configuration);
       return this.#end("removed");
     }
@@ -111,7 +111,7 @@ class NewMachine implements Serving {
     this.#running = serving;
     void serving.failed.then(this.#fail);
     void serving.ended?.then((ending) =>
-      ending === "unnamed" ? this.#then(() => this.wait()) : this.#end(ending),
+      ending === "unnamed" ? this.#queueStep(() => this.wait()) : this.#end(ending),
     );
   }
 
@@ -119,7 +119,7 @@ class NewMachine implements Serving {
    * Queues a step. Before the step runs, the waiting machine or the replica that runs at that time is
    * stopped.
    */
-  #then(step: () => Promise<void>): void {
+  #queueStep(step: () => Promise<void>): void {
     const next = async (): Promise<void> => {
       if (this.#isStopped) return;
       await this.#running?.stop();

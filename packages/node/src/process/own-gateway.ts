@@ -52,7 +52,7 @@ export class OwnGateway {
   readonly #listener = new MovingListener("http");
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
-  #present: Submitter | undefined;
+  #submitter: Submitter | undefined;
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
@@ -66,10 +66,10 @@ export class OwnGateway {
     const { replica, own } = this.#parts;
     const { configuration, role } = replica;
     if (configuration.listen.http === null || role === "joining") return;
-    if (this.#present?.key !== configuration.self.gatewayKey) await this.#connect();
+    if (this.#submitter?.key !== configuration.self.gatewayKey) await this.#connect();
     // Tell the client the newest epoch. The replica has verified the handovers, so the client need not learn
     // them over its own links.
-    this.#present?.follower.newerOf(describeEpochs(configuration.epochs));
+    this.#submitter?.follower.newerOf(describeEpochs(configuration.epochs));
     own.listens("http", await this.#listener.follow(configuration, () => this.#listen()));
   }
 
@@ -83,7 +83,7 @@ export class OwnGateway {
     const { epochs, secrets, limits, self, id } = replica.configuration;
     const logger = partLog(log.logger, "gateway");
     const cluster = describeEpochs(epochs);
-    const locate = (address: ReplicaAddress): ReplicaAddress => locally(address, replica);
+    const locate = (address: ReplicaAddress): ReplicaAddress => localAddressOf(address, replica);
     const pool = { epochs: new EpochFollower(cluster), locate };
     const client = await connect({
       cluster,
@@ -95,19 +95,19 @@ export class OwnGateway {
       log: (line) => logger.warn(line),
     });
     this.#clients.add(client);
-    const former = this.#present?.client;
+    const former = this.#submitter?.client;
     // Close the former key's client only after the deadline of a request, because its commands may still be
     // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
     const backend = backendOf(this.#parts, client, new ClientRelays(cluster, pool));
     const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
-    this.#present = { key: self.gatewayKey, client, context, follower: pool.epochs };
+    this.#submitter = { key: self.gatewayKey, client, context, follower: pool.epochs };
   }
 
   #listen(): Promise<HttpGateway> {
     const { replica, metrics, log } = this.#parts;
     const { configuration } = replica;
-    const context = (): RouteContext => present(this.#present, "a gateway has a client").context;
+    const context = (): RouteContext => present(this.#submitter, "a gateway has a client").context;
     return HttpGateway.open({
       ...httpOptionsOf(configuration),
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
@@ -152,7 +152,7 @@ function backendOf(parts: GatewayParts, client: Client, relays: ClientRelays): G
 }
 
 /** Replaces this replica's advertised client address with its local listening address. */
-function locally(address: ReplicaAddress, { configuration, ports }: RunningReplica): ReplicaAddress {
+function localAddressOf(address: ReplicaAddress, { configuration, ports }: RunningReplica): ReplicaAddress {
   const { self, listen } = configuration;
   const isOwn = address.fingerprint === self.certificate.fingerprint;
   // Keep an address that differs from the replica's configured one: the client may learn of this replica's

@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
 /** 32-bit architectures, whose address space is too small for the store's memory mapping. */
-const NARROW: readonly string[] = ["arm", "ia32", "mips", "mipsel"];
+const ARCHITECTURES_32_BIT: readonly string[] = ["arm", "ia32", "mips", "mipsel"];
 
 /** @throws ConfigurationError on a platform that cannot run a replica. Clients may still run there. */
 export function checkPlatform(platform: string = process.platform, arch: string = process.arch): void {
@@ -10,7 +10,7 @@ export function checkPlatform(platform: string = process.platform, arch: string 
       "a replica does not run on Windows itself, whose files and sockets have no owner that it could check: run it in WSL 2, or in a container",
     );
   }
-  if (NARROW.includes(arch)) {
+  if (ARCHITECTURES_32_BIT.includes(arch)) {
     throw new ConfigurationError(
       `a replica needs a 64-bit system, and this Node is for ${arch}: install a 64-bit system and Node`,
     );

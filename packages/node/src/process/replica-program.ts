@@ -3,7 +3,7 @@ import { json } from "node:stream/consumers";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
-import { settleService } from "../configuration/service-memory.ts";
+import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { catchUp } from "../epochs/catch-up.ts";
 import { guardService } from "../service/guard-service.ts";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../service/program.ts";
@@ -67,7 +67,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
-  const told = toldToStop();
+  const told = whenStopRequested();
   const stopping = new AbortController();
   void told.then(() => stopping.abort());
   const code = await runReplica(
@@ -79,7 +79,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       told,
     },
     async (configuration, log) => {
-      settleService(configuration, replicated, program);
+      checkAndRecordService(configuration, replicated, program);
       return serve(configuration, log, replicated, { parent, stopping: stopping.signal });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
@@ -109,7 +109,7 @@ async function describe(program: Program): Promise<never> {
  * Resolves at the first stop request, which starts a graceful shutdown. A later signal, or a shutdown that
  * takes too long, ends the process immediately.
  */
-function toldToStop(): Promise<string> {
+function whenStopRequested(): Promise<string> {
   return new Promise((resolve) => {
     const end = (): void => void endProcess(ExitCode.Failed);
     const stop = (why: string): void => {

@@ -12,7 +12,12 @@ import {
 import { readEpochs } from "../epochs/folder/chain-files.ts";
 import { promoteNextKeys } from "../epochs/folder/machine-keys.ts";
 import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
-import { deleteSecrets, isLongGone, removalOf, removeMachine } from "../epochs/folder/removal.ts";
+import {
+  deleteSecrets,
+  leftBeforePreviousEpoch,
+  removalOf,
+  removeMachine,
+} from "../epochs/folder/removal.ts";
 import { StoppedWhileWaiting } from "../host/external-signer.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
@@ -105,15 +110,15 @@ export async function runReplica(
     checkPlatform();
     const directory = resolve(configFolder(surroundings.args));
     const started = await startFolder(directory, { ...parts, run, logOf });
-    if (started === null) return tellOfRemoval(directory, surroundings);
+    if (started === null) return reportRemoval(directory, surroundings);
     const { replica, member } = started;
     surroundings.stdout(readyLine(replica, member));
     started.log.logger.info(
       { ...replica.addresses, pid: process.pid },
       member === null ? "listening" : "serving",
     );
-    const code = await untilTheEnd(replica, surroundings, started.log);
-    return removalOf(directory) === null ? code : tellOfRemoval(directory, surroundings);
+    const code = await runUntilStopped(replica, surroundings, started.log);
+    return removalOf(directory) === null ? code : reportRemoval(directory, surroundings);
   } catch (error) {
     return explain(error, surroundings, log);
   } finally {
@@ -165,21 +170,21 @@ function completeSteps(directory: string): void {
   if (epochs.length === 1) return;
   if (areNextKeysInForce(directory, epochs)) promoteNextKeys(directory);
   const last = configurationIn(directory, epochs);
-  if (last !== null && isLongGone(last)) removeMachine(last);
+  if (last !== null && leftBeforePreviousEpoch(last)) removeMachine(last);
 }
 
 /**
  * Tells the operator that the machine was removed from the cluster. The exit status is 0, so that a
  * supervisor does not start the machine again.
  */
-function tellOfRemoval(directory: string, { stderr, reason }: Surroundings): ExitCode {
+function reportRemoval(directory: string, { stderr, reason }: Surroundings): ExitCode {
   const text = removalOf(directory) ?? "";
   reason?.(text);
   stderr(`destiny: ${text}`);
   return ExitCode.Done;
 }
 
-async function untilTheEnd(replica: Serving, surroundings: Surroundings, log: Log): Promise<ExitCode> {
+async function runUntilStopped(replica: Serving, surroundings: Surroundings, log: Log): Promise<ExitCode> {
   const end = await Promise.race([
     surroundings.told,
     replica.failed,

@@ -4,7 +4,7 @@ import { runningMillis } from "@destiny/system/time/running-time";
  * Signals within this time count as one stop request, because a terminal, a service manager and a wrapper may
  * each signal the process.
  */
-const SAME_MILLIS = 1_000;
+const SAME_REQUEST_MILLIS = 1_000;
 
 /** The signals that request a graceful shutdown. */
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -19,7 +19,7 @@ export function onStopRequest(stop: (signal: string) => void, insist: () => void
     if (firstAt === undefined) {
       firstAt = runningMillis();
       stop(signal);
-    } else if (runningMillis() - firstAt > SAME_MILLIS) insist();
+    } else if (runningMillis() - firstAt > SAME_REQUEST_MILLIS) insist();
   };
   for (const name of STOP_SIGNALS) process.on(name, onSignal);
 }

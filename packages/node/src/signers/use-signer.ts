@@ -51,15 +51,15 @@ export function useSigner(
     const cardPath = writeCard(directory, card);
     // Keep the approvals if they are for this signer: a replica that is behind needs them until it has
     // executed the signer's admission.
-    if (ifSound(approvalsPath, readApprovalFile)?.bootEpoch !== card.bootEpoch)
+    if (readIfValid(approvalsPath, readApprovalFile)?.bootEpoch !== card.bootEpoch)
       rmSync(approvalsPath, { force: true });
     return { cardPath, member: seat.member, approvals: null };
   }
 
   checkReplacement(known, seat, card);
-  const kept = ifSound(approvalsPath, readApprovalFile);
+  const kept = readIfValid(approvalsPath, readApprovalFile);
   const predecessors =
-    known.signers === null ? earlierSigners(directory, seat, kept) : [seat.signer.bootEpoch];
+    known.signers === null ? knownBootEpochs(directory, seat, kept) : [seat.signer.bootEpoch];
   const expected = {
     known,
     seat,
@@ -79,14 +79,14 @@ export function useSigner(
  * The boot epochs of all signers that the replica's folder mentions. Only the replicated state says which of
  * them the cluster has admitted last.
  */
-function earlierSigners(directory: string, { signer }: Seat, kept: ApprovalFile | null): number[] {
-  const card = ifSound(join(directory, SIGNER_CARD_FILE), readSignerCard);
+function knownBootEpochs(directory: string, { signer }: Seat, kept: ApprovalFile | null): number[] {
+  const card = readIfValid(join(directory, SIGNER_CARD_FILE), readSignerCard);
   const epochs = [signer.bootEpoch, kept?.replaces, kept?.bootEpoch, card?.bootEpoch];
   return [...new Set(epochs.filter((epoch) => epoch !== undefined))];
 }
 
 function isNamedIn(folder: string, card: SignerCard): boolean {
-  const member = ifSound(join(folder, CARD_FILE), readMemberCard);
+  const member = readIfValid(join(folder, CARD_FILE), readMemberCard);
   return member !== null && namesSigner(member, card);
 }
 
@@ -100,7 +100,7 @@ function writeCard(folder: string, card: SignerCard): string {
  * Reads a file with `read`. Returns null if the file is missing or damaged, so that the caller can replace
  * it.
  */
-function ifSound<T>(path: string, read: (path: string) => T): T | null {
+function readIfValid<T>(path: string, read: (path: string) => T): T | null {
   try {
     return existsSync(path) ? read(path) : null;
   } catch (error) {

@@ -178,7 +178,8 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
 /** @throws ConfigurationError when the store has no identity record */
 export function identityIn(database: SealedDatabase, dir: string): Identity {
   const found = database.readJson<Identity>(METADATA_KEYS.identity);
-  if (found === undefined) throw damaged(dataPath(dir), "it lacks the record that names its cluster and replica");
+  if (found === undefined)
+    throw damaged(dataPath(dir), "it lacks the record that names its cluster and replica");
   return found;
 }
 
@@ -258,7 +259,7 @@ export function after(key: Buffer): Buffer {
 }
 
 /** Runs a read of the store's records, and converts any error into advice for the operator. */
-export function readingErrors<T>(dir: string, read: () => T): T {
+export function withReadAdvice<T>(dir: string, read: () => T): T {
   return withAdvice(dataPath(dir), read);
 }
 

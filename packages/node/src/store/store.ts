@@ -50,13 +50,13 @@ export class Store {
   #retiredAt = 0;
   #eviction: Eviction;
   #evictionAt = 0;
-  readonly #release: NodeJS.Timeout;
+  readonly #releaseTimer: NodeJS.Timeout;
   readonly #checkpoints: Checkpoints;
   readonly #nodes: NodeTable;
   /** Whether queued checkpoints must be written without waiting for their nodes. */
   #isUrgent = false;
   /** Queued checkpoints and retirements, written in order; the first may be partly written. */
-  readonly #writing: Iterator<Unit | null, Unit | null>[] = [];
+  readonly #writeQueue: Iterator<Unit | null, Unit | null>[] = [];
   /** Position of the checkpoint piece that was added last. */
   #pieceAt = 0;
   #audit: AuditLog | null = null;
@@ -95,7 +95,7 @@ export class Store {
     });
     // LMDB reads through a memory mapping, whose touched pages would otherwise stay in our resident set.
     const path = realpathSync(opening.dataPath(options.dir));
-    this.#release = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
+    this.#releaseTimer = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
     this.#evict();
   }
 
@@ -118,12 +118,12 @@ export class Store {
       if (!exists) await opening.initialise(dir, expected, tail?.progress);
       const opened = opening.openDatabase(dir);
       database = opened;
-      opening.readingErrors(dir, () => opening.checkIdentity(opened, dir, expected));
+      opening.withReadAdvice(dir, () => opening.checkIdentity(opened, dir, expected));
       const kept = (await tail?.takeOver(opened, dir)) ?? null;
       const nodes = opening.openNodes(dir);
       nodeFile = nodes;
       const files = { database: opened, nodeFile: nodes };
-      return opening.readingErrors(dir, () => new Store(options, lock, files, kept));
+      return opening.withReadAdvice(dir, () => new Store(options, lock, files, kept));
     } catch (error) {
       nodeFile?.close();
       await database?.close();
@@ -151,7 +151,7 @@ export class Store {
   async beginEpoch(epoch: number): Promise<void> {
     invariant(epoch >= this.#epoch, "a store never returns to an earlier epoch");
     this.#nodes.hurry();
-    while (this.#writing.length > 0) await Promise.all([this.#commit.flush(), sleep(1)]);
+    while (this.#writeQueue.length > 0) await Promise.all([this.#commit.flush(), sleep(1)]);
     const free = epoch > this.#epoch ? this.#enter(epoch) : [];
     await this.#commit.flush();
     this.#nodes.remove(free);
@@ -217,9 +217,9 @@ export class Store {
    * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
-    this.#writing.push(this.#saving(checkpoint, this.#audit?.sync() ?? 0));
+    this.#writeQueue.push(this.#saving(checkpoint, this.#audit?.sync() ?? 0));
     const most = checkpoint.nodes === undefined ? WRITING_PAGES_MAX : WRITING_MAX;
-    this.#write(checkpoint.first === true || this.#writing.length > most);
+    this.#write(checkpoint.first === true || this.#writeQueue.length > most);
   }
 
   /**
@@ -314,7 +314,7 @@ export class Store {
    * history. When the history takes more than `historyBytesMax`, its oldest records are deleted.
    */
   retire(watermarks: readonly Watermark[]): void {
-    this.#writing.push(this.#retirement(watermarks));
+    this.#writeQueue.push(this.#retirement(watermarks));
     this.#write();
   }
 
@@ -336,11 +336,11 @@ export class Store {
    */
   #write(atOnce = false): void {
     this.#isUrgent = atOnce;
-    for (let next = this.#writing[0]; next !== undefined; next = this.#writing[0]) {
+    for (let next = this.#writeQueue[0]; next !== undefined; next = this.#writeQueue[0]) {
       if (!atOnce && this.#commit.storedPosition < this.#pieceAt) return;
       const { value, done = false } = next.next();
       if (value !== null) this.#commit.add(value, !done);
-      if (done) this.#writing.shift();
+      if (done) this.#writeQueue.shift();
       else if (value === null) return;
       else this.#pieceAt = this.#commit.position;
     }
@@ -361,7 +361,7 @@ export class Store {
     invariant(!this.#closed, `the store in ${this.#options.dir} is closed once`);
     if (!this.#commit.hasFailed) this.#write(true);
     this.#closed = true;
-    clearInterval(this.#release);
+    clearInterval(this.#releaseTimer);
     await this.#audit?.close();
     await this.#nodes.close(this.#commit.hasFailed);
     await this.#commit.close();

@@ -41,7 +41,7 @@ export function propose(survey: Survey, next: Genesis, choices: Choices): Propos
       `${after.n} replicas tolerate ${after.f} faulty, and the present ${before.n} tolerate ${before.f}: give --lower-f if you want that`,
     );
   }
-  if (pending?.next && !hasSameAim(pending.next, next) && choices.replacePending !== true) {
+  if (pending?.next && !differOnlyInSigners(pending.next, next) && choices.replacePending !== true) {
     throw new ChangeError(
       "another change is pending: watch it with destiny change, cancel it with destiny change --cancel, or give --replace-pending",
     );
@@ -139,7 +139,7 @@ function epochAfter({ epoch = 0 }: Genesis): number {
 }
 
 /** Whether two descriptions differ at most in signers, as they do after a readmission. */
-function hasSameAim(one: Genesis, other: Genesis): boolean {
+function differOnlyInSigners(one: Genesis, other: Genesis): boolean {
   const theirs = seatsOf(other);
   if (one.replicas.length !== theirs.length) return false;
   const seats = seatsOf(one).map((seat, position) => {

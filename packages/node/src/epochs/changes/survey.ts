@@ -76,12 +76,16 @@ export async function surveyCluster(
     if (chain.epoch === asked) {
       const survey = agreedSurvey({ clientFile, epochs, hasAddresses: own !== null }, answers);
       if (survey !== null) return survey;
-      checkPatience(current, answers, attempt);
+      checkMayRetry(current, answers, attempt);
       attempt += 1;
       await setTimeout(PAUSE_MILLIS);
     }
     asked = chain.epoch;
-    answers = await askAll(asked === 0 ? machinesOf(known) : current.replicas.map(numbered), asked, signal);
+    answers = await askAll(
+      asked === 0 ? machinesOf(known) : current.replicas.map(withMemberNumber),
+      asked,
+      signal,
+    );
   }
 }
 
@@ -103,7 +107,7 @@ async function askAll(
   );
 }
 
-function numbered(replica: GenesisReplica): Member {
+function withMemberNumber(replica: GenesisReplica): Member {
   return { ...replica, member: memberOf(replica) };
 }
 
@@ -156,17 +160,17 @@ function nobodyAnswers(): ChangeError {
   return new ChangeError("no replica answers at the addresses in client.json: is the cluster running?");
 }
 
-function votersOf({ epoch = 0 }: Genesis, answers: readonly Answer[]): MachineReport[] {
+function memberReportsOf({ epoch = 0 }: Genesis, answers: readonly Answer[]): MachineReport[] {
   return answers.flatMap(({ report }) => (report?.role === "member" && report.epoch === epoch ? report : []));
 }
 
-function silentOf({ replicas }: Genesis, answers: readonly Answer[]): number[] {
+function silentMembersOf({ replicas }: Genesis, answers: readonly Answer[]): number[] {
   return replicas.filter(({ id }) => answers[id]?.report === null).map(memberOf);
 }
 
-function checkPatience(current: Genesis, answers: readonly Answer[], attempt: number): void {
+function checkMayRetry(current: Genesis, answers: readonly Answer[], attempt: number): void {
   const { oneCorrect, n } = faultsOfGenesis(current);
-  const silent = silentOf(current, answers);
+  const silent = silentMembersOf(current, answers);
   if (n - silent.length < oneCorrect)
     throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
   if (attempt < ATTEMPTS) return;
@@ -186,7 +190,7 @@ function agreedSurvey(
 ): Survey | null {
   const described = present(found.epochs.at(-1), "a cluster has an epoch");
   const { oneCorrect } = faultsOfGenesis(described);
-  const voters = votersOf(described, answers);
+  const voters = memberReportsOf(described, answers);
   const [agreed] = agreeing(voters, oneCorrect, (each) => [
     each.serial,
     each.pending?.change,
@@ -207,7 +211,7 @@ function agreedSurvey(
   return {
     ...{ clientFile: found.clientFile, cluster, current, epochs: found.epochs.with(-1, current) },
     ...{ serial: agreed.serial, signers: agreed.signers, pending: change && proposalOf(cluster, change) },
-    ...{ failure: agreed.failure, silent: silentOf(current, answers) },
+    ...{ failure: agreed.failure, silent: silentMembersOf(current, answers) },
     serviceName: current.service?.name ?? agreeing(voters, oneCorrect, nameOf).map(nameOf)[0],
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };

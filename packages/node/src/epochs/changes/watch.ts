@@ -143,7 +143,7 @@ export function judge(
   if (without.length >= oneCorrect) {
     if (next === null && without.filter(({ pending }) => pending === null).length >= oneCorrect)
       return "cancelled";
-    throw new ChangeError(whyGone(without, serial));
+    throw new ChangeError(reasonNotPending(without, serial));
   }
   const pendings = informed.flatMap(({ pending }) => (pending?.digest === digest ? pending : []));
   if (next === null || pendings.length === 0) return "unseen";
@@ -162,7 +162,7 @@ export function judge(
   return { type: "waiting", ready: ready.length, required: required.length, obstacles };
 }
 
-function whyGone(reports: readonly MachineReport[], serial: number): string {
+function reasonNotPending(reports: readonly MachineReport[], serial: number): string {
   const failed = reports.filter((report) => report.serial === serial && report.pending === null);
   const [failure] = failed.flatMap((report) => report.failure ?? []);
   if (failure !== undefined) return `the change is cancelled, and the data is unchanged: ${failure}`;

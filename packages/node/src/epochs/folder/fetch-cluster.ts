@@ -11,7 +11,7 @@ import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity } from "../../genesis/read-genesis.ts";
 import type { KnownCluster } from "./create-machine.ts";
 
-const PATIENCE_MILLIS = 10_000;
+const TIMEOUT_MILLIS = 10_000;
 
 /** What one machine says about the cluster. */
 interface Answer extends KnownCluster {
@@ -34,7 +34,7 @@ export async function fetchCluster(
   signal?: AbortSignal,
 ): Promise<KnownCluster> {
   const agreed = new AbortController();
-  const patience = AbortSignal.timeout(PATIENCE_MILLIS);
+  const patience = AbortSignal.timeout(TIMEOUT_MILLIS);
   const any = AbortSignal.any([agreed.signal, patience, ...(signal === undefined ? [] : [signal])]);
   const answers: Answer[] = [];
   const reasons: string[] = [];

@@ -10,13 +10,13 @@ import { type MachineKeys, NEXT_FOLDER, readNextKeys } from "./machine-keys.ts";
  * Whether an epoch in force names the keys in `next/`, so that they must take the place of the present keys.
  */
 export function areNextKeysInForce(directory: string, epochs: readonly Genesis[]): boolean {
-  const hostKey = epochs.length > 1 ? soundNextKeys(directory)?.card.hostKey : undefined;
+  const hostKey = epochs.length > 1 ? readableNextKeys(directory)?.card.hostKey : undefined;
   return epochs.some(({ replicas }) => replicas.some((replica) => replica.hostKey === hostKey));
 }
 
 /** The machine's host key, and the one in `next/` if there is one. */
 export function hostKeysIn({ directory, self }: ReplicaConfiguration): readonly string[] {
-  const next = soundNextKeys(directory);
+  const next = readableNextKeys(directory);
   return next === null ? [self.hostKey] : [self.hostKey, next.card.hostKey];
 }
 
@@ -49,7 +49,7 @@ export function nextSignerOf(directory: string): SignerKeys {
  * The keys in `next/`; null if there are none or their files are damaged. Such damage must not stop a replica
  * whose present keys work, and `destiny keys` reports it.
  */
-function soundNextKeys(directory: string): MachineKeys | null {
+function readableNextKeys(directory: string): MachineKeys | null {
   try {
     return readNextKeys(directory);
   } catch (error) {

@@ -11,7 +11,7 @@ const NOTICE = "removed.txt";
 const SIGNER_KEYS = "signer.json";
 
 /** The part of a replica's configuration that a removal needs. */
-interface Former {
+interface FormerMember {
   readonly directory: string;
   readonly member: number;
   /** The last epoch of which the machine was a member. */
@@ -24,14 +24,14 @@ interface Former {
  * Whether the machine's last epoch is older than the previous epoch. No member needs to fetch the state from
  * such a machine.
  */
-export function isLongGone({ genesis, epochs }: Former): boolean {
+export function leftBeforePreviousEpoch({ genesis, epochs }: FormerMember): boolean {
   return (genesis.epoch ?? 0) < epochs.length - 2;
 }
 
 /**
  * Marks a folder as that of a machine that has left the cluster, and then deletes the folder's secret keys.
  */
-export function removeMachine({ directory, member, genesis: { epoch = 0 }, self }: Former): void {
+export function removeMachine({ directory, member, genesis: { epoch = 0 }, self }: FormerMember): void {
   const text =
     `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +
     `Its secret keys are deleted. ${self.signer.external ? "Stop its external signer, and delete the signer's folder. " : ""}` +

@@ -14,7 +14,7 @@ import {
 } from "@destiny/core/service/key-value/results";
 import { OperationKind } from "@destiny/core/service/operation";
 import type { RouteContext } from "../backend.ts";
-import { execute, needApplications, sharingDeadline } from "../execute.ts";
+import { execute, requireApplications, sharingDeadline } from "../execute.ts";
 
 /** A result of the store, and the headers of its response. */
 export interface Asked<Result> {
@@ -31,7 +31,7 @@ export async function askStore<Type extends StoreResult["type"]>(
   type: Type,
   context: RouteContext,
 ): Promise<Asked<StoreResult & { readonly type: Type }>> {
-  needApplications(context, "Ranges, revisions, transactions, watches, leases and locks");
+  requireApplications(context, "Ranges, revisions, transactions, watches, leases and locks");
   const body = encodeRequest(request);
   const remaining = sharingDeadline(context);
   for (let isQuery = onlyReads(request); ; isQuery = false) {

@@ -14,7 +14,7 @@ import type { RouteContext } from "../backend.ts";
 import { execute, sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
 import { readBody } from "../read-body.ts";
-import { flagOf, queryOf, refuseQuery, wholeOf } from "../target.ts";
+import { flagOf, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
 import { type Asked, ofType, runStep, transact } from "./ask-store.ts";
 import { alternativesOf, entityTagOf, names, type Preconditions, preconditionsOf } from "./entity-tags.ts";
 import { entryJson } from "./store-json.ts";
@@ -54,7 +54,8 @@ async function get(request: IncomingMessage, key: string, context: RouteContext)
   if (value === undefined) throw absent(place);
   if (!hasEntityTags(context)) return { status: 200, headers: { ...place, ...BYTES }, body: value };
   const headers = { ...place, ETag: entityTagOf(value) };
-  if (conditions?.match !== undefined && !names(conditions.match, headers.ETag)) throw unmet(headers);
+  if (conditions?.match !== undefined && !names(conditions.match, headers.ETag))
+    throw conditionFailed(headers);
   if (names(conditions?.noneMatch, headers.ETag)) return { status: 304, headers, body: "" };
   return { status: 200, headers: { ...headers, ...BYTES }, body: value };
 }
@@ -65,7 +66,7 @@ async function getEntry(key: string, context: RouteContext): Promise<Answer> {
 }
 
 async function put(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
-  const lease = wholeOf("lease", queryOf(request, ["lease"]).lease) ?? 0;
+  const lease = wholeNumberOf("lease", queryOf(request, ["lease"]).lease) ?? 0;
   const conditions = preconditionsOf(request.headers);
   const value = await readBody(request, VALUE_BYTES_MAX);
   const { result: existed, headers } =
@@ -110,14 +111,14 @@ async function writeIf(
     );
     if (result.succeeded) return { result: ofType(result.results[0], step.type).existed, headers };
   }
-  throw unmet({});
+  throw conditionFailed({});
 }
 
 function absent(headers: Answer["headers"]): HttpError {
   return new HttpError(404, "no-such-key", "The key has no value.", headers);
 }
 
-function unmet(headers: Answer["headers"]): HttpError {
+function conditionFailed(headers: Answer["headers"]): HttpError {
   const message = "The key is not as If-Match or If-None-Match requires, and nothing has changed.";
   return new HttpError(412, "condition-failed", message, headers);
 }

@@ -4,13 +4,13 @@ import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { type Answer, json, notAllowed } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { HttpError } from "../http-error.ts";
-import { badQuery, queryOf, refuseQuery, wholeOf } from "../target.ts";
+import { badQuery, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
 import { askStore } from "./ask-store.ts";
 
 /** `POST /leases?ttlMillis=N` takes a lease, which belongs to this gateway's key. */
 export async function grantRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "POST") throw notAllowed("POST");
-  const ttlMillis = wholeOf("ttlMillis", queryOf(request, ["ttlMillis"]).ttlMillis);
+  const ttlMillis = wholeNumberOf("ttlMillis", queryOf(request, ["ttlMillis"]).ttlMillis);
   if (ttlMillis === undefined)
     throw badQuery("Give the lease's time to live, as in /leases?ttlMillis=10000.");
   const { result, headers } = await askStore({ type: "grant", ttlMillis }, "lease", context);

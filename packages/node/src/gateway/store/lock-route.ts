@@ -7,12 +7,12 @@ import { type Answer, json, notAllowed } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
-import { badQuery, queryOf, wholeOf } from "../target.ts";
+import { badQuery, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { rangeStepOf } from "./transaction-schema.ts";
 
 /** A key that holds a lock or waits for it, and the revision at which the key was created. */
-interface Place {
+interface Contender {
   readonly key: string;
   readonly token: number;
 }
@@ -28,7 +28,7 @@ export async function lockRoute(
   context: RouteContext,
 ): Promise<Answer> {
   if (request.method !== "POST" && request.method !== "DELETE") throw notAllowed("POST, DELETE");
-  const lease = wholeOf("lease", queryOf(request, ["lease"]).lease);
+  const lease = wholeNumberOf("lease", queryOf(request, ["lease"]).lease);
   if (!lease)
     throw badQuery("A lock ends with a lease. Take one by POST /leases, and give its id as ?lease=ID.");
   const key = `${name}/${lease}`;
@@ -61,7 +61,7 @@ async function awaitTurn(
   key: string,
   remaining: () => RouteContext,
   signal: AbortSignal,
-): Promise<Place> {
+): Promise<Contender> {
   for (;;) {
     const { queue, revision } = await queueOf(name, remaining);
     const index = queue.findIndex((place) => place.key === key);
@@ -88,8 +88,8 @@ async function awaitTurn(
 async function queueOf(
   name: string,
   remaining: () => RouteContext,
-): Promise<{ queue: Place[]; revision: number }> {
-  const queue: Place[] = [];
+): Promise<{ queue: Contender[]; revision: number }> {
+  const queue: Contender[] = [];
   let revision = 0;
   let step: RangeStep = rangeStepOf({ prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax });
   for (let more = true; more; ) {

@@ -3,7 +3,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { type Answer, json, notAllowed } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { readJsonBody } from "../read-json.ts";
-import { flagOf, queryOf, wholeOf } from "../target.ts";
+import { flagOf, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
 import { deletionStepOf, rangeStepOf, transactionOf } from "./transaction-schema.ts";
@@ -17,7 +17,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
   const query = queryOf(request, method === "DELETE" ? BOUNDS : [...BOUNDS, "after", "reverse", "keysOnly"]);
   const range = {
     ...query,
-    limit: wholeOf("limit", query.limit),
+    limit: wholeNumberOf("limit", query.limit),
     reverse: flagOf("reverse", query.reverse),
     keysOnly: flagOf("keysOnly", query.keysOnly),
   };

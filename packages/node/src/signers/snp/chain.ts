@@ -2,7 +2,7 @@ import { hash, type X509Certificate } from "node:crypto";
 import type { Policy, TrustedRoot } from "./policy.ts";
 import { EvidenceRefused, isSignedBy, type Report } from "./report.ts";
 
-const GIVE = "get it from AMD's key distribution service, and give it with --certificates";
+const REMEDY = "get it from AMD's key distribution service, and give it with --certificates";
 
 /** The certificate of the key that signed a report, and the root above that certificate. */
 export interface Chain {
@@ -24,7 +24,7 @@ export function verifyChain(
   const vcek = signerOf(report, certificates);
   const ask = certificates.find((one) => hasIssued(one, vcek));
   if (ask === undefined)
-    throw new EvidenceRefused(`the certificate that signed the VCEK (the ASK) is missing: ${GIVE}`);
+    throw new EvidenceRefused(`the certificate that signed the VCEK (the ASK) is missing: ${REMEDY}`);
   const arks = certificates.filter((one) => hasIssued(one, ask));
   for (const ark of arks) {
     const root = roots.find(({ sha256 }) => sha256 === digestOf(ark));
@@ -33,13 +33,14 @@ export function verifyChain(
     return { vcek, root };
   }
   if (arks[0] === undefined)
-    throw new EvidenceRefused(`the certificate that signed the ASK (the ARK) is missing: ${GIVE}`);
+    throw new EvidenceRefused(`the certificate that signed the ASK (the ARK) is missing: ${REMEDY}`);
   throw new EvidenceRefused(`the root certificate ${digestOf(arks[0])} is not among the policy's "roots"`);
 }
 
 function signerOf(report: Report, certificates: readonly X509Certificate[]): X509Certificate {
   const leaves = certificates.filter((one) => !one.ca);
-  if (leaves.length === 0) throw new EvidenceRefused(`the chip's certificate (the VCEK) is missing: ${GIVE}`);
+  if (leaves.length === 0)
+    throw new EvidenceRefused(`the chip's certificate (the VCEK) is missing: ${REMEDY}`);
   const vcek = leaves.find((one) => isSignedBy(report, one.publicKey));
   if (vcek !== undefined) return vcek;
   throw new EvidenceRefused(

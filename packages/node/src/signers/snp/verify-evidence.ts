@@ -53,7 +53,7 @@ export function examineEvidence(check: EvidenceCheck): VerifiedReport & { readon
   const given = certificatePaths.flatMap(readCertificates);
   const report = Buffer.from(evidence.report, "hex");
   try {
-    const certificates = withThoseOfTable(given, Buffer.from(evidence.certificates, "hex"));
+    const certificates = withTableCertificates(given, Buffer.from(evidence.certificates, "hex"));
     const verified = verifyReport(report, { certificates, policy, reportData: reportDataOf(card), now });
     return { ...verified, digest: hash("sha256", report, "hex") };
   } catch (error) {
@@ -66,7 +66,7 @@ export function examineEvidence(check: EvidenceCheck): VerifiedReport & { readon
  * The certificates from files, followed by those in the hypervisor's table. A damaged table is ignored if
  * files have given certificates.
  */
-function withThoseOfTable(given: readonly X509Certificate[], table: Buffer): readonly X509Certificate[] {
+function withTableCertificates(given: readonly X509Certificate[], table: Buffer): readonly X509Certificate[] {
   try {
     return [...given, ...certificatesOfTable(table)];
   } catch (error) {

@@ -58,12 +58,12 @@ export class AuditLog {
   /** The writers of the segments that are still open or not yet durable, oldest first. */
   readonly #writers: SegmentWriter[] = [];
   /** The writer that takes the next slot; null if the next slot begins a new segment. */
-  #current: SegmentWriter | null = null;
-  #hasNewNames = false;
+  #currentWriter: SegmentWriter | null = null;
+  #hasNewFiles = false;
   #end: SequenceNumber;
-  #wanted: SequenceNumber;
-  #durable: SequenceNumber;
-  #working: Promise<void> | null = null;
+  #syncUpToSlot: SequenceNumber;
+  #durableSlot: SequenceNumber;
+  #backgroundWrite: Promise<void> | null = null;
   #hasFailed = false;
 
   /** @throws ConfigurationError when the files cannot be read or cut */
@@ -72,8 +72,8 @@ export class AuditLog {
     this.#options = options;
     this.#segments = withAdvice(dir, () => cutAfter(dir, bytesMax === 0 ? 0 : restored));
     this.#end = restored + 1;
-    this.#wanted = restored;
-    this.#durable = restored;
+    this.#syncUpToSlot = restored;
+    this.#durableSlot = restored;
   }
 
   /** The slot after the last one that was appended or skipped. */
@@ -94,15 +94,15 @@ export class AuditLog {
   /** Leaves a hole from `end` up to and including this slot. */
   skip(slot: SequenceNumber): void {
     if (slot < this.#end) return;
-    this.#current = null;
+    this.#currentWriter = null;
     this.#end = slot + 1;
   }
 
   /** Begins to make all appended slots durable, and returns the last of them. */
   sync(): SequenceNumber {
-    this.#wanted = this.#end - 1;
+    this.#syncUpToSlot = this.#end - 1;
     this.#start();
-    return this.#wanted;
+    return this.#syncUpToSlot;
   }
 
   /**
@@ -110,14 +110,14 @@ export class AuditLog {
    * they are.
    */
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
-    if (this.#durable < slot && isUrgent) {
+    if (this.#durableSlot < slot && isUrgent) {
       this.#guard(() => {
         for (const writer of this.#writers) writer.syncNow();
         syncDirectory(this.#options.dir);
-        this.#durable = Math.max(slot, this.#end - 1);
+        this.#durableSlot = Math.max(slot, this.#end - 1);
       });
     }
-    return this.#durable >= slot;
+    return this.#durableSlot >= slot;
   }
 
   /**
@@ -155,47 +155,48 @@ export class AuditLog {
   }
 
   async close(): Promise<void> {
-    await this.#working;
+    await this.#backgroundWrite;
     for (const writer of this.#writers.splice(0)) writer.close();
   }
 
   #add(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     const { dir, bytesMax } = this.#options;
-    if (this.#current === null) {
-      this.#current = new SegmentWriter(newSegment(dir, this.#end));
-      this.#writers.push(this.#current);
-      this.#segments.push(this.#current.segment);
-      this.#hasNewNames = true;
+    if (this.#currentWriter === null) {
+      this.#currentWriter = new SegmentWriter(newSegment(dir, this.#end));
+      this.#writers.push(this.#currentWriter);
+      this.#segments.push(this.#currentWriter.segment);
+      this.#hasNewFiles = true;
     }
-    const writer = this.#current;
+    const writer = this.#currentWriter;
     writer.add(slot, parts);
-    if (writer.segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN)) this.#current = null;
+    if (writer.segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN))
+      this.#currentWriter = null;
     if (writer.waitingBytes >= WRITE_BYTES) this.#start();
     if (this.#writers.reduce((sum, each) => sum + each.waitingBytes, 0) > WAITING_BYTES_MAX)
       for (const each of this.#writers) each.writeNow();
   }
 
   #start(): void {
-    if (!this.#hasFailed) this.#working ??= this.#work().catch((error) => this.#fail(error));
+    if (!this.#hasFailed) this.#backgroundWrite ??= this.#work().catch((error) => this.#fail(error));
   }
 
   async #work(): Promise<void> {
     do {
-      const [wanted, writers, current] = [this.#wanted, [...this.#writers], this.#current];
+      const [wanted, writers, current] = [this.#syncUpToSlot, [...this.#writers], this.#currentWriter];
       await Promise.all(writers.map((writer) => writer.write()));
-      if (wanted <= this.#durable) continue;
-      await Promise.all([...writers.map((writer) => writer.sync()), this.#syncNames()]);
+      if (wanted <= this.#durableSlot) continue;
+      await Promise.all([...writers.map((writer) => writer.sync()), this.#syncFolder()]);
       for (const writer of writers) if (writer !== current) this.#retire(writer);
-      this.#durable = Math.max(this.#durable, wanted);
+      this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
       await this.#deleteExcess();
-    } while (this.#wanted > this.#durable && !this.#hasFailed);
-    this.#working = null;
+    } while (this.#syncUpToSlot > this.#durableSlot && !this.#hasFailed);
+    this.#backgroundWrite = null;
   }
 
-  async #syncNames(): Promise<void> {
-    if (!this.#hasNewNames) return;
-    this.#hasNewNames = false;
+  async #syncFolder(): Promise<void> {
+    if (!this.#hasNewFiles) return;
+    this.#hasNewFiles = false;
     const folder = await open(this.#options.dir, "r");
     await folder.sync().finally(() => folder.close());
   }

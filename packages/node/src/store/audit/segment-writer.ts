@@ -15,8 +15,8 @@ export class SegmentWriter {
   readonly segment: Segment;
   readonly index: SegmentIndex = { slots: [], ends: [] };
   readonly #fd: number;
-  #waiting: Uint8Array[] = [];
-  #written = 0;
+  #bufferedParts: Uint8Array[] = [];
+  #writtenBytes = 0;
 
   /** Creates the segment's file. */
   constructor(segment: Segment) {
@@ -25,12 +25,12 @@ export class SegmentWriter {
   }
 
   get waitingBytes(): number {
-    return this.segment.bytes - this.#written;
+    return this.segment.bytes - this.#writtenBytes;
   }
 
   /** Adds all records of a slot. The parts are not copied, and must not change. */
   add(slot: number, parts: readonly Uint8Array[]): void {
-    for (const part of parts) this.#waiting.push(part);
+    for (const part of parts) this.#bufferedParts.push(part);
     this.segment.bytes += lengthOf(parts);
     this.index.slots.push(slot);
     this.index.ends.push(this.segment.bytes);
@@ -39,20 +39,20 @@ export class SegmentWriter {
   /** Writes the buffered bytes on a thread of Node's pool. Calls must not overlap. */
   async write(): Promise<void> {
     if (this.waitingBytes === 0) return;
-    const [parts, start, end] = [[...this.#waiting], this.#written, this.segment.bytes];
+    const [parts, start, end] = [[...this.#bufferedParts], this.#writtenBytes, this.segment.bytes];
     const { bytesWritten } = await writeParts(this.#fd, parts, start);
-    if (this.#written !== start) return;
+    if (this.#writtenBytes !== start) return;
     // A full disk shortens a write without an error. Writing again, synchronously, throws the error.
     if (start + bytesWritten < end) return this.writeNow();
-    this.#waiting.splice(0, parts.length);
-    this.#written = end;
+    this.#bufferedParts.splice(0, parts.length);
+    this.#writtenBytes = end;
   }
 
   writeNow(): void {
     if (this.waitingBytes === 0) return;
-    writeAll(this.#fd, Buffer.concat(this.#waiting), this.#written);
-    this.#waiting = [];
-    this.#written = this.segment.bytes;
+    writeAll(this.#fd, Buffer.concat(this.#bufferedParts), this.#writtenBytes);
+    this.#bufferedParts = [];
+    this.#writtenBytes = this.segment.bytes;
   }
 
   sync(): Promise<void> {

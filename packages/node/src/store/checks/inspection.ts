@@ -69,7 +69,7 @@ export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () =>
     if (!opening.checkDataFile(dir)) throw noStore(dir);
     const opened = opening.openDatabase(dir, true);
     database = opened;
-    return opening.readingErrors(dir, () => inspect(opened, dir, slotsBefore));
+    return opening.withReadAdvice(dir, () => inspect(opened, dir, slotsBefore));
   } finally {
     await database?.close();
     lock.release();

@@ -81,7 +81,9 @@ export class TreeCheck {
     const found = [this.#branchPages, this.#leafPages, this.#overflowPages, this.#entries];
     const said = [branchPages, leafPages, overflowPages, entries];
     if (found.join() !== said.join())
-      this.#file.refuse(`its tree has ${found} branch pages, leaf pages, overflow pages and entries, and should have ${said}`);
+      this.#file.refuse(
+        `its tree has ${found} branch pages, leaf pages, overflow pages and entries, and should have ${said}`,
+      );
   }
 
   #walk(number: number, depth: number, bounds: Bounds): void {

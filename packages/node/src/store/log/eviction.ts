@@ -15,14 +15,14 @@ export class Eviction {
   readonly #database: SealedDatabase;
   readonly #retention: Retention;
   readonly #epoch: number;
-  readonly #earlier: Iterator<Buffer>;
-  #current: { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null = null;
+  readonly #earlierEpochKeys: Iterator<Buffer>;
+  #currentPiece: { readonly piece: Retirement; readonly keys: Iterator<Buffer> } | null = null;
 
   constructor(database: SealedDatabase, retention: Retention, epoch: number) {
     this.#database = database;
     this.#retention = retention;
     this.#epoch = epoch;
-    this.#earlier = this.#earlierKeys();
+    this.#earlierEpochKeys = this.#earlierKeys();
   }
 
   /**
@@ -30,21 +30,24 @@ export class Eviction {
    * retirements have been written to the file.
    */
   next(): Unit | null {
-    const earlier = batchOf(this.#earlier);
+    const earlier = batchOf(this.#earlierEpochKeys);
     if (earlier.length > 0) return unitOf(earlier);
-    this.#current ??= this.#nextPiece();
-    if (this.#current === null) return null;
-    const changes = batchOf(this.#current.keys);
+    this.#currentPiece ??= this.#nextPiece();
+    if (this.#currentPiece === null) return null;
+    const changes = batchOf(this.#currentPiece.keys);
     if (changes.length < EVICTION_RECORDS) {
-      changes.push({ key: retirementKey(this.#current.piece.number), value: null });
-      this.#current = null;
+      changes.push({ key: retirementKey(this.#currentPiece.piece.number), value: null });
+      this.#currentPiece = null;
     }
     return unitOf(changes);
   }
 
   /** The changes that delete the records of all remaining retirements. Called when the epoch ends. */
   end(): Change[] {
-    const pieces = [...(this.#current === null ? [] : [this.#current.piece]), ...this.#retention.history];
+    const pieces = [
+      ...(this.#currentPiece === null ? [] : [this.#currentPiece.piece]),
+      ...this.#retention.history,
+    ];
     return pieces.map(({ number }) => ({ key: retirementKey(number), value: null }));
   }
 

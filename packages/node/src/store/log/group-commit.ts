@@ -10,17 +10,17 @@ import { WriteAhead } from "./write-ahead.ts";
 /** Maximum size of a group, unless a single unit is larger. Larger groups only add latency. */
 export const GROUP_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maximum delay before writes that are not urgent are flushed. */
-const LEISURE_MILLIS = 20;
+const LAZY_FLUSH_MILLIS = 20;
 /** The same delay when a keeper makes urgent writes durable, so that flushing only relieves the keeper. */
-const KEPT_LEISURE_MILLIS = 200;
+const LAZY_FLUSH_WITH_KEEPER_MILLIS = 200;
 /** Pending bytes at which a flush starts although no write is urgent. */
-const LEISURE_BYTES_MAX = 1024 * 1024;
+const LAZY_BYTES_MAX = 1024 * 1024;
 /**
  * The disk counts as failed when a commit is still pending after this many watchdog checks. Counting checks
  * instead of time excludes periods in which the process was suspended.
  */
-const PATIENCE_CHECKS = 12;
-const PATIENCE_CHECK_MILLIS = 5_000;
+const WATCHDOG_CHECKS_MAX = 12;
+const WATCHDOG_MILLIS = 5_000;
 
 interface Waiter {
   readonly position: number;
@@ -51,39 +51,39 @@ export interface KeptRun {
 export class GroupCommit {
   readonly #database: SealedDatabase;
   readonly #file: DataFile;
-  readonly #told: GroupCommitListener;
+  readonly #observer: GroupCommitListener;
   readonly #watchdog: NodeJS.Timeout;
-  readonly #ahead: WriteAhead | null;
-  #listeners: ((position: number) => void)[] = [];
+  readonly #writeAhead: WriteAhead | null;
+  #durableListeners: ((position: number) => void)[] = [];
   #queue: Unit[] = [];
   #waiters: Waiter[] = [];
   #account: Account;
   #position = 0;
-  #stored = 0;
+  #storedPosition = 0;
   #groups = 0;
   #pendingBytes = 0;
   /** Units up to this position must be written to the file without delay. */
-  #wanted = 0;
-  #leisure: NodeJS.Timeout | null = null;
+  #urgentPosition = 0;
+  #lazyFlushTimer: NodeJS.Timeout | null = null;
   #scheduled = false;
   #startedMillis: number | null = null;
   /** Number of watchdog checks since the pending commit started. */
   #checks = 0;
   #failure: StoreFailure | null = null;
   /** Callbacks that are called once, when the current group has been written or the disk fails. */
-  readonly #ended: (() => void)[] = [];
+  readonly #onGroupEnd: (() => void)[] = [];
 
   constructor(
     { database, file, account }: { database: SealedDatabase; file: DataFile; account: Account },
-    told: GroupCommitListener,
+    observer: GroupCommitListener,
     kept: KeptRun | null,
   ) {
     this.#database = database;
     this.#file = file;
     this.#account = account;
-    this.#told = told;
-    this.#ahead = kept === null ? null : new WriteAhead(kept.keeper, kept.run, () => this.#onKept());
-    this.#watchdog = setInterval(() => this.#watch(), PATIENCE_CHECK_MILLIS).unref();
+    this.#observer = observer;
+    this.#writeAhead = kept === null ? null : new WriteAhead(kept.keeper, kept.run, () => this.#onKept());
+    this.#watchdog = setInterval(() => this.#watch(), WATCHDOG_MILLIS).unref();
   }
 
   /** Whether the disk has failed, so that no further unit can become durable. */
@@ -96,17 +96,17 @@ export class GroupCommit {
   }
 
   get durablePosition(): number {
-    return Math.max(this.#stored, this.#ahead?.durablePosition ?? 0);
+    return Math.max(this.#storedPosition, this.#writeAhead?.durablePosition ?? 0);
   }
 
   /** Units up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
-    return Math.max(this.#stored, this.#ahead?.entrustedPosition ?? 0);
+    return Math.max(this.#storedPosition, this.#writeAhead?.entrustedPosition ?? 0);
   }
 
   /** Units up to this position are in the file and can be read. */
   get storedPosition(): number {
-    return this.#stored;
+    return this.#storedPosition;
   }
 
   /** Groups made durable so far. */
@@ -129,8 +129,8 @@ export class GroupCommit {
     this.#queue.push(unit);
     this.#position += 1;
     this.#pendingBytes += unit.bytes;
-    this.#ahead?.add(this.#position, unit);
-    if (wanted) this.#want();
+    this.#writeAhead?.add(this.#position, unit);
+    if (wanted) this.#makeUrgent();
     this.#schedule();
   }
 
@@ -142,16 +142,16 @@ export class GroupCommit {
     invariant(position <= this.#position, "only what was added can become durable");
     if (position <= this.durablePosition) return Promise.resolve();
     if (this.#failure !== null) return Promise.reject(this.#failure);
-    if (position > this.entrustedPosition) this.#want();
+    if (position > this.entrustedPosition) this.#makeUrgent();
     this.#schedule();
     return new Promise((resolve, reject) => this.#waiters.push({ position, resolve, reject }));
   }
 
   /** Calls back with the durable position after every group, in order. */
   onDurable(listener: (position: number) => void): () => void {
-    this.#listeners = [...this.#listeners, listener];
+    this.#durableListeners = [...this.#durableListeners, listener];
     return () => {
-      this.#listeners = this.#listeners.filter((each) => each !== listener);
+      this.#durableListeners = this.#durableListeners.filter((each) => each !== listener);
     };
   }
 
@@ -161,33 +161,34 @@ export class GroupCommit {
    */
   async flush(): Promise<void> {
     const position = this.#position;
-    while (this.#stored < position && this.#failure === null) await this.#nextGroup();
+    while (this.#storedPosition < position && this.#failure === null) await this.#nextGroup();
     if (this.#failure !== null) throw this.#failure;
   }
 
   /** Writes the added units to the file without delay, and resolves when the next group has ended. */
   #nextGroup(): Promise<void> {
-    this.#wanted = this.#position;
+    this.#urgentPosition = this.#position;
     this.#schedule();
-    return new Promise((resolve) => this.#ended.push(resolve));
+    return new Promise((resolve) => this.#onGroupEnd.push(resolve));
   }
 
   /** Waits until all added units are in the file, or the disk has failed. */
   async close(): Promise<void> {
-    while (this.#stored < this.#position && this.#failure === null) await this.#nextGroup();
+    while (this.#storedPosition < this.#position && this.#failure === null) await this.#nextGroup();
     clearInterval(this.#watchdog);
-    if (this.#leisure !== null) clearTimeout(this.#leisure);
+    if (this.#lazyFlushTimer !== null) clearTimeout(this.#lazyFlushTimer);
   }
 
   /** Makes all added units urgent: sends them to the keeper, or else marks them for an immediate commit. */
-  #want(): void {
-    if (this.#ahead?.send() !== true) this.#wanted = this.#position;
+  #makeUrgent(): void {
+    if (this.#writeAhead?.send() !== true) this.#urgentPosition = this.#position;
   }
 
   /** Schedules the next commit. It starts in a microtask, so units added synchronously join one group. */
   #schedule(): void {
     if (this.#scheduled || this.#startedMillis !== null || this.#queue.length === 0) return;
-    if (this.#wanted <= this.#stored && this.#pendingBytes < LEISURE_BYTES_MAX) return this.#linger();
+    if (this.#urgentPosition <= this.#storedPosition && this.#pendingBytes < LAZY_BYTES_MAX)
+      return this.#scheduleLazyFlush();
     this.#scheduled = true;
     queueMicrotask(() => {
       this.#scheduled = false;
@@ -195,11 +196,11 @@ export class GroupCommit {
     });
   }
 
-  #linger(): void {
-    const millis = this.#ahead === null ? LEISURE_MILLIS : KEPT_LEISURE_MILLIS;
-    this.#leisure ??= setTimeout(() => {
-      this.#leisure = null;
-      this.#wanted = this.#position;
+  #scheduleLazyFlush(): void {
+    const millis = this.#writeAhead === null ? LAZY_FLUSH_MILLIS : LAZY_FLUSH_WITH_KEEPER_MILLIS;
+    this.#lazyFlushTimer ??= setTimeout(() => {
+      this.#lazyFlushTimer = null;
+      this.#urgentPosition = this.#position;
       this.#schedule();
     }, millis);
   }
@@ -209,7 +210,10 @@ export class GroupCommit {
     const group = this.#takeGroup();
     const account: StoredAccount = {
       ...accountAfter(this.#account, group),
-      ...(this.#ahead !== null && { run: this.#ahead.run, position: this.#stored + group.length }),
+      ...(this.#writeAhead !== null && {
+        run: this.#writeAhead.run,
+        position: this.#storedPosition + group.length,
+      }),
     };
     const operations: Operation[] = [];
     for (const unit of group) for (const operation of unit.operations) operations.push(operation);
@@ -258,16 +262,16 @@ export class GroupCommit {
   #finish(units: number, bytes: number, account: Account): void {
     if (this.#failure !== null) return;
     if (this.#startedMillis !== null)
-      this.#told.synced(units, (performance.now() - this.#startedMillis) / 1_000);
+      this.#observer.synced(units, (performance.now() - this.#startedMillis) / 1_000);
     this.#startedMillis = null;
     this.#account = account;
-    this.#stored += units;
+    this.#storedPosition += units;
     this.#groups += 1;
     this.#pendingBytes -= bytes;
-    this.#ahead?.stored(this.#stored);
+    this.#writeAhead?.stored(this.#storedPosition);
     this.#schedule();
     this.#advance();
-    for (const ended of this.#ended.splice(0)) ended();
+    for (const ended of this.#onGroupEnd.splice(0)) ended();
   }
 
   /**
@@ -275,8 +279,8 @@ export class GroupCommit {
    */
   #onKept(): void {
     if (this.#failure !== null) return;
-    if (this.#ahead?.isOver === true) {
-      this.#wanted = this.#position;
+    if (this.#writeAhead?.isOver === true) {
+      this.#urgentPosition = this.#position;
       this.#schedule();
     } else this.#advance();
   }
@@ -286,7 +290,7 @@ export class GroupCommit {
     const ready = this.#waiters.filter((waiter) => waiter.position <= durable);
     if (ready.length > 0) this.#waiters = this.#waiters.filter((waiter) => waiter.position > durable);
     for (const waiter of ready) waiter.resolve();
-    for (const listener of this.#listeners) listener(durable);
+    for (const listener of this.#durableListeners) listener(durable);
   }
 
   /** Records a disk failure and rejects all waiters. No further unit becomes durable. */
@@ -302,14 +306,14 @@ export class GroupCommit {
     clearInterval(this.#watchdog);
     for (const waiter of this.#waiters) waiter.reject(failure);
     this.#waiters = [];
-    for (const ended of this.#ended.splice(0)) ended();
-    this.#told.failed(failure);
+    for (const ended of this.#onGroupEnd.splice(0)) ended();
+    this.#observer.failed(failure);
   }
 
   #watch(): void {
     if (this.#startedMillis === null) return;
     this.#checks += 1;
-    const seconds = (PATIENCE_CHECKS * PATIENCE_CHECK_MILLIS) / 1_000;
-    if (this.#checks > PATIENCE_CHECKS) this.fail(new Error(`no answer to a commit for ${seconds} s`));
+    const seconds = (WATCHDOG_CHECKS_MAX * WATCHDOG_MILLIS) / 1_000;
+    if (this.#checks > WATCHDOG_CHECKS_MAX) this.fail(new Error(`no answer to a commit for ${seconds} s`));
   }
 }

@@ -45,9 +45,9 @@ export class Retention {
   readonly #historyBytesMax: number;
   readonly #keptKinds: ReadonlySet<number>;
   /** For each instance and kind: the size of each live record by sequence number; null until it is known. */
-  readonly #live: Map<number, Map<SequenceNumber, number | null>> = new Map();
+  readonly #liveRecordSizes: Map<number, Map<SequenceNumber, number | null>> = new Map();
   readonly #watermarks: Map<InstanceId, SequenceNumber> = new Map();
-  readonly #evicted: Map<InstanceId, SequenceNumber> = new Map();
+  readonly #evictedUpTo: Map<InstanceId, SequenceNumber> = new Map();
   #history: Retirement[] = [];
   #historyBytes = 0;
   #nextNumber = 0;
@@ -76,7 +76,7 @@ export class Retention {
 
   get liveRecords(): number {
     let count = 0;
-    for (const lane of this.#live.values()) count += lane.size;
+    for (const lane of this.#liveRecordSizes.values()) count += lane.size;
     return count;
   }
 
@@ -90,8 +90,8 @@ export class Retention {
    */
   add(key: LogKey, bytes: number | null): boolean {
     const laneId = laneOf(key);
-    const lane = this.#live.get(laneId) ?? new Map<SequenceNumber, number | null>();
-    this.#live.set(laneId, lane);
+    const lane = this.#liveRecordSizes.get(laneId) ?? new Map<SequenceNumber, number | null>();
+    this.#liveRecordSizes.set(laneId, lane);
     const isNew = !lane.has(key.seq);
     lane.set(key.seq, bytes);
     return isNew;
@@ -99,7 +99,7 @@ export class Retention {
 
   /** Sets the size of a live record once it has been read. */
   measured(key: LogKey, bytes: number): void {
-    const lane = this.#live.get(laneOf(key));
+    const lane = this.#liveRecordSizes.get(laneOf(key));
     if (lane?.has(key.seq)) lane.set(key.seq, bytes);
   }
 
@@ -108,7 +108,7 @@ export class Retention {
    * live.
    */
   lanes(): { readonly instance: InstanceId; readonly kind: number; readonly firstSeq: SequenceNumber }[] {
-    const lanes = [...this.#live.keys()].sort((a, b) => a - b);
+    const lanes = [...this.#liveRecordSizes.keys()].sort((a, b) => a - b);
     return lanes.map((laneId) => {
       const instance = laneId >>> 8;
       const kind = laneId & 0xff;
@@ -159,8 +159,8 @@ export class Retention {
    */
   evict(piece: Retirement): Span[] {
     return piece.watermarks.map(({ instance, seq }) => {
-      const first = (this.#evicted.get(instance) ?? -1) + 1;
-      this.#evicted.set(instance, seq);
+      const first = (this.#evictedUpTo.get(instance) ?? -1) + 1;
+      this.#evictedUpTo.set(instance, seq);
       return { instance, first, last: seq };
     });
   }
@@ -172,7 +172,7 @@ export class Retention {
 
   #forget(instance: InstanceId, seq: SequenceNumber, measure: (key: LogKey) => number): number {
     let bytes = 0;
-    for (const [laneId, lane] of this.#live) {
+    for (const [laneId, lane] of this.#liveRecordSizes) {
       const kind = laneId & 0xff;
       if (laneId >>> 8 !== instance || this.#keptKinds.has(kind)) continue;
       for (const [recordSeq, known] of lane) {
@@ -180,7 +180,7 @@ export class Retention {
         bytes += diskBytes(known ?? measure({ instance, kind, seq: recordSeq }));
         lane.delete(recordSeq);
       }
-      if (lane.size === 0) this.#live.delete(laneId);
+      if (lane.size === 0) this.#liveRecordSizes.delete(laneId);
     }
     return bytes;
   }

@@ -12,7 +12,7 @@ const KEPT_BYTES_MAX = 128 * 1024;
 /** Maximum bytes that the keeper holds ahead of the store's file. Beyond it, writes wait for the file. */
 const AHEAD_BYTES_MAX = 2 * 1024 * 1024;
 
-interface Sent {
+interface SentBatch {
   readonly position: number;
   readonly bytes: number;
 }
@@ -26,21 +26,21 @@ export class WriteAhead {
   readonly #keeper: RecordKeeper;
   readonly #run: number;
   /** Called when the keeper has made more units durable, or has failed. */
-  readonly #told: () => void;
+  readonly #onProgress: () => void;
   /** The newest units, consecutive, that are neither in the file nor sent to the keeper. */
   #unsent: { readonly position: number; readonly unit: Unit }[] = [];
   /** Batches that were sent to the keeper and are not in the file yet. */
-  #sent: Sent[] = [];
+  #sent: SentBatch[] = [];
   #sentBytes = 0;
-  #stored = 0;
-  #entrusted = 0;
-  #durable = 0;
+  #storedPosition = 0;
+  #entrustedPosition = 0;
+  #durablePosition = 0;
   #isOver = false;
 
-  constructor(keeper: RecordKeeper, run: number, told: () => void) {
+  constructor(keeper: RecordKeeper, run: number, onProgress: () => void) {
     this.#keeper = keeper;
     this.#run = run;
-    this.#told = told;
+    this.#onProgress = onProgress;
   }
 
   /** Whether the keeper has failed, so that only the file makes units durable. */
@@ -54,12 +54,12 @@ export class WriteAhead {
 
   /** Units up to this position are durable. */
   get durablePosition(): number {
-    return this.#durable;
+    return this.#durablePosition;
   }
 
   /** Units up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
-    return this.#entrusted;
+    return this.#entrustedPosition;
   }
 
   add(position: number, unit: Unit): void {
@@ -83,12 +83,12 @@ export class WriteAhead {
 
   /** Called when the file contains all units up to `position`. */
   stored(position: number): void {
-    this.#stored = position;
+    this.#storedPosition = position;
     this.#unsent = this.#unsent.filter((each) => each.position > position);
     for (const { bytes } of this.#sent.filter((each) => each.position <= position)) this.#sentBytes -= bytes;
     this.#sent = this.#sent.filter((each) => each.position > position);
-    this.#entrusted = Math.max(this.#entrusted, position);
-    this.#durable = Math.max(this.#durable, position);
+    this.#entrustedPosition = Math.max(this.#entrustedPosition, position);
+    this.#durablePosition = Math.max(this.#durablePosition, position);
   }
 
   #keep(records: readonly KeptRecord[]): void {
@@ -96,15 +96,15 @@ export class WriteAhead {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
     this.#sent.push({ position: last, bytes });
     this.#sentBytes += bytes;
-    this.#entrusted = last;
-    this.#keeper.keep({ run: this.#run, released: this.#stored, records }).then(
+    this.#entrustedPosition = last;
+    this.#keeper.keep({ run: this.#run, released: this.#storedPosition, records }).then(
       () => {
-        if (last > this.#durable) this.#durable = last;
-        this.#told();
+        if (last > this.#durablePosition) this.#durablePosition = last;
+        this.#onProgress();
       },
       () => {
         this.#isOver = true;
-        this.#told();
+        this.#onProgress();
       },
     );
   }

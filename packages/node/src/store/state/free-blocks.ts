@@ -6,50 +6,50 @@ const TRIES_MAX = 64;
 
 /** Allocates the blocks of a file, with a reference count for each block. */
 export class FreeBlocks {
-  #users: Uint8Array = new Uint8Array(BLOCKS_MIN);
-  #blocks = 0;
-  #free = 0;
+  #referenceCounts: Uint8Array = new Uint8Array(BLOCKS_MIN);
+  #blockCount = 0;
+  #freeCount = 0;
   /** The block at which the next search starts. */
   #cursor = 0;
 
   /** Number of blocks in the file. */
   get end(): number {
-    return this.#blocks;
+    return this.#blockCount;
   }
 
   /** Returns the first of `blocks` consecutive free blocks. They remain free until {@link use} is called. */
   find(blocks: number): number {
-    const found = this.#free * FREE_SHARE > this.#blocks ? this.#search(blocks) : -1;
+    const found = this.#freeCount * FREE_SHARE > this.#blockCount ? this.#search(blocks) : -1;
     if (found >= 0) return found;
-    const end = this.#blocks;
+    const end = this.#blockCount;
     this.#extend(end + blocks);
     return end;
   }
 
   /** The reference count of a block. */
   usersOf(block: number): number {
-    return this.#users[block] as number;
+    return this.#referenceCounts[block] as number;
   }
 
   /** Increments the reference count of a block. */
   use(block: number): void {
     this.#extend(block + 1);
-    if (this.#users[block] === 0) this.#free -= 1;
-    this.#users[block] = (this.#users[block] as number) + 1;
+    if (this.#referenceCounts[block] === 0) this.#freeCount -= 1;
+    this.#referenceCounts[block] = (this.#referenceCounts[block] as number) + 1;
   }
 
   /** Decrements the reference count of a block. */
   release(block: number): void {
-    const left = (this.#users[block] as number) - 1;
-    this.#users[block] = left;
-    if (left === 0) this.#free += 1;
+    const left = (this.#referenceCounts[block] as number) - 1;
+    this.#referenceCounts[block] = left;
+    if (left === 0) this.#freeCount += 1;
   }
 
   /**
    * Next-fit search for consecutive free blocks, with a bounded number of tries. Returns -1 if it finds none.
    */
   #search(blocks: number): number {
-    const users = this.#users.subarray(0, this.#blocks);
+    const users = this.#referenceCounts.subarray(0, this.#blockCount);
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const first = users.indexOf(0, this.#cursor);
       let end = first + 1;
@@ -61,13 +61,13 @@ export class FreeBlocks {
   }
 
   #extend(blocks: number): void {
-    if (blocks <= this.#blocks) return;
-    if (blocks > this.#users.length) {
-      const users = new Uint8Array(Math.max(blocks, 2 * this.#users.length));
-      users.set(this.#users);
-      this.#users = users;
+    if (blocks <= this.#blockCount) return;
+    if (blocks > this.#referenceCounts.length) {
+      const users = new Uint8Array(Math.max(blocks, 2 * this.#referenceCounts.length));
+      users.set(this.#referenceCounts);
+      this.#referenceCounts = users;
     }
-    this.#free += blocks - this.#blocks;
-    this.#blocks = blocks;
+    this.#freeCount += blocks - this.#blockCount;
+    this.#blockCount = blocks;
   }
 }

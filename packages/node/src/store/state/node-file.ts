@@ -16,13 +16,13 @@ const HEAD_BYTES = 8;
 /** Nodes up to this length are packed into the unused rest of other nodes' blocks. */
 const SMALL_BYTES: number = BLOCK_BYTES / 2;
 /**
- * A place (a node's location) is `block * PLACE_STEP + kind`. A kind below `SEVERAL` is the slot within the
- * block; a larger kind is `SEVERAL` plus the number of blocks of a multi-block node.
+ * A place (a node's location) is `block * PLACE_STEP + kind`. A kind below `MULTI_BLOCK` is the slot within
+ * the block; a larger kind is `MULTI_BLOCK` plus the number of blocks of a multi-block node.
  */
 const PLACE_STEP = 256;
-const SEVERAL = 16;
+const MULTI_BLOCK = 16;
 /** Reference count of a block at which it is no longer used as the base of further differences. */
-const USERS_MAX = 128;
+const REFERENCES_MAX = 128;
 
 const writeTo = promisify(write);
 const syncData = promisify(fdatasync);
@@ -67,8 +67,8 @@ export class NodeFile {
   readonly #fd: number | null;
   readonly #blocks = new FreeBlocks();
   /** Holds the first block of the node read last. A plain Uint8Array is faster to read than a Buffer. */
-  readonly #first: Uint8Array = new Uint8Array(BLOCK_BYTES);
-  readonly #head: DataView = new DataView(this.#first.buffer);
+  readonly #firstBlock: Uint8Array = new Uint8Array(BLOCK_BYTES);
+  readonly #head: DataView = new DataView(this.#firstBlock.buffer);
   /** The write buffer, reused because it is large. */
   readonly #draft: Draft = newDraft();
 
@@ -102,13 +102,14 @@ export class NodeFile {
    */
   look(place: number, id: number): Uint8Array {
     const kind = place % PLACE_STEP;
-    const slot = kind < SEVERAL ? kind : 0;
+    const slot = kind < MULTI_BLOCK ? kind : 0;
     const from = Math.floor(place / PLACE_STEP) * BLOCK_BYTES + slot * SLOT_BYTES;
-    const found = this.#read(this.#first, BLOCK_BYTES - slot * SLOT_BYTES, from);
+    const found = this.#read(this.#firstBlock, BLOCK_BYTES - slot * SLOT_BYTES, from);
     const length = found < HEAD_BYTES ? 0 : this.#head.getUint32(0, true);
     const end = HEAD_BYTES + length;
     if (length === 0 || end > blocksOf(place) * BLOCK_BYTES - slot * SLOT_BYTES) throw damagedNode(id);
-    const bytes = end <= found ? this.#first.subarray(HEAD_BYTES, end) : this.#readLong(from, found, length);
+    const bytes =
+      end <= found ? this.#firstBlock.subarray(HEAD_BYTES, end) : this.#readLong(from, found, length);
     if (checksumOf(id, bytes) !== this.#head.getUint32(4, true)) throw damagedNode(id);
     return bytes;
   }
@@ -161,7 +162,7 @@ export class NodeFile {
    * users.
    */
   isBase(place: number): boolean {
-    return place % PLACE_STEP === 0 && this.#blocks.usersOf(place / PLACE_STEP) < USERS_MAX;
+    return place % PLACE_STEP === 0 && this.#blocks.usersOf(place / PLACE_STEP) < REFERENCES_MAX;
   }
 
   /** Adds one reference to the blocks of a place. */
@@ -177,7 +178,7 @@ export class NodeFile {
   /** Reads a node that extends beyond its first block. */
   #readLong(from: number, found: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
-    bytes.set(this.#first.subarray(HEAD_BYTES, found));
+    bytes.set(this.#firstBlock.subarray(HEAD_BYTES, found));
     this.#read(bytes.subarray(found - HEAD_BYTES), length + HEAD_BYTES - found, from + found);
     return bytes;
   }
@@ -202,14 +203,14 @@ export class NodeFile {
 
   /** Assigns places and fills the draft: long nodes first, then short nodes by best fit, longest first. */
   #arrange(nodes: readonly NewNode[], draft: Draft): readonly number[] {
-    const most = BLOCK_BYTES + nodes.reduce((sum, { bytes }) => sum + shareOf(bytes.length), 0);
+    const most = BLOCK_BYTES + nodes.reduce((sum, { bytes }) => sum + spaceBoundOf(bytes.length), 0);
     if (most > draft.buffer.length) draft.buffer = Buffer.alloc(Math.max(most, 2 * draft.buffer.length));
     const places = new Array<number>(nodes.length);
     /** Partly filled blocks, indexed by their number of free slots. */
     const byFreeSlots: OpenBlock[][] = Array.from({ length: BLOCK_BYTES / SLOT_BYTES + 1 }, () => []);
     const put = (index: number, open: OpenBlock, kind: number): void => {
       places[index] = this.#put(draft.buffer, open, nodes[index] as NewNode, kind);
-      if (kind < SEVERAL) byFreeSlots[(BLOCK_BYTES - open.used) / SLOT_BYTES]?.push(open);
+      if (kind < MULTI_BLOCK) byFreeSlots[(BLOCK_BYTES - open.used) / SLOT_BYTES]?.push(open);
     };
     const short: number[] = [];
     for (const [index, { bytes }] of nodes.entries()) {
@@ -217,8 +218,8 @@ export class NodeFile {
         short.push(index);
         continue;
       }
-      const blocks = shareOf(bytes.length) / BLOCK_BYTES;
-      put(index, this.#take(blocks, draft), blocks === 1 ? 0 : SEVERAL + blocks);
+      const blocks = spaceBoundOf(bytes.length) / BLOCK_BYTES;
+      put(index, this.#take(blocks, draft), blocks === 1 ? 0 : MULTI_BLOCK + blocks);
     }
     const lengthOf = (index: number): number => (nodes[index] as NewNode).bytes.length;
     for (const index of short.sort((a, b) => lengthOf(b) - lengthOf(a))) {
@@ -264,7 +265,7 @@ function newDraft(): Draft {
  * Upper bound on the space that a node takes, including waste. A short node counts twice, because a block in
  * which it does not fit is about half full or more.
  */
-function shareOf(length: number): number {
+function spaceBoundOf(length: number): number {
   const unit = length > SMALL_BYTES ? BLOCK_BYTES : SLOT_BYTES;
   const bytes = Math.ceil((HEAD_BYTES + length) / unit) * unit;
   return length > SMALL_BYTES ? bytes : 2 * bytes;
@@ -276,7 +277,7 @@ function checksumOf(id: number, bytes: Uint8Array): number {
 
 /** Number of blocks that a place spans. */
 function blocksOf(place: number): number {
-  return Math.max(1, (place % PLACE_STEP) - SEVERAL);
+  return Math.max(1, (place % PLACE_STEP) - MULTI_BLOCK);
 }
 
 function damagedNode(id: number): DamagedRecordError {

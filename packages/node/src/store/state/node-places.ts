@@ -10,7 +10,7 @@ const ENTRY_BYTES = 8;
  * For a node stored as a difference, the place of its base is kept under the node's number plus this offset.
  * No real node has such a number.
  */
-const BASES = 2 ** 47;
+const BASE_ID_OFFSET = 2 ** 47;
 
 /** A node in the file. */
 export interface PlacedNode {
@@ -35,22 +35,24 @@ export interface PlaceChanges {
 export class NodePlaces {
   readonly #groups = new Map<number, PlaceGroup>();
   /** The groups that have a snapshot in the database. */
-  readonly #written = new Set<number>();
+  readonly #groupsWithSnapshot = new Set<number>();
   /** Numbers of the records of changes. */
   #changes: number[] = [];
-  #next = 1;
+  #nextChangeNumber = 1;
   #end = 1;
-  /** Groups whose snapshots must be rewritten before the change records below `#before` can be deleted. */
-  #round: number[] = [];
-  #before = 1;
+  /**
+   * Groups whose snapshots must be rewritten before the change records below `#roundStart` can be deleted.
+   */
+  #groupsToSnapshot: number[] = [];
+  #roundStart = 1;
   /** Byte budget for rewriting snapshots. Each change record adds its own size. */
-  #due = 0;
+  #snapshotBudgetBytes = 0;
 
   /** @throws DamagedRecordError when a snapshot or a change record cannot be read */
   constructor(database: SealedDatabase) {
     for (const key of database.keys(RANGES.placeGroups.start, RANGES.placeGroups.end)) {
       const group = placesNumber(key);
-      this.#written.add(group);
+      this.#groupsWithSnapshot.add(group);
       const input = new Reader(present(database.read(key), "a record that was listed"));
       while (input.remaining > 0) this.#add(group * GROUP + input.u16(), input.u48());
     }
@@ -59,9 +61,9 @@ export class NodePlaces {
       const input = new Reader(present(database.read(key), "a record that was listed"));
       for (let left = input.u32(); left > 0; left -= 1) this.#add(input.u48(), input.u48());
       while (input.remaining > 0) removed.push(input.u48());
-      this.#next = placesNumber(key);
-      this.#changes.push(this.#next);
-      this.#next += 1;
+      this.#nextChangeNumber = placesNumber(key);
+      this.#changes.push(this.#nextChangeNumber);
+      this.#nextChangeNumber += 1;
     }
     for (const id of removed) this.#remove(id);
   }
@@ -77,7 +79,7 @@ export class NodePlaces {
 
   /** The place of a node's base, if the node is stored as a difference. */
   baseOf(id: number): number | undefined {
-    return this.get(BASES + id);
+    return this.get(BASE_ID_OFFSET + id);
   }
 
   /** The places of these nodes and of their bases. */
@@ -97,7 +99,7 @@ export class NodePlaces {
   numbers(from: number): number[] {
     const found: number[] = [];
     for (const [group, places] of this.#groups) {
-      if ((group + 1) * GROUP <= from || group * GROUP >= BASES) continue;
+      if ((group + 1) * GROUP <= from || group * GROUP >= BASE_ID_OFFSET) continue;
       places.visit((at) => {
         if (group * GROUP + at >= from) found.push(group * GROUP + at);
       });
@@ -108,40 +110,46 @@ export class NodePlaces {
   /** Applies changes in memory, and returns the operations that persist them in one transaction. */
   change(changes: PlaceChanges): readonly Operation[] {
     const added = entriesOf(changes.added);
-    const removed = changes.removed.flatMap((id) => (this.baseOf(id) === undefined ? id : [id, BASES + id]));
+    const removed = changes.removed.flatMap((id) =>
+      this.baseOf(id) === undefined ? id : [id, BASE_ID_OFFSET + id],
+    );
     for (const [id, place] of added) this.#add(id, place);
     for (const id of removed) this.#remove(id);
     const record = encodeChanges(added, removed);
-    const operations: Operation[] = [{ key: placesKey("change", this.#next), value: record }];
-    if (this.#round.length === 0) this.#startRound();
-    this.#changes.push(this.#next);
-    this.#next += 1;
-    this.#due += record.length;
-    for (let group = this.#round.at(-1); group !== undefined; group = this.#round.at(-1)) {
+    const operations: Operation[] = [{ key: placesKey("change", this.#nextChangeNumber), value: record }];
+    if (this.#groupsToSnapshot.length === 0) this.#startRound();
+    this.#changes.push(this.#nextChangeNumber);
+    this.#nextChangeNumber += 1;
+    this.#snapshotBudgetBytes += record.length;
+    for (
+      let group = this.#groupsToSnapshot.at(-1);
+      group !== undefined;
+      group = this.#groupsToSnapshot.at(-1)
+    ) {
       const bytes = ENTRY_BYTES * (this.#groups.get(group)?.size ?? 0);
-      if (bytes > this.#due) return operations;
-      this.#due -= bytes;
-      this.#round.pop();
+      if (bytes > this.#snapshotBudgetBytes) return operations;
+      this.#snapshotBudgetBytes -= bytes;
+      this.#groupsToSnapshot.pop();
       operations.push({ key: placesKey("group", group), value: this.#encodeGroup(group) });
     }
     for (const number of this.#changes)
-      if (number < this.#before) operations.push({ key: placesKey("change", number), value: null });
-    this.#changes = this.#changes.filter((number) => number >= this.#before);
+      if (number < this.#roundStart) operations.push({ key: placesKey("change", number), value: null });
+    this.#changes = this.#changes.filter((number) => number >= this.#roundStart);
     return operations;
   }
 
   #startRound(): void {
-    this.#round = [...new Set([...this.#groups.keys(), ...this.#written])];
-    this.#before = this.#next;
+    this.#groupsToSnapshot = [...new Set([...this.#groups.keys(), ...this.#groupsWithSnapshot])];
+    this.#roundStart = this.#nextChangeNumber;
   }
 
   #encodeGroup(group: number): Uint8Array | null {
     const places = this.#groups.get(group);
     if (places === undefined) {
-      this.#written.delete(group);
+      this.#groupsWithSnapshot.delete(group);
       return null;
     }
-    this.#written.add(group);
+    this.#groupsWithSnapshot.add(group);
     const out = new Writer(ENTRY_BYTES * places.size);
     places.visit((at, place) => out.u16(at).u48(place));
     return out.finish();
@@ -155,15 +163,15 @@ export class NodePlaces {
       this.#groups.set(group, places);
     }
     places.set(indexOf(id), place);
-    this.#passed(id);
+    this.#raiseEnd(id);
   }
 
-  #passed(id: number): void {
-    if (id < BASES) this.#end = Math.max(this.#end, id + 1);
+  #raiseEnd(id: number): void {
+    if (id < BASE_ID_OFFSET) this.#end = Math.max(this.#end, id + 1);
   }
 
   #remove(id: number): void {
-    this.#passed(id);
+    this.#raiseEnd(id);
     const group = Math.floor(id / GROUP);
     const places = this.#groups.get(group);
     places?.delete(indexOf(id));
@@ -182,7 +190,7 @@ function entriesOf(nodes: readonly PlacedNode[]): readonly PlaceEntry[] {
   const entries: PlaceEntry[] = [];
   for (const { id, place, base } of nodes) {
     entries.push([id, place]);
-    if (base !== undefined) entries.push([BASES + id, base]);
+    if (base !== undefined) entries.push([BASE_ID_OFFSET + id, base]);
   }
   return entries;
 }

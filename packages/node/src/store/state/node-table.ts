@@ -12,7 +12,7 @@ const PIECE_BYTES = 524_288;
 /** Piece size during a state transfer or a large backlog. Each piece costs two syncs, whatever its size. */
 const LARGE_PIECE_BYTES = 4_194_304;
 /** Backlog above which large pieces are used: 48 MiB, three quarters of `WAITING_BYTES_MAX`. */
-const MUCH_BYTES = 50_331_648;
+const LARGE_BACKLOG_BYTES = 50_331_648;
 const PAUSE_MILLIS_MAX = 100;
 /**
  * Nodes deleted per transaction (a few milliseconds of work). A checkpoint can drop hundreds of thousands.
@@ -60,22 +60,22 @@ export class NodeTable implements NodeStore {
   /** Nodes buffered in memory and not yet durable, in ascending order. */
   readonly #waiting: Map<number, Uint8Array> = new Map();
   /** For a buffered node, the number of a similar earlier page: the candidate base for a difference. */
-  readonly #formers = new Map<number, number>();
+  readonly #similarPages = new Map<number, number>();
   #heldBytes = 0;
   /** The highest node number in the piece being written; 0 if there is none. */
-  #underWay = 0;
+  #lastIdInPiece = 0;
   /**
    * Places of the nodes that were written early because the buffer was full. These nodes are not synced yet.
    */
-  readonly #written: Map<number, number> = new Map();
-  #writtenBytes = 0;
-  #doomed: number[] = [];
+  readonly #unsyncedPlaces: Map<number, number> = new Map();
+  #unsyncedBytes = 0;
+  #toDelete: number[] = [];
   /** Nodes below this number must be written even if they do not fill a piece. */
-  #wanted = 0;
+  #writeBelow = 0;
   /** Nodes below this number are written without pauses. */
-  #hurried = 0;
+  #hurryBelow = 0;
   #end = 1;
-  #left: readonly number[] = [];
+  #unreferenced: readonly number[] = [];
   #committing: Promise<void> | null = null;
   #hasFailed = false;
   #isClosing = false;
@@ -96,7 +96,7 @@ export class NodeTable implements NodeStore {
   }
 
   get left(): readonly number[] {
-    return this.#left;
+    return this.#unreferenced;
   }
 
   get isBehind(): boolean {
@@ -110,7 +110,7 @@ export class NodeTable implements NodeStore {
 
   /** Bytes of nodes that are not yet durable. */
   get waitingBytes(): number {
-    return this.#heldBytes + this.#writtenBytes;
+    return this.#heldBytes + this.#unsyncedBytes;
   }
 
   /** The part of {@link waitingBytes} that is buffered in memory. */
@@ -123,7 +123,7 @@ export class NodeTable implements NodeStore {
     const waiting = this.#waiting.get(id);
     if (waiting !== undefined) return waiting;
     const { database, file } = this.#options;
-    const place = this.#written.get(id) ?? this.#places.get(id);
+    const place = this.#unsyncedPlaces.get(id) ?? this.#places.get(id);
     if (place !== undefined) return readNode(file, { id, place, base: this.#places.baseOf(id) });
     const bytes = this.#inDatabase.has(id) ? database.read(nodeKey(id)) : undefined;
     // A plain Uint8Array is faster to read than a Buffer.
@@ -136,22 +136,22 @@ export class NodeTable implements NodeStore {
 
   write(id: number, bytes: Uint8Array, former = 0): void {
     this.#waiting.set(id, bytes);
-    if (former > 0) this.#formers.set(id, former);
+    if (former > 0) this.#similarPages.set(id, former);
     this.#heldBytes += bytes.length;
     this.#end = Math.max(this.#end, id + 1);
-    this.#go();
+    this.#startWriting();
     const { heldBytesMax = HELD_BYTES_MAX } = this.#options;
     if (this.#heldBytes > heldBytesMax && !this.#hasFailed) this.#writeNow();
   }
 
   hurry(): void {
-    this.#hurried = this.#end;
+    this.#hurryBelow = this.#end;
   }
 
   /** Whether all nodes below `end` are durable. If not, starts writing them now. */
   has(end: number): boolean {
-    if (this.#first >= end) return true;
-    this.#wanted = Math.max(this.#wanted, end);
+    if (this.#firstUndurableId >= end) return true;
+    this.#writeBelow = Math.max(this.#writeBelow, end);
     this.#resume();
     return false;
   }
@@ -161,7 +161,7 @@ export class NodeTable implements NodeStore {
    * that no earlier checkpoint has put into the database.
    */
   *missing(end: number): Generator<Operation> {
-    for (const id of [...this.#written.keys(), ...this.#waiting.keys()]) {
+    for (const id of [...this.#unsyncedPlaces.keys(), ...this.#waiting.keys()]) {
       if (id >= end || this.#inDatabase.has(id)) continue;
       const value = present(this.read(id), "a node that waits");
       this.#inDatabase.add(id);
@@ -171,19 +171,19 @@ export class NodeTable implements NodeStore {
 
   /** Nodes that are scheduled for deletion and may still exist. */
   get doomed(): readonly number[] {
-    return this.#doomed;
+    return this.#toDelete;
   }
 
   /** Schedules nodes for deletion in the background. */
   remove(ids: readonly number[]): void {
-    this.#doomed = this.#doomed.concat(ids);
-    this.#go();
+    this.#toDelete = this.#toDelete.concat(ids);
+    this.#startWriting();
   }
 
   /** The numbers of all nodes that are at least `from`, ascending. */
   numbers(from = 1): Float64Array {
     const found = this.#places.numbers(from);
-    for (const ids of [this.#inDatabase, this.#written.keys(), this.#waiting.keys()])
+    for (const ids of [this.#inDatabase, this.#unsyncedPlaces.keys(), this.#waiting.keys()])
       for (const id of ids) if (id >= from) found.push(id);
     // Remove duplicates: a node that is being written can be in two of these collections.
     return Float64Array.from(found)
@@ -197,11 +197,11 @@ export class NodeTable implements NodeStore {
    * ones.
    */
   startFrom(end: number, loose: readonly number[]): void {
-    const others = [this.#inDatabase, this.#written, this.#waiting];
+    const others = [this.#inDatabase, this.#unsyncedPlaces, this.#waiting];
     const isThere = (id: number): boolean =>
       this.#places.get(id) !== undefined || others.some((ids) => ids.has(id));
-    this.#left = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
-    this.#end = Math.max(this.#end, end, this.#places.end, (this.#left.at(-1) ?? 0) + 1);
+    this.#unreferenced = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
+    this.#end = Math.max(this.#end, end, this.#places.end, (this.#unreferenced.at(-1) ?? 0) + 1);
   }
 
   /**
@@ -210,8 +210,8 @@ export class NodeTable implements NodeStore {
    */
   async close(hasFailed: boolean): Promise<void> {
     this.#hasFailed ||= hasFailed;
-    this.#doomed = [];
-    this.#wanted = this.#end;
+    this.#toDelete = [];
+    this.#writeBelow = this.#end;
     this.#isClosing = true;
     this.#resume();
     while (this.#committing !== null) await this.#committing;
@@ -220,15 +220,15 @@ export class NodeTable implements NodeStore {
   }
 
   /** The lowest number of a node that is not on the disk. */
-  get #first(): number {
-    const [written = Number.POSITIVE_INFINITY] = this.#written.keys();
+  get #firstUndurableId(): number {
+    const [written = Number.POSITIVE_INFINITY] = this.#unsyncedPlaces.keys();
     const [waiting = Number.POSITIVE_INFINITY] = this.#waiting.keys();
     return Math.min(written, waiting);
   }
 
   /** Whether nodes have priority over the log, and are written in large pieces without pauses. */
-  get #isPressed(): boolean {
-    return this.waitingBytes > MUCH_BYTES || this.#first < this.#hurried;
+  get #hasPriority(): boolean {
+    return this.waitingBytes > LARGE_BACKLOG_BYTES || this.#firstUndurableId < this.#hurryBelow;
   }
 
   /**
@@ -236,7 +236,7 @@ export class NodeTable implements NodeStore {
    * execution is the only backpressure.
    */
   #writeNow(): void {
-    const nodes = this.#nextPiece(this.#underWay + 1);
+    const nodes = this.#nextPiece(this.#lastIdInPiece + 1);
     let places: readonly number[];
     try {
       places = this.#options.file.writeNow(nodes);
@@ -245,22 +245,22 @@ export class NodeTable implements NodeStore {
       return this.#options.failed(error);
     }
     for (const [at, { id, bytes }] of nodes.entries()) {
-      this.#written.set(id, places[at] as number);
-      this.#writtenBytes += bytes.length;
+      this.#unsyncedPlaces.set(id, places[at] as number);
+      this.#unsyncedBytes += bytes.length;
     }
     this.#release(nodes);
   }
 
-  #go(): void {
+  #startWriting(): void {
     if (this.#committing !== null || this.#pause !== null || this.#hasFailed) return;
-    const mustStore = this.#first < this.#wanted || this.waitingBytes >= PIECE_BYTES;
-    if (!mustStore && this.#doomed.length === 0) return;
+    const mustStore = this.#firstUndurableId < this.#writeBelow || this.waitingBytes >= PIECE_BYTES;
+    if (!mustStore && this.#toDelete.length === 0) return;
     const start = performance.now();
     this.#committing = this.#store(mustStore ? this.#nextPiece() : []).then(
       () => {
         this.#committing = null;
         this.#options.stored();
-        this.#rest(performance.now() - start);
+        this.#pauseAfterPiece(performance.now() - start);
       },
       (reason: unknown) => {
         this.#committing = null;
@@ -272,7 +272,7 @@ export class NodeTable implements NodeStore {
 
   #nextPiece(from = 0): readonly NewNode[] {
     const nodes: NewNode[] = [];
-    const bytesMax = this.#isPressed ? LARGE_PIECE_BYTES : PIECE_BYTES;
+    const bytesMax = this.#hasPriority ? LARGE_PIECE_BYTES : PIECE_BYTES;
     let bytes = 0;
     for (const [id, value] of this.#waiting) {
       if (id < from) continue;
@@ -289,16 +289,16 @@ export class NodeTable implements NodeStore {
    */
   async #store(nodes: readonly NewNode[]): Promise<void> {
     const { file, commit } = this.#options;
-    this.#underWay = nodes.at(-1)?.id ?? 0;
-    const [written, writtenBytes] = [[...this.#written], this.#writtenBytes];
+    this.#lastIdInPiece = nodes.at(-1)?.id ?? 0;
+    const [written, writtenBytes] = [[...this.#unsyncedPlaces], this.#unsyncedBytes];
     const stored = await this.#shortenAll(nodes);
     const places = nodes.length + written.length === 0 ? [] : await file.write(stored);
-    const isWaiting = (id: number): boolean => this.#waiting.has(id) || this.#written.has(id);
-    const next = this.#doomed.slice(0, REMOVED_MAX);
+    const isWaiting = (id: number): boolean => this.#waiting.has(id) || this.#unsyncedPlaces.has(id);
+    const next = this.#toDelete.slice(0, REMOVED_MAX);
     const kept = next.filter(isWaiting);
     const removed = [...new Set(next.filter((id) => !isWaiting(id)))];
     // No progress was possible: the nodes to delete are still buffered, so they must be written first.
-    if (nodes.length + written.length + removed.length === 0) this.#wanted = this.#end;
+    if (nodes.length + written.length + removed.length === 0) this.#writeBelow = this.#end;
     const free = this.#places.usedBy(removed);
     const added = [
       ...written.map(([id, place]) => ({ id, place })),
@@ -308,12 +308,12 @@ export class NodeTable implements NodeStore {
     for (const id of removed)
       if (this.#inDatabase.delete(id)) operations.push({ key: nodeKey(id), value: null });
     await commit(operations);
-    this.#doomed.splice(0, next.length, ...(this.#isClosing ? [] : kept));
+    this.#toDelete.splice(0, next.length, ...(this.#isClosing ? [] : kept));
     for (const place of free) file.release(place);
-    for (const [id] of written) this.#written.delete(id);
-    this.#writtenBytes -= writtenBytes;
+    for (const [id] of written) this.#unsyncedPlaces.delete(id);
+    this.#unsyncedBytes -= writtenBytes;
     this.#release(nodes);
-    this.#underWay = 0;
+    this.#lastIdInPiece = 0;
   }
 
   /** Encodes nodes as differences where possible, in time slices so that commands execute meanwhile. */
@@ -321,7 +321,7 @@ export class NodeTable implements NodeStore {
     const stored: StoredNode[] = [];
     let end = performance.now() + SLICE_MILLIS_MIN;
     for (const node of nodes) {
-      if (this.#formers.has(node.id) && performance.now() > end) end = await nextSlice();
+      if (this.#similarPages.has(node.id) && performance.now() > end) end = await nextSlice();
       stored.push(this.#shorten(node));
     }
     return stored;
@@ -332,8 +332,8 @@ export class NodeTable implements NodeStore {
    * page's place then stays in use as long as the node exists.
    */
   #shorten(node: NewNode): StoredNode {
-    let former = this.#formers.get(node.id);
-    while (former !== undefined && this.#waiting.has(former)) former = this.#formers.get(former);
+    let former = this.#similarPages.get(node.id);
+    while (former !== undefined && this.#waiting.has(former)) former = this.#similarPages.get(former);
     const place = former === undefined ? undefined : this.#places.get(former);
     if (former === undefined || place === undefined) return node;
     const { file } = this.#options;
@@ -346,7 +346,7 @@ export class NodeTable implements NodeStore {
   #release(nodes: readonly NewNode[]): void {
     for (const { id, bytes } of nodes) {
       this.#waiting.delete(id);
-      this.#formers.delete(id);
+      this.#similarPages.delete(id);
       this.#heldBytes -= bytes.length;
     }
   }
@@ -355,15 +355,15 @@ export class NodeTable implements NodeStore {
    * Pauses for as long as the last piece took (up to a limit), so that the log's syncs get their share of the
    * disk. There is no pause while closing or while nodes have priority.
    */
-  #rest(millis: number): void {
-    if (this.#isClosing || this.#isPressed) return this.#go();
+  #pauseAfterPiece(millis: number): void {
+    if (this.#isClosing || this.#hasPriority) return this.#startWriting();
     this.#pause = setTimeout(() => this.#resume(), Math.min(millis, PAUSE_MILLIS_MAX)).unref();
   }
 
   #resume(): void {
     if (this.#pause !== null) clearTimeout(this.#pause);
     this.#pause = null;
-    this.#go();
+    this.#startWriting();
   }
 }
 

@@ -15,12 +15,12 @@ export class PageVersions {
   /** The versions of each page, ascending, by page index. */
   readonly #versions: Map<number, readonly SequenceNumber[]> = new Map();
   /** Pages that may have versions which no checkpoint needs. */
-  readonly #doubtful: Set<number> = new Set();
+  readonly #pagesToPrune: Set<number> = new Set();
 
   /** Registers a version found on opening. The versions of a page must be given in ascending order. */
   restore(index: number, seq: SequenceNumber): void {
     this.#versions.set(index, [...(this.#versions.get(index) ?? []), seq]);
-    this.#doubtful.add(index);
+    this.#pagesToPrune.add(index);
   }
 
   /**
@@ -39,15 +39,15 @@ export class PageVersions {
   add(index: number, seq: SequenceNumber): boolean {
     const versions = this.#versions.get(index) ?? [];
     this.#versions.set(index, [...versions.filter((version) => version < seq), seq]);
-    this.#doubtful.add(index);
+    this.#pagesToPrune.add(index);
     return !versions.includes(seq);
   }
 
   /** Forgets all versions that none of these checkpoints needs, and returns their keys for deletion. */
   prune(tables: readonly PageTable[]): Buffer[] {
     const pageCount = Math.max(0, ...tables.map((table) => table.pageCount));
-    for (const index of this.#versions.keys()) if (index >= pageCount) this.#doubtful.add(index);
-    return [...this.#doubtful].flatMap((index) => this.#pruneOne(index, tables));
+    for (const index of this.#versions.keys()) if (index >= pageCount) this.#pagesToPrune.add(index);
+    return [...this.#pagesToPrune].flatMap((index) => this.#pruneOne(index, tables));
   }
 
   #pruneOne(index: number, tables: readonly PageTable[]): Buffer[] {
@@ -56,7 +56,7 @@ export class PageVersions {
     const left = versions.filter((version) => needed.has(version));
     if (left.length === 0) this.#versions.delete(index);
     else this.#versions.set(index, left);
-    if (left.length <= 1) this.#doubtful.delete(index);
+    if (left.length <= 1) this.#pagesToPrune.delete(index);
     return versions.filter((version) => !needed.has(version)).map((version) => pageKey(index, version));
   }
 }
