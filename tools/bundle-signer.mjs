@@ -13,7 +13,7 @@ const OUTPUT = "packages/signer/dist/destiny-signer.mjs";
 /** All that the signer may import besides its own sources. Whatever is added here must be trusted by everybody who runs a signer. */
 const ALLOWED = new Set([
   ...["configuration-error", "ids", "invariant", "json-shape"].map((name) => `@destiny/core/kernel/${name}`),
-  ...["frame-parser", "pooled-bytes", "reader", "statement", "writer"].map(
+  ...["frame-parser", "hex", "pooled-bytes", "reader", "statement", "writer"].map(
     (name) => `@destiny/core/wire/${name}`,
   ),
   ...["read-text", "writing"].map((name) => `@destiny/system/files/${name}`),

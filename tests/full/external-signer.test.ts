@@ -7,7 +7,8 @@ import { fromDigest } from "@destiny/core/wire/reader";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { instanceCountOf } from "@destiny/node/genesis/genesis";
 import { openMemorySigner } from "@destiny/signer/attested/memory-signer";
-import { hexOf, type SignerCard } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
+import { type SignerCard } from "@destiny/signer/card";
 import { SignerTlsServer } from "@destiny/signer/connection/tls-server";
 import { NODE_CRYPTOGRAPHY as cryptography } from "@destiny/signer/cryptography";
 import { boundKey, drawExternalKeys } from "@destiny/signer/external-keys";
@@ -77,7 +78,7 @@ const bootEpochOf = (signer: string): number => bed.json<SignerCard>(`${signer}/
 
 async function startInMemory({ secrets, tls, card }: ReturnType<typeof drawExternalKeys>): Promise<void> {
   const { preamble, self, genesis } = loadReplicaConfiguration(bed.path("r1"));
-  const [cluster, hostCertificate] = [hexOf(fromDigest(preamble.cluster)), self.certificate.fingerprint];
+  const [cluster, hostCertificate] = [toHex(preamble.cluster), self.certificate.fingerprint];
   const key = boundKey(secrets, {
     cluster,
     hostCertificate,

@@ -25,7 +25,7 @@ import {
   readApprovalFile,
 } from "@destiny/node/signers/approval-file";
 import { readSignerCard } from "@destiny/node/signers/signer-card";
-import { hexOf } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
 import type { CertifyRequest } from "@destiny/signer/counters/request";
 import { pause, until } from "./until.ts";
 
@@ -112,7 +112,7 @@ async function admit(predecessor: string, timestamp: string, ...files: string[])
   const signer = await connectTo("own/signer-card.json");
   const subsystem = await introduce(signer);
   await signer.close();
-  const cluster = hexOf(Buffer.from(clusterOf(genesis), "latin1"));
+  const cluster = toHex(Buffer.from(clusterOf(genesis), "latin1"));
   const none: ApprovalFile = {
     ...{ format: 1, cluster, hostKey: self.hostKey, replaces: Number(predecessor) },
     ...{ bootEpoch: card.bootEpoch, evidence: NO_EVIDENCE, approvals: [] },
@@ -121,8 +121,8 @@ async function admit(predecessor: string, timestamp: string, ...files: string[])
     openEd25519().keyFromSeed(Buffer.from(seed, "hex")),
   );
   const own = keys.map((key) => ({
-    key: hexOf(key.publicKey),
-    signature: hexOf(key.sign(approvedStatementOf(none, card))),
+    key: toHex(key.publicKey),
+    signature: toHex(key.sign(approvedStatementOf(none, card))),
   }));
   const forged = (genesis.administrators?.keys ?? []).map((key) => ({
     key,

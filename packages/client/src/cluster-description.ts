@@ -8,7 +8,7 @@ import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
-import { fromHex, toHex } from "./hex.ts";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 
 /** The address of a replica, and the fingerprint by which a client authenticates the replica. */
 export interface ReplicaAddress {

@@ -7,7 +7,7 @@ import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import type { ClusterDescription } from "./cluster-description.ts";
 import { descend, type Lineage, readLineage } from "./epochs/lineage.ts";
-import { toHex } from "./hex.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 import { verifyEntry } from "./verify-entry.ts";

@@ -4,7 +4,7 @@ import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { OperationKind } from "@destiny/core/service/operation";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
-import { toHex } from "./hex.ts";
+import { toHex } from "@destiny/core/wire/hex";
 
 // A saved receipt is verified by deriving its fields again with this file's functions. Any change to their
 // output therefore needs a new version of the receipt format.

@@ -3,7 +3,7 @@ import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { fromHex, toHex } from "./hex.ts";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { type DescribedCall, describeCall } from "./receipt-contents.ts";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";

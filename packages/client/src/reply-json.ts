@@ -11,7 +11,7 @@ import {
   type ProvenReply,
 } from "@destiny/core/wire/reply";
 import { readLineage } from "./epochs/lineage.ts";
-import { fromHex, toHex } from "./hex.ts";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 
 const ENTRY_MAX = 0xffff;

@@ -4,7 +4,7 @@ import { connect } from "@destiny/client/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/connect-options";
 import { RefusedError } from "@destiny/client/errors";
 import { EventStream } from "@destiny/client/events/event-stream";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";

@@ -1,3 +1,4 @@
+import { toHex } from "@destiny/core/wire/hex";
 import { hash } from "node:crypto";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
@@ -41,7 +42,7 @@ export function cardStatement(card: CardFields): Uint8Array {
 export function signSignerCard(fields: CardFields, identity: IdentitySigner, share: ShareKey): SignerCard {
   const statement = cardStatement(fields);
   const proof = fields.scheme === "list" ? share.signer.signSync(statement) : share.proof;
-  return { ...fields, shareProof: hexOf(proof), signature: hexOf(identity.sign(statement)) };
+  return { ...fields, shareProof: toHex(proof), signature: toHex(identity.sign(statement)) };
 }
 
 /** The 64 bytes by which a hardware report names a card, with its TLS certificate. */
@@ -55,9 +56,4 @@ export function fingerprintOfSigner(
 ): string {
   const digest = hash("sha256", `signer ${keys.bootEpoch} ${keys.identityKey} ${keys.shareKey}`, "hex");
   return digest.slice(0, 2 * FINGERPRINT_BYTES).replaceAll(/.{4}(?!$)/g, "$&-");
-}
-
-/** Bytes as cards and key files write them. */
-export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
 }

@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { toDigest } from "@destiny/core/wire/reader";
-import { hexOf, type SignerCard, signSignerCard } from "./card.ts";
+import { toHex } from "@destiny/core/wire/hex";
+import { type SignerCard, signSignerCard } from "./card.ts";
 import { drawTlsIdentity, fingerprintOfCertificate, type TlsIdentity } from "./connection/tls-identity.ts";
 import type { SignerCryptography } from "./cryptography.ts";
 import { drawSecrets, type SignerKey, type SignerSecrets } from "./folder/signer-directory.ts";
@@ -27,7 +28,7 @@ export function drawExternalKeys(
   const identity = cryptography.openIdentity(secrets.identitySeed);
   const share = cryptography.openShareKey(scheme, secrets.shareSecret);
   const certificate = fingerprintOfCertificate(new X509Certificate(tls.cert));
-  const keys = { identityKey: hexOf(identity.publicKey), shareKey: hexOf(share.publicKey) };
+  const keys = { identityKey: toHex(identity.publicKey), shareKey: toHex(share.publicKey) };
   const { bootEpoch } = secrets;
   const card = signSignerCard(
     { format: 1, tier, address, certificate, scheme, bootEpoch, ...keys },

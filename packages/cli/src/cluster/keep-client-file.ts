@@ -1,7 +1,7 @@
 import { accessSync, constants, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { OnEpoch } from "@destiny/client/epochs/on-epoch";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { toJsonText } from "@destiny/node/files/secret-file";
 import { note } from "../output/print.ts";
 

@@ -3,7 +3,7 @@ import { ReadRefusedError } from "@destiny/client/errors";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { readExportFile } from "@destiny/node/export/export-file";
-import { hexOf } from "@destiny/node/history/finding";
+import { toHex } from "@destiny/core/wire/hex";
 import { type FollowProgress, followHistory } from "@destiny/node/history/follow";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
@@ -86,7 +86,7 @@ async function firstSlotOf(from: string, { cluster }: ClusterDescription): Promi
     );
   }
   const exported = await readExportFile(from, { isPreview: true });
-  if (exported.cluster === hexOf(cluster)) return exported.slot + 1;
+  if (exported.cluster === toHex(cluster)) return exported.slot + 1;
   throw new UsageError(
     `${from} is an export of the cluster ${exported.cluster}: name an export of this cluster. A cluster that was made from an export needs no --from`,
   );

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { DEFAULT_RETENTION, defaultParameters } from "@destiny/core/parameters";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { KEY_VALUE } from "@destiny/core/service/key-value";

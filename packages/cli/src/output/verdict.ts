@@ -1,5 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import type { AnyProof } from "@destiny/client/proof";
 import type { VerifiedReceipt } from "@destiny/client/receipt";
 import type { ReceiptOutcome } from "@destiny/client/receipt-contents";

@@ -15,7 +15,7 @@ import {
   parseClusterDescription,
   withGenesis,
 } from "../cluster-description.ts";
-import { fromHex } from "../hex.ts";
+import { fromHex } from "@destiny/core/wire/hex";
 import { type ChainCryptography, REAL_CRYPTOGRAPHY } from "./chain-cryptography.ts";
 import { HandoverError } from "./errors.ts";
 import { vouchersOf, withEarlier } from "./vouching.ts";

@@ -1,3 +1,4 @@
+import { toHex } from "../wire/hex.ts";
 import type { Digest } from "../kernel/ids.ts";
 import { isWellFormed } from "../wire/utf8.ts";
 import { agreedRandom } from "./agreed-random.ts";
@@ -22,7 +23,6 @@ export interface Declarations {
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8_640_000_000_000_000;
 const NO_KEY = new Uint8Array(0);
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 /**
  * Thrown when a context is used after its call has ended. It extends `StateOutsideCommandError`, because a
@@ -58,7 +58,7 @@ export class CallContext implements Context {
 
   get caller(): string {
     const invocation = this.#use("caller");
-    this.#caller ??= invocation.callerName ?? hexOf(invocation.caller);
+    this.#caller ??= invocation.callerName ?? toHex(invocation.caller);
     return this.#caller;
   }
 
@@ -67,7 +67,7 @@ export class CallContext implements Context {
   }
 
   get id(): string {
-    return hexOf(this.#use("id").id());
+    return toHex(this.#use("id").id());
   }
 
   get scheduled(): boolean {
@@ -160,10 +160,4 @@ function naming(subject: string, encode: () => Uint8Array): Uint8Array {
   } catch (error) {
     throw error instanceof PlainDataError ? new PlainDataError(`${subject}: ${error.message}`) : error;
   }
-}
-
-function hexOf(digest: Digest): string {
-  let hex = "";
-  for (let i = 0; i < digest.length; i += 1) hex += HEX[digest.charCodeAt(i)];
-  return hex;
 }

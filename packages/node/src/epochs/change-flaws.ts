@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { fromHex, toHex } from "@destiny/client/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";

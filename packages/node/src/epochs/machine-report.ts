@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epoch-messages";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { Readiness } from "@destiny/core/replica/epochs/epoch-state";
 import type { ServiceId } from "@destiny/core/service/service";

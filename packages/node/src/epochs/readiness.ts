@@ -1,4 +1,4 @@
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { toDigest } from "@destiny/core/wire/reader";

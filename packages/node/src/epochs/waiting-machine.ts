@@ -1,6 +1,6 @@
 import type { MachineReport } from "@destiny/client/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceId } from "@destiny/core/service/service";
 import { ClientPort } from "../clients/client-port.ts";

@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { APPROVED_CHANGE } from "@destiny/core/wire/change";
 import { encodeHandover, type Handover, handoverClaim } from "@destiny/core/wire/handover";

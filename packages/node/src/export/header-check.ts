@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";

@@ -1,6 +1,6 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { present } from "@destiny/core/kernel/invariant";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, test } from "vitest";

@@ -1,5 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";

@@ -1,7 +1,7 @@
 import fs, { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { present } from "@destiny/core/kernel/invariant";
 import { readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";

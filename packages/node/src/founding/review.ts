@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type Seat, seatsOf } from "../epochs/changes/seats.ts";
 import { clusterOf, GENESIS_FORMAT, type Genesis } from "../genesis/genesis.ts";

@@ -36,7 +36,7 @@ import { executionOptionsOf } from "../host/from-genesis.ts";
 import { checksumsOf } from "../host/replay-check.ts";
 import { type AuditReport, auditHistory } from "./audit.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
-import { hexOf } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { FollowedEpochs } from "./followed-epochs.ts";
 import { PageWriter } from "./page-writer.ts";
 import { encodeSpan } from "./questions.ts";
@@ -115,7 +115,7 @@ function replicaOf(epoch: Genesis, saved?: Uint8Array[]) {
 }
 
 function changeTo(next: Genesis): ApprovedChange {
-  const description = encodeDescription({ ...next, identity: hexOf(clusterOf(genesis)), epoch: 1 });
+  const description = encodeDescription({ ...next, identity: toHex(clusterOf(genesis)), epoch: 1 });
   const change = { epoch: 1, serial: 1, description, required: [CLIENT] };
   const digest = digestOfChange(change, digestOf);
   const signature = KEY.sign(approvalStatement(preambleOf(genesis), digest));
@@ -123,7 +123,7 @@ function changeTo(next: Genesis): ApprovedChange {
 }
 
 beforeAll(async () => {
-  const administrators = { keys: [hexOf(CLIENT), "ab".repeat(32)], threshold: 1 };
+  const administrators = { keys: [toHex(CLIENT), "ab".repeat(32)], threshold: 1 };
   const plan = { schemes: { commits: "list", replies: "list" }, administrators } as const;
   members.push(await makeCluster(plan), await makeCluster(plan));
   const [first, second] = members.map((each) => each.genesis) as [Genesis, Genesis];
@@ -177,7 +177,7 @@ test("a history holds through a change of all members, and the report says who a
   const report = await audit();
   expect(report).toMatchObject({ finding: null, holdsThrough: 5, checkpoints: 5, commands: 4 });
   expect(report.changes).toMatchObject([
-    { epoch: 1, after: 3, approvedBy: [hexOf(CLIENT)], administrators: 2, threshold: 1, isExecuted: true },
+    { epoch: 1, after: 3, approvedBy: [toHex(CLIENT)], administrators: 2, threshold: 1, isExecuted: true },
   ]);
   expect(report.changes[0]?.difference.join("\n")).toContain("replica 2 gets new keys");
   expect((await audit(undefined, services("otherwise"))).finding).toMatchObject({ kind: "state", slot: 3 });

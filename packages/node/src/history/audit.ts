@@ -11,7 +11,8 @@ import { readBeginning } from "./beginning.ts";
 import { EpochKeys } from "./epoch-keys.ts";
 import { type AuditedServices, EpochReplay } from "./epoch-replay.ts";
 import { loadExportedStart, slotsBeforeHistory } from "./exported-start.ts";
-import { type Finding, FindingError, hexOf } from "./finding.ts";
+import { type Finding, FindingError } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { HistoryEpochs } from "./history-epochs.ts";
 import { fileNumbersIn, HEAD_FILE } from "./page-files.ts";
 import type { GenesisRecord } from "./records.ts";
@@ -80,7 +81,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   }
   const epochs = new HistoryEpochs(beginning.identity);
   const { name, protocol, service = null } = epochs.at(0);
-  const identity = hexOf(digestOf(beginning.identity));
+  const identity = toHex(digestOf(beginning.identity));
   const cluster = { identity, isTrusted: options.cluster !== undefined, name, protocol, service };
   // An audit from the genesis goes on despite an invalid handover, to verify the slots before it, and
   // `auditPages` reports the handover. An audit from an export stops here.

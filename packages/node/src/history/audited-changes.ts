@@ -2,7 +2,7 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { describeDifference } from "../epochs/changes/difference.ts";
 import { administratorsOf, memberOf } from "../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../genesis/genesis.ts";
-import { hexOf } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
 /**
@@ -42,12 +42,12 @@ export function changesOf(epochs: HistoryEpochs, isExecuted: (ended: number) => 
     const next = epochs.at(ended + 1);
     const before = ended === 0 ? withAddressesOf(next, epochs.at(0)) : epochs.at(ended);
     const { keys, threshold } = administratorsOf(before);
-    const signers = new Set(approvals.filter(({ valid }) => valid === true).map(({ key }) => hexOf(key)));
+    const signers = new Set(approvals.filter(({ valid }) => valid === true).map(({ key }) => toHex(key)));
     const { epoch, serial } = change;
-    const proposal = { cluster: hexOf(clusterOf(next)), epoch, serial, next, approvals: [] };
+    const proposal = { cluster: toHex(clusterOf(next)), epoch, serial, next, approvals: [] };
     return {
       ...{ epoch, after: slot },
-      difference: describeDifference(before, { ...proposal, required: change.required.map(hexOf) }).map(
+      difference: describeDifference(before, { ...proposal, required: change.required.map(toHex) }).map(
         (line) => line.replace(MADE_UP_ADDRESS, ""),
       ),
       approvedBy: keys.filter((key) => signers.has(key)),

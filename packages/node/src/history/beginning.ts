@@ -1,7 +1,8 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { recordIn } from "./audit-pages.ts";
-import { FindingError, hexOf } from "./finding.ts";
+import { FindingError } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { fileName } from "./page-files.ts";
 import { PageReader } from "./page-reader.ts";
 import type { GenesisRecord } from "./records.ts";
@@ -19,7 +20,7 @@ export function readBeginning(dir: string, cluster: Digest | undefined): Genesis
     if (record.type !== "genesis") break;
     const identity = digestOf(record.identity);
     if (cluster === undefined || identity === cluster) return record;
-    const message = `The history begins with the genesis of the cluster ${hexOf(identity)}, not of ${hexOf(cluster)}.`;
+    const message = `The history begins with the genesis of the cluster ${toHex(identity)}, not of ${toHex(cluster)}.`;
     throw new FindingError({ kind: "cluster", message, ...place, slot: 0 });
   }
   const message = "The history has no genesis: the follower has not received its first pages.";

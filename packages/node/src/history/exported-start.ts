@@ -2,7 +2,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readExportFile } from "../export/export-file.ts";
 import { hasHistory } from "../host/open-history.ts";
 import type { EpochReplayOptions } from "./epoch-replay.ts";
-import { hexOf } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
 /**
@@ -26,12 +26,12 @@ export async function loadExportedStart(
   const facts = await readExportFile(path, { signal, sink: (record) => nodes.add(record) });
   const rootId = nodes.end - 1; // The root comes last.
   // The genesis or a handover vouches for the first state of an epoch, whoever has exported that state.
-  const opened = epochs.all.findIndex(({ start }) => start?.state === hexOf(facts.state));
+  const opened = epochs.all.findIndex(({ start }) => start?.state === toHex(facts.state));
   const slot = epochs.all[opened]?.start?.slot;
   if (slot !== undefined) return { epoch: opened, slot, rootId, opensEpoch: true };
 
   const refusal = (why: string): Error => new ConfigurationError(`${path} ${why}`);
-  if (hexOf(facts.genesisDigest) !== epochs.at(0).identity)
+  if (toHex(facts.genesisDigest) !== epochs.at(0).identity)
     throw refusal(
       `is an export of the cluster ${facts.cluster}: name an export of the cluster of this history`,
     );

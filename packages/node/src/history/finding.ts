@@ -45,8 +45,3 @@ export class FindingError extends Error {
     this.finding = finding;
   }
 }
-
-/** A digest or a key as findings and reports show it. */
-export function hexOf(digest: Digest): string {
-  return Buffer.from(fromDigest(digest)).toString("hex");
-}

@@ -14,7 +14,8 @@ import { describeCluster } from "../genesis/describe-cluster.ts";
 import { genesisAfter } from "../genesis/description.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { parseIdentity } from "../genesis/read-genesis.ts";
-import { type Finding, hexOf } from "./finding.ts";
+import { type Finding } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import type { Span } from "./questions.ts";
 
 /** The epochs of a history: the genesis, and the epoch that each verified handover begins. */
@@ -29,7 +30,7 @@ export class HistoryEpochs {
   constructor(identity: Uint8Array) {
     // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
     // digest that covers the addresses.
-    this.#all = [{ ...parseIdentity(identity), identity: hexOf(digestOf(identity)) }];
+    this.#all = [{ ...parseIdentity(identity), identity: toHex(digestOf(identity)) }];
     this.#chain = new EpochChain(describeCluster(this.at(0)));
   }
 

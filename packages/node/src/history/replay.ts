@@ -9,7 +9,8 @@ import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { savedTree, TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
-import { type Finding, hexOf } from "./finding.ts";
+import { type Finding } from "./finding.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
 
@@ -151,7 +152,7 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
     return { ...place, message: `The results of ${among} are not the certified ones: ${counts}. ${CAUSES}` };
   }
   const { request, index, operation, result } = found;
-  const client = hexOf(request.client);
+  const client = toHex(request.client);
   const text = describeOperation(operation);
   const message = `A result is not the certified one: ${text} of the client ${client} ${describeResult(result)}. ${CAUSES}`;
   return { ...place, message, command: { client, timestamp: request.timestamp, index, text } };

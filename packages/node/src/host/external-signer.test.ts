@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { openMemorySigner } from "@destiny/signer/attested/memory-signer";
-import { hexOf } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
 import { SignerTlsServer } from "@destiny/signer/connection/tls-server";
 import { NODE_CRYPTOGRAPHY as cryptography } from "@destiny/signer/cryptography";
 import { boundKey, drawExternalKeys, type HostBinding } from "@destiny/signer/external-keys";
@@ -32,7 +32,7 @@ beforeAll(async () => {
     join((await makeCluster({ schemes: { commits: "list" } })).directory, "replica-1"),
   );
   const [cluster, hostCertificate] = [
-    hexOf(fromDigest(dealt.preamble.cluster)),
+    toHex(dealt.preamble.cluster),
     dealt.self.certificate.fingerprint,
   ];
   binding = { cluster, hostCertificate, replica: 1, instances: instanceCountOf(dealt.genesis) };
@@ -103,7 +103,7 @@ test("a replacement that has served counts as new beside data that names no sign
 
 test("a new signer's approvals count only if enough present administrators have signed for the signer in force", async () => {
   const seeds = [randomBytes(32), randomBytes(32), randomBytes(32)];
-  const keys = seeds.map((seed) => hexOf(openEd25519().publicKeyFromSeed(seed)));
+  const keys = seeds.map((seed) => toHex(openEd25519().publicKeyFromSeed(seed)));
   const genesis = { ...dealt.genesis, administrators: { keys: keys.slice(0, 2), threshold: 2 } };
   const configuration = { ...(await withSigner()), genesis };
   const file: ApprovalFile = {
@@ -116,7 +116,7 @@ test("a new signer's approvals count only if enough present administrators have 
       const signature = openEd25519()
         .keyFromSeed(seeds[i] as Buffer)
         .sign(approvedStatementOf(file, card));
-      return { key: keys[i], signature: hexOf(signature) };
+      return { key: keys[i], signature: toHex(signature) };
     });
     writeFileSync(
       configuration.externalSigner?.approvalsPath ?? "",

@@ -6,7 +6,8 @@ import {
   connectExternalSigner,
   type ExternalSignerConnection,
 } from "@destiny/crypto/trusted/external-client";
-import { hexOf, type SignerCard } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
+import { type SignerCard } from "@destiny/signer/card";
 import { SignerUnavailable, type SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { instanceCountOf } from "../genesis/genesis.ts";
@@ -129,7 +130,7 @@ function flawOfHello(
   card: SignerCard,
   { genesis, preamble, id, member }: ReplicaConfiguration,
 ): string | null {
-  const hasKeys = hexOf(found.identityKey) === card.identityKey && hexOf(found.shareKey) === card.shareKey;
+  const hasKeys = toHex(found.identityKey) === card.identityKey && toHex(found.shareKey) === card.shareKey;
   if (!hasKeys || found.bootEpoch !== card.bootEpoch || found.tier !== card.tier)
     return "has other keys or another tier than its card: copy signer-card.json from the signer's folder again";
   const anew = `A signer is bound only once: make a new one, and bind it with --replica ${member}`;

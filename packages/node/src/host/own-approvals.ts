@@ -3,7 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { AdmissionApprovals } from "@destiny/core/wire/admission";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { hexOf } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { administratorsOf, digestOfHex } from "../genesis/epoch.ts";
@@ -35,7 +35,7 @@ export class OwnApprovals {
    */
   constructor(configuration: ReplicaConfiguration, signer: SubsystemDescription) {
     const { tier, bootEpoch, identityKey, shareKey } = signer;
-    const card = { tier, bootEpoch, identityKey: hexOf(identityKey), shareKey: hexOf(shareKey) };
+    const card = { tier, bootEpoch, identityKey: toHex(identityKey), shareKey: toHex(shareKey) };
     const found = approvalsIn(configuration, card);
     this.#approvalsOrReason = found;
     this.#bootEpoch = card.bootEpoch;

@@ -1,4 +1,4 @@
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { KEY_VALUE } from "@destiny/core/service/key-value";

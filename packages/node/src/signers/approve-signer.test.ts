@@ -1,6 +1,6 @@
 import { hash, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { fromHex } from "@destiny/client/hex";
+import { fromHex } from "@destiny/core/wire/hex";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";

@@ -1,4 +1,4 @@
-import { fromHex, toHex } from "@destiny/client/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";

@@ -1,4 +1,4 @@
-import { fromHex, toHex } from "@destiny/client/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";

@@ -1,4 +1,4 @@
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";

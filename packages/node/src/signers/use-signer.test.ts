@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SIGNER_CARD_FILE } from "@destiny/signer/card";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";

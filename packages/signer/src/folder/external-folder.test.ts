@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { hexOf } from "../card.ts";
+import { toHex } from "@destiny/core/wire/hex";
 import { NODE_CRYPTOGRAPHY } from "../cryptography.ts";
 import { drawExternalKeys } from "../external-keys.ts";
 import { openSigner } from "../signer.ts";
@@ -76,7 +76,7 @@ test("a signer has the keys of its card, and the card has none of its secrets", 
     instances: 4,
     bootEpoch: card.bootEpoch,
   });
-  expect(hexOf(signer.description.identityKey)).toBe(card.identityKey);
+  expect(toHex(signer.description.identityKey)).toBe(card.identityKey);
   const text = readFileSync(join(directory, "signer-card.json"), "utf8");
   expect(JSON.parse(text)).toEqual(card);
   for (const secret of [secrets.identitySeed, secrets.shareSecret, "PRIVATE"])

@@ -1,3 +1,4 @@
+import { toHex } from "@destiny/core/wire/hex";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { requestsOf } from "@destiny/core/wire/batch";
 import { Request } from "@destiny/core/wire/request";
@@ -18,7 +19,7 @@ const HIDDEN = new Set(["kind", "claim", "meaning", "valid"]);
 
 /** The first bytes of a digest in hexadecimal. */
 export function shortDigest(digest: string): string {
-  return hexOf(Array.from(digest.slice(0, BYTES_SHOWN), (character) => character.charCodeAt(0)));
+  return toHex(Array.from(digest.slice(0, BYTES_SHOWN), (character) => character.charCodeAt(0)));
 }
 
 /** A value as one field; undefined if the value has fields of its own. */
@@ -83,9 +84,5 @@ function entriesOf(object: object): readonly (readonly [string, unknown])[] {
 
 function describeBytes(bytes: Uint8Array): string {
   if (bytes.length === 0) return "0 bytes";
-  return `${bytes.length} bytes: ${hexOf([...bytes.subarray(0, BYTES_SHOWN)])}${bytes.length > BYTES_SHOWN ? "…" : ""}`;
-}
-
-function hexOf(bytes: readonly number[]): string {
-  return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  return `${bytes.length} bytes: ${toHex(bytes.subarray(0, BYTES_SHOWN))}${bytes.length > BYTES_SHOWN ? "…" : ""}`;
 }

@@ -4,7 +4,7 @@ import {
   type ReplicaAddress,
 } from "@destiny/client/cluster-description";
 import type { MachineReport } from "@destiny/client/epoch-messages";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeJson } from "@destiny/core/service/canonical-json";

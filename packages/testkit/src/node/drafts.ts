@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
 import type { Survey } from "@destiny/node/epochs/changes/survey";
 import { drawKeys } from "@destiny/node/epochs/folder/draw-keys";

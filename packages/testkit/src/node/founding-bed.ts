@@ -7,7 +7,8 @@ import { type MemberCard, readMemberCard, signCard } from "@destiny/node/epochs/
 import { type AssemblyPlan, assembleCluster } from "@destiny/node/founding/assemble";
 import { createFounder, type FounderPlan } from "@destiny/node/founding/create-founder";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { hexOf, type SignerCard, signSignerCard } from "@destiny/signer/card";
+import { toHex } from "@destiny/core/wire/hex";
+import { type SignerCard, signSignerCard } from "@destiny/signer/card";
 import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
 
 /** A temporary folder with founders whose replicas never run. A founder's folder also serves as the path of its card. */
@@ -62,15 +63,15 @@ export function drawSignerCard(
   scheme: SignerCard["scheme"] = "list",
   cryptography: SignerCryptography = NODE_CRYPTOGRAPHY,
 ): SignerCard {
-  const identity = cryptography.openIdentity(hexOf(randomBytes(32)));
+  const identity = cryptography.openIdentity(toHex(randomBytes(32)));
   const share = cryptography.openShareKey(scheme, cryptography.drawShareSecret(scheme));
   const keys = {
     scheme,
     bootEpoch: randomBytes(4).readUInt32BE(),
-    identityKey: hexOf(identity.publicKey),
-    shareKey: hexOf(share.publicKey),
+    identityKey: toHex(identity.publicKey),
+    shareKey: toHex(share.publicKey),
   };
-  const place = { address: { host: "signer.example.org", port: 7_400 }, certificate: hexOf(randomBytes(32)) };
+  const place = { address: { host: "signer.example.org", port: 7_400 }, certificate: toHex(randomBytes(32)) };
   return signSignerCard({ format: 1, tier: "T2", ...place, ...keys }, identity, share);
 }
 

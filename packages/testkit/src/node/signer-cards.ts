@@ -1,5 +1,5 @@
 import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { seatsOf, withSeats } from "@destiny/node/epochs/changes/seats";
 import type { Survey } from "@destiny/node/epochs/changes/survey";
 import { clusterOf } from "@destiny/node/genesis/genesis";

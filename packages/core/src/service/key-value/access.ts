@@ -1,15 +1,8 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { fromDigest } from "../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
-import {
-  compareBytes,
-  hexOf,
-  type Interval,
-  intervalOf,
-  joinBytes,
-  RESERVED,
-  type Selection,
-} from "./bytes.ts";
+import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
+import { toHex } from "../../wire/hex.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
 /** Lets clients read, or read and write, the keys that begin with some prefixes. */
@@ -79,7 +72,7 @@ export class Rights {
       listed.length === 0
         ? "no prefix"
         : `only the prefix${listed.length > 1 ? "es" : ""} ${listed.join(", ")}`;
-    const client = hexOf(fromDigest(this.#client));
+    const client = toHex(this.#client);
     return new StoreRefusal(
       "ACCESS_DENIED",
       `the client ${client} may not ${action}: the access rules let this client ${right} ${granted}`,

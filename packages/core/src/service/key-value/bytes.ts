@@ -20,11 +20,6 @@ export function joinBytes(a: Uint8Array, b: ArrayLike<number>): Uint8Array {
   return joined;
 }
 
-/** The bytes in lower-case hexadecimal. */
-export function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
 /** Reads a byte that is an index into `choices`. */
 export function readChoice<T>(input: Reader, choices: readonly T[], first = 0): T {
   const choice = choices[input.u8() - first];

@@ -1,7 +1,7 @@
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { Json } from "../canonical-json.ts";
-import { hexOf } from "./bytes.ts";
+import { toHex } from "../../wire/hex.ts";
 import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-operations.ts";
 import { type Comparison, decodeRequest, isStoreRequest, type Step } from "./requests.ts";
 import { decodeResult, type StepResult, type Stored } from "./results.ts";
@@ -65,7 +65,7 @@ function describeStep(step: Step): DescribedOperation {
 
 function comparisonToJson({ key, target, operator, operand }: Comparison): Json {
   if (typeof operand === "number") return { key, target, operator, operand };
-  return { key, target, operator, operand: target === "digest" ? hexOf(operand) : valueToJson(operand) };
+  return { key, target, operator, operand: target === "digest" ? toHex(operand) : valueToJson(operand) };
 }
 
 function stepResultToJson(result: StepResult): Json {
@@ -82,5 +82,5 @@ function storedToJson({ value, revisions }: Stored): { readonly [name: string]: 
 }
 
 function valueToJson(value: Uint8Array): Json {
-  return unlessMalformed(() => decodeUtf8(value)) ?? { hex: hexOf(value) };
+  return unlessMalformed(() => decodeUtf8(value)) ?? { hex: toHex(value) };
 }

@@ -2,7 +2,8 @@ import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { fromDigest, Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { hexOf, intervalOfPrefix, joinBytes, NO_BYTES } from "./bytes.ts";
+import { toHex } from "../../wire/hex.ts";
+import { intervalOfPrefix, joinBytes, NO_BYTES } from "./bytes.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
@@ -58,7 +59,7 @@ export class Leases {
     const lease = this.find(id);
     if (lease === undefined) throw leaseNotFound(id);
     if (owner === undefined || owner === lease.owner) return lease;
-    const granted = `the lease ${id} was granted to the client ${hexOf(fromDigest(lease.owner))}`;
+    const granted = `the lease ${id} was granted to the client ${toHex(lease.owner)}`;
     throw new StoreRefusal(
       "ACCESS_DENIED",
       `${granted}: no other client may renew it, revoke it or attach keys`,

@@ -1,4 +1,4 @@
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { fingerprintOfCard, type MemberCard } from "../folder/member-card.ts";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { fromHex, toHex } from "@destiny/client/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";

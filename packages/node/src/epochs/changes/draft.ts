@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";

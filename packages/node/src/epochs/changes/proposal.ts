@@ -1,4 +1,4 @@
-import { fromHex, toHex } from "@destiny/client/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, digestOfChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";

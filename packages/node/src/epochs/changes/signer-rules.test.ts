@@ -1,4 +1,4 @@
-import { fromHex } from "@destiny/client/hex";
+import { fromHex } from "@destiny/core/wire/hex";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { makeSignerCard, readmitted, withExternalSigners } from "@destiny/testkit/node/signer-cards";

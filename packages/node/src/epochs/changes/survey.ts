@@ -4,7 +4,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { MachineReport } from "@destiny/client/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { present } from "@destiny/core/kernel/invariant";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { readChange } from "@destiny/core/wire/change";

@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import type { MachineReport } from "@destiny/client/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { toHex } from "@destiny/client/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { genesisAfter } from "../../genesis/description.ts";
