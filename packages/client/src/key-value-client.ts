@@ -14,6 +14,7 @@ const { Command, Query } = OperationKind;
 /**
  * Client of the built-in key-value service. Its methods reject like {@link Client.submit}, or with
  * `OperationFailedError`.
+ * @deprecated Use `put`, `get` and `delete` of the connection that `connect` of `destiny` returns.
  */
 export class KeyValueClient {
   readonly #client: Submitter;
@@ -22,7 +23,7 @@ export class KeyValueClient {
     this.#client = client;
   }
 
-  /** Sets a key's value; text is stored as UTF-8. Gives whether the key had one before. */
+  /** Sets a key's value; text is stored as UTF-8. Resolves with whether the key had a value before. */
   async put(
     key: string,
     value: Uint8Array | string,
@@ -32,12 +33,12 @@ export class KeyValueClient {
     return call(this.#client, encodeOperation(Command, encodePut(key, bytes)), decodeExisted, options);
   }
 
-  /** A key's value, undefined if it has none; linearizable. */
+  /** Reads a key's value, which is undefined if the key has none. The read is linearizable. */
   async get(key: string, options: SubmitOptions = {}): Promise<Answered<Uint8Array | undefined>> {
     return call(this.#client, encodeOperation(Query, encodeGet(key)), decodeValue, options);
   }
 
-  /** Removes a key. Gives whether it had a value. */
+  /** Removes a key. Resolves with whether the key had a value. */
   async delete(key: string, options: SubmitOptions = {}): Promise<Answered<boolean>> {
     return call(this.#client, encodeOperation(Command, encodeDelete(key)), decodeExisted, options);
   }

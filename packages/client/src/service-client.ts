@@ -1,26 +1,16 @@
 import type { Answer, Arguments, Name } from "@destiny/core/service/call-types";
 import type { DefinedService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { resultOf } from "./operation-result.ts";
 import type { Client } from "./client.ts";
 import type { SubmitOptions } from "./connect-options.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
-/** A command or query was executed and failed in the same way at every replica. The state is unchanged. */
-export class OperationFailedError extends Error {
-  override readonly name = "OperationFailedError";
-  readonly code: OutcomeCode;
-
-  /** `text` is the message of the error that the service threw. */
-  constructor(code: OutcomeCode, text?: string) {
-    super(
-      text ??
-        FAILURES.get(code) ??
-        `the operation failed for reason ${code}, which this client does not know`,
-    );
-    this.code = code;
-  }
-}
+// biome-ignore lint/performance/noBarrelFile: released programs import this class from here.
+export {
+  /** @deprecated Calls of `destiny` reject with a `DestinyError` of the code `SERVICE_FAILED`. */
+  OperationFailedError,
+} from "./operation-result.ts";
 
 /** The decoded result of a call, and the verified reply that contains the result. */
 export interface Answered<T> {
@@ -48,7 +38,10 @@ export interface ServiceClient<Commands, Queries> {
   ): Promise<Answered<Answer<Queries[N]>>>;
 }
 
-/** Creates a typed client for the commands and queries of a service. The options apply to every call. */
+/**
+ * Creates a typed client for the commands and queries of a service. The options apply to every call.
+ * @deprecated Define the service with `defineService` of `destiny`, and call `service(connection)`.
+ */
 export function serviceClient<Commands, Queries>(
   client: Submitter,
   service: DefinedService<Commands, Queries>,
@@ -70,7 +63,10 @@ export function serviceClient<Commands, Queries>(
   };
 }
 
-/** Submits one operation, and reads its result. */
+/**
+ * Submits one operation, and decodes its result.
+ * @deprecated Use `execute` of a connection from `destiny`.
+ */
 export async function call<T>(
   client: Submitter,
   operation: Uint8Array,
@@ -81,17 +77,3 @@ export async function call<T>(
   const [outcome] = reply.outcomes;
   return { value: decode(resultOf(outcome)), reply };
 }
-
-/** The result of an operation that succeeded. Throws {@link OperationFailedError}. */
-function resultOf(outcome: Outcome | undefined): Uint8Array {
-  if (outcome === undefined) throw new OperationFailedError(OutcomeCode.Malformed);
-  if (!outcome.ok) throw new OperationFailedError(outcome.code, outcome.text);
-  return outcome.result;
-}
-
-const FAILURES: ReadonlyMap<number, string> = new Map([
-  [OutcomeCode.ServiceFailed, "the service threw"],
-  [OutcomeCode.Malformed, "the service does not know such an operation"],
-  [OutcomeCode.ResultTooLarge, "the result is above its limit"],
-  [OutcomeCode.InvalidArguments, "the arguments do not fit their schema"],
-]);

@@ -12,6 +12,8 @@ export interface Proven<T> {
 /** What a call settles with inside. */
 export interface Answer<T> {
   readonly value: T;
+  /** The slot of the global order in which the call executed. */
+  readonly seq: number;
   prove(): Proof | Promise<Proof>;
 }
 
@@ -33,6 +35,12 @@ export class Call<T> implements Promise<T> {
   async withProof(): Promise<Proven<T>> {
     const answer = await this.#answer;
     return { value: answer.value, proof: await answer.prove() };
+  }
+
+  /** The value together with `seq`, the slot of the global order in which the call executed. Needs no proof. */
+  async withSlot(): Promise<{ readonly value: T; readonly seq: number }> {
+    const { value, seq } = await this.#answer;
+    return { value, seq };
   }
 
   /**

@@ -14,4 +14,6 @@ export interface CommonOptions {
    * epoch. A program that saves it finds the cluster after a restart even if all first machines are gone.
    */
   readonly onEpoch?: (clientJson: Record<string, unknown>) => void;
+  /** Called with a warning for the operator: at present only if verifying replies will be slow on this machine. */
+  readonly onWarning?: (message: string) => void;
 }

@@ -26,7 +26,7 @@ function local(service: Service): Transport {
     async execute(operation): Promise<Executed> {
       const other: Outcome = { ok: true, result: new Uint8Array(0) };
       const outcomes = [other, outcomeOf(operation)];
-      return { reply: { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null }, position: 1 };
+      return { reply: { client: "", timestamp: 1, seq: 7, entry: 0, outcomes, proof: null }, position: 1 };
     },
     close: async () => undefined,
   };
@@ -86,6 +86,11 @@ test("what cannot be sent is told by the call, not thrown beside it", async () =
   await expect(db.put("k".repeat(1025), "")).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
   await expect(db.put("a", "half \ud800")).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
   await expect(db.get("a").withProof()).rejects.toMatchObject({ code: "NO_PROOF" });
+});
+
+test("a call tells its slot, also if the reply has no proof", async () => {
+  const db = new Connection(local(new KeyValue()));
+  expect(await db.put("a", "1").withSlot()).toEqual({ value: false, seq: 7 });
 });
 
 test("a call is a promise", async () => {

@@ -11,7 +11,7 @@ import {
   SupersededError,
   UnlistedError,
 } from "@destiny/client/errors";
-import { OperationFailedError } from "@destiny/client/service-client";
+import { OperationFailedError } from "@destiny/client/operation-result";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";

@@ -17,6 +17,7 @@ const CONNECT_OPTIONS: Record<keyof CommonOptions | "key" | "gateways", true> = 
   timeoutMillis: true,
   connectTimeoutMillis: true,
   onEpoch: true,
+  onWarning: true,
   key: true,
   gateways: true,
 };
@@ -29,13 +30,14 @@ export async function openConnection(
   { seed, ...surroundings }: Surroundings,
   options: CommonOptions,
 ): Promise<Connection> {
-  const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch } = options;
+  const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch, onWarning } = options;
   try {
-    checkOptionNames(options, CONNECT_OPTIONS);
+    checkOptions(options);
     const client = await connect({
       ...surroundings,
       deadlineMillis: timeoutMillis,
       onEpoch,
+      ...(onWarning !== undefined && { log: onWarning }),
       ...(seed !== undefined && { seed: checkSeed(seed) }),
       ...(coordinator !== undefined && { coordinator }),
       ...(connectTimeoutMillis !== undefined && { connectMillis: connectTimeoutMillis }),
@@ -72,6 +74,12 @@ export async function openConnection(
       throw new DestinyError("BAD_CONFIGURATION", error.message, { cause: error });
     throw toDestinyError(error);
   }
+}
+
+function checkOptions(options: CommonOptions): void {
+    checkOptionNames(options, CONNECT_OPTIONS);
+    if (options.onWarning !== undefined && typeof options.onWarning !== "function")
+      throw new RangeError("onWarning must be a function, which is called with the text of a warning");
 }
 
 function checkSeed(seed: Uint8Array): Uint8Array {

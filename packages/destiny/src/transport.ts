@@ -1,6 +1,6 @@
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { ReceiptOption } from "@destiny/client/receipt-option";
-import { type Answered, call } from "@destiny/client/service-client";
+import { resultOf } from "@destiny/client/operation-result";
 import type { Executed } from "@destiny/client/verified-reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
@@ -90,8 +90,7 @@ async function answer<T>(
   const own = { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
   if (order.isWanted) order.answered = { operation: operation.bytes, reply: own };
   try {
-    const answered: Answered<T> = await call({ submit: async () => own }, operation.bytes, decode, {});
-    return { value: answered.value, prove };
+    return { value: decode(resultOf(own.outcomes[0])), seq: reply.seq, prove };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
     if (own.outcomes[0]?.ok === true) order.answered = undefined;

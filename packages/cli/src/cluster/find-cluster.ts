@@ -1,19 +1,13 @@
 import { dirname, join, resolve } from "node:path";
-import { type Client, connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
-import { readRefusal } from "@destiny/core/service/key-value/refusal";
-import { MalformedOperation } from "@destiny/core/service/service";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
 import { type Command, Option } from "commander";
 import { decimal, whole } from "../commands/options.ts";
-import { Failure, UsageError } from "../output/failure.ts";
-import { note } from "../output/print.ts";
-import { keepClientFile } from "./keep-client-file.ts";
+import { UsageError } from "../output/failure.ts";
 
 /** Options of every command that is a client of a running cluster. */
 export interface ClientOptions {
@@ -58,39 +52,6 @@ export function withClusterOptions(command: Command): Command {
 export function findCluster(options: Pick<ClientOptions, "dir" | "connect">): ClusterDescription {
   const remedy = "name the folder of a cluster with --dir, or its client.json with --connect";
   return readClusterFile(resolve(descriptionPath(options)), remedy);
-}
-
-/** Uses the cluster's key-value store as the client that the options name. An operation above a limit is wrong usage. */
-export async function useStore<T>(
-  options: ClientOptions,
-  work: (store: KeyValueClient, client: Client) => Promise<T>,
-): Promise<T> {
-  const client = await connectTo(findCluster(options), options);
-  try {
-    return await work(new KeyValueClient(client), client);
-  } catch (error) {
-    if (error instanceof MalformedOperation) throw new UsageError(error.message);
-    const refusal = error instanceof Error ? readRefusal(error.message) : null;
-    throw refusal === null ? error : new Failure(refusal.reason);
-  } finally {
-    await client.close();
-  }
-}
-
-function connectTo(cluster: ClusterDescription, options: ClientOptions): Promise<Client> {
-  const seed = seedOf(options);
-  const deadlineMillis = options.deadline * 1000;
-  const connectMillis = Math.ceil(deadlineMillis);
-  const coordinator = options.coordinator ?? ("nearest" as const);
-  const { n } = cluster.faults;
-  if (typeof coordinator === "number" && coordinator >= n) {
-    throw new UsageError(
-      `there is no replica ${coordinator}: give --coordinator a number from 0 to ${n - 1}`,
-    );
-  }
-  const onEpoch = keepClientFile(descriptionPath(options));
-  const common = { cluster, coordinator, deadlineMillis: connectMillis, connectMillis, onEpoch, log: note };
-  return connect(seed === undefined ? common : { ...common, seed });
 }
 
 /** The path of the `client.json` that the options name. */

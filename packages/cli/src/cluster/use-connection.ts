@@ -1,3 +1,4 @@
+import { note } from "../output/print.ts";
 import { resolve } from "node:path";
 import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -10,12 +11,18 @@ const USAGE: readonly ErrorCode[] = ["BAD_ARGUMENT", "BAD_CONFIGURATION", "BAD_C
 
 /** Connects by the public client. Rejects with a `DestinyError`. */
 function openConnection(options: ClientOptions, key: Uint8Array | undefined): Promise<Connection> {
-  // This error says how to name a cluster on the command line.
-  findCluster(options);
+  // The errors of these checks name the flags of the command line, and those of `connect` would not.
+  const { n } = findCluster(options).faults;
+  if (options.coordinator !== undefined && options.coordinator >= n) {
+    throw new UsageError(
+      `there is no replica ${options.coordinator}: give --coordinator a number from 0 to ${n - 1}`,
+    );
+  }
   const timeoutMillis = Math.ceil(options.deadline * 1_000);
   return connect(resolve(descriptionPath(options)), {
     ...{ timeoutMillis, connectTimeoutMillis: timeoutMillis },
     onEpoch: keepClientFile(descriptionPath(options)),
+    onWarning: note,
     ...(key !== undefined && { key }),
     ...(options.coordinator !== undefined && { coordinator: options.coordinator }),
   });
@@ -34,7 +41,7 @@ export async function useConnection<T>(
   } catch (error) {
     if (!(error instanceof DestinyError)) throw error;
     // A message may hold a service's text, and the service may have it from any client.
-    const message = printable(error.message);
+    const message = printable(messageOf(error));
     throw new (USAGE.includes(error.code) ? UsageError : Failure)(message, { cause: error });
   } finally {
     await db?.close();
@@ -45,4 +52,10 @@ export async function useConnection<T>(
 export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
   if (error instanceof DestinyError) return codes.includes(error.code);
   return error instanceof Error && hasCode(error.cause, ...codes);
+}
+
+/** The message of a client's error. The library's advice for a refused key names an option of `connect`, so the flag is named instead. */
+function messageOf({ code, message, cause }: DestinyError): string {
+  if (code !== "NOT_ADMITTED" || !(cause instanceof Error)) return message;
+  return `${cause.message}. Give --key with a key that the genesis lists`;
 }

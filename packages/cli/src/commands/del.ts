@@ -1,7 +1,7 @@
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import { Command } from "commander";
 import { keyRangeOf, type RangeFlags } from "../client/key-range.ts";
-import { type ClientOptions, useStore, withClientOptions } from "../cluster/find-cluster.ts";
+import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
@@ -33,9 +33,9 @@ export function delCommand(): Command {
 async function del(key: string | undefined, options: DelOptions): Promise<void> {
   if (key === undefined || (options.prefix ?? options.from ?? options.to) !== undefined)
     return delRange(key, options);
-  const { value: existed, reply } = await useStore(options, (store) => store.delete(key));
-  if (options.json) printJson({ key, existed, seq: reply.seq });
-  else printLine(`${existed ? "removed" : "was not there"} at slot ${reply.seq}`);
+  const { value: existed, seq } = await useConnection(options, (db) => db.delete(key).withSlot());
+  if (options.json) printJson({ key, existed, seq });
+  else printLine(`${existed ? "removed" : "was not there"} at slot ${seq}`);
 }
 
 function delRange(key: string | undefined, options: DelOptions): Promise<void> {

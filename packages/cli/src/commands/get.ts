@@ -1,11 +1,12 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import type { VerifiedReply } from "@destiny/client/verified-reply";
+import { hasCode, useConnection } from "../cluster/use-connection.ts";
+import type { Call, Proof } from "destiny";
 import { fetchEntry } from "@destiny/client/verify-entry";
-import { replyToJson, voucherOfReply } from "@destiny/client/verify-reply";
+import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { valuePart } from "@destiny/node/gateway/store/store-json";
 import { Command, Option } from "commander";
 import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts";
-import { findCluster, useStore, withClientOptions } from "../cluster/find-cluster.ts";
+import { findCluster, withClientOptions } from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson } from "../output/print.ts";
 import { forTerminal, write } from "../output/user-text.ts";
@@ -35,6 +36,7 @@ interface GetOptions extends GetRangeOptions {
   readonly revisions?: true;
 }
 
+const NO_PROOF = "the reply has no proof: this cluster's replies come without certificates";
 const RANGE_OPTIONS = ["prefix", "to", "limit", "keysOnly", "reverse"] as const;
 
 /** `destiny get`: a key's value, and on request what proves it. */
@@ -76,14 +78,14 @@ function get(key: string | undefined, options: GetOptions): Promise<void> {
 }
 
 async function getValue(key: string, options: GetOptions): Promise<void> {
-  const { value, reply } = await useStore(options, async (store, client) => {
-    const got = await store.get(key);
-    return options.proof ? { ...got, reply: await client.withLineage(got.reply) } : got;
+  const { value, seq, proof } = await useConnection(options, async (db) => {
+    const call = db.getBytes(key);
+    return { ...(await call.withSlot()), proof: options.proof && (await proofOf(call)) };
   });
   const found = value !== undefined;
   if (options.proof || options.json) {
-    const proof = options.proof ? await provenPart(reply, findCluster(options)) : {};
-    printJson({ key, found, ...(found ? valuePart(value) : {}), seq: reply.seq, ...proof });
+    const proven = proof === undefined ? {} : await provenPart(proof, findCluster(options));
+    printJson({ key, found, ...(found ? valuePart(value) : {}), seq, ...proven });
   } else if (found) await printValue(value);
   if (found) return;
   if (!options.json && !options.proof) note(`destiny: ${key} has no value`);
@@ -104,21 +106,26 @@ async function getFrom(gateway: string, key: string, options: GetOptions): Promi
   if (!found) process.exitCode = 1;
 }
 
-async function provenPart(
-  reply: VerifiedReply,
-  cluster: ClusterDescription,
-): Promise<Record<string, unknown>> {
-  const voucher = await voucherOfReply(reply, cluster);
-  if (voucher === null) {
-    throw new Failure("the reply has no proof: this cluster's replies come without certificates");
+async function proofOf(call: Call<unknown>): Promise<Proof> {
+  try {
+    return (await call.withProof()).proof;
+  } catch (error) {
+    throw hasCode(error, "NO_PROOF") ? new Failure(NO_PROOF) : error;
   }
+}
+
+/** Verifies the proof against `client.json` as a later reader would, and returns the fields that `--proof` adds to the output. */
+async function provenPart(proof: Proof, cluster: ClusterDescription): Promise<Record<string, unknown>> {
+  const reply = replyFromJson(proof.reply);
+  const voucher = await voucherOfReply(reply, cluster);
+  if (voucher === null) throw new Failure(NO_PROOF);
   const { n, oneCorrect } = voucher.faults;
   const proves =
     `at least ${oneCorrect} of the ${n} replicas, one correct among them, certify that the cluster executed this client's ` +
     `request ${reply.timestamp} as entry ${reply.entry} of slot ${reply.seq} of the one global order, with exactly ` +
     "these results; it does not say what the request asked, so keep that with it";
   note(proves);
-  return { verified: true, proves, reply: replyToJson(reply) };
+  return { verified: true, proves, reply: proof.reply };
 }
 
 /** Writes a value: exactly its bytes into a file or a pipe, and something readable on a terminal. */

@@ -2,7 +2,7 @@ import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import { Command, Option } from "commander";
 import type { Conditions } from "destiny";
-import { type ClientOptions, useStore, withClientOptions } from "../cluster/find-cluster.ts";
+import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
 import { note, printJson, printLine } from "../output/print.ts";
@@ -47,9 +47,9 @@ export function putCommand(): Command {
 async function put(key: string, value: string, options: PutOptions): Promise<void> {
   const bytes = value === "-" ? await readInput() : textOf(value);
   if (conditionsOf(options) !== null || options.lease !== undefined) return putIf(key, bytes, options);
-  const { value: replaced, reply } = await useStore(options, (store) => store.put(key, bytes));
-  if (options.json) printJson({ key, replaced, seq: reply.seq });
-  else printLine(`${replaced ? "replaced" : "created"} at slot ${reply.seq}`);
+  const { value: replaced, seq } = await useConnection(options, (db) => db.put(key, bytes).withSlot());
+  if (options.json) printJson({ key, replaced, seq });
+  else printLine(`${replaced ? "replaced" : "created"} at slot ${seq}`);
 }
 
 /** Null if the options state no condition. */

@@ -2,9 +2,12 @@ import { setTimeout } from "node:timers/promises";
 import { Bundler } from "@destiny/client/bundler";
 import { type Client, connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { KeyValueClient } from "@destiny/client/key-value-client";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { resultOf } from "@destiny/client/operation-result";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
-import type { Answered, Submitter } from "@destiny/client/service-client";
+import type { VerifiedReply } from "@destiny/client/verified-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { clientSeeds } from "../load/client-seeds.ts";
 import { type Latencies, Tally } from "../load/tally.ts";
@@ -67,16 +70,17 @@ export class Writers {
 
   /** Writes keys from number `first` on, in turn by all clients. */
   write(first: number, count: number, options: WriteOptions = {}): Promise<Drive> {
-    const put = async (store: KeyValueClient, key: number): Promise<Answered<unknown>> =>
-      store.put(keyName(key), textOf(key));
+    const put = (bundler: Bundler, key: number): Promise<Answer> =>
+      execute(bundler, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
     return this.#drive({ first, count, shift: 0, ...options }, put);
   }
 
   /** Reads keys back, each by another client than the one that wrote it. Rejects if a value is another. */
   read(first: number, count: number): Promise<Drive> {
-    const get = async (store: KeyValueClient, key: number): Promise<Answered<unknown>> => {
-      const answer = await store.get(keyName(key));
-      const found = answer.value === undefined ? "nothing" : Buffer.from(answer.value).toString("utf8");
+    const get = async (bundler: Bundler, key: number): Promise<Answer> => {
+      const answer = await execute(bundler, OperationKind.Query, encodeGet(keyName(key)));
+      const value = decodeValue(answer.result);
+      const found = value === undefined ? "nothing" : Buffer.from(value).toString("utf8");
       if (found !== textOf(key)) throw new Failure(`${keyName(key)} holds ${found}, not ${textOf(key)}`);
       if (this.#proven && answer.reply.proof === null)
         throw new Failure(`${keyName(key)} came without a proof`);
@@ -103,7 +107,7 @@ export class Writers {
 
   async #drive(
     plan: WriteOptions & { readonly first: number; readonly count: number; readonly shift: number },
-    call: (store: KeyValueClient, key: number) => Promise<Answered<unknown>>,
+    call: (bundler: Bundler, key: number) => Promise<Answer>,
   ): Promise<Drive> {
     const { first, count, shift, onAnswer, perSecond = Number.POSITIVE_INFINITY } = plan;
     const n = this.clients.length;
@@ -111,12 +115,12 @@ export class Writers {
     const certificates = new Set<string>();
     let proofs = 0;
     const startedAt = performance.now();
-    const lane = async (store: KeyValueClient, index: number, from: number): Promise<void> => {
+    const lane = async (bundler: Bundler, index: number, from: number): Promise<void> => {
       // Client i has the keys that are i modulo n, and takes them by turns in as many lanes as it has requests.
       for (let key = from; key < first + count; key += n * UNDER_WAY) {
         await until(startedAt + ((key - first) / perSecond) * 1_000);
         const sentAt = performance.now();
-        const { reply } = await call(store, key);
+        const { reply } = await call(bundler, key);
         latencies.push((performance.now() - sentAt) * 1000);
         if (reply.proof !== null) {
           proofs += 1;
@@ -126,28 +130,15 @@ export class Writers {
       }
     };
     const lanes = this.clients.flatMap((client, index) => {
-      const store = new KeyValueClient(bundled(client));
+      const bundler = new Bundler(client);
       return Array.from({ length: UNDER_WAY }, (_, each) => {
-        return lane(store, index, first + ((index + shift) % n) + each * n);
+        return lane(bundler, index, first + ((index + shift) % n) + each * n);
       });
     });
     await Promise.all(lanes);
     const millis = performance.now() - startedAt;
     return { ...driveOf(latencies, millis), proofs, certificates: certificates.size };
   }
-}
-
-function bundled(client: Client): Submitter {
-  const bundler = new Bundler(client);
-  const limits = { deadlineMillis: DEADLINE_MILLIS, resultBytesMax: RESULT_BYTES_MAX };
-  return {
-    submit: async (operations) => {
-      const [operation] = operations instanceof Uint8Array ? [operations] : operations;
-      if (operation === undefined) throw new Failure("there is no command without an operation");
-      const { reply, position } = await bundler.execute(operation, limits);
-      return { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
-    },
-  };
 }
 
 async function until(time: number): Promise<void> {
@@ -169,4 +160,16 @@ function keyName(key: number): string {
 
 function textOf(key: number): string {
   return `value ${key}`;
+}
+
+/** The result of one operation, and the reply to the request that contained the operation. */
+interface Answer {
+  readonly result: Uint8Array;
+  readonly reply: VerifiedReply;
+}
+
+async function execute(bundler: Bundler, kind: OperationKind, body: Uint8Array): Promise<Answer> {
+  const limits = { deadlineMillis: DEADLINE_MILLIS, resultBytesMax: RESULT_BYTES_MAX };
+  const { reply, position } = await bundler.execute(encodeOperation(kind, body), limits);
+  return { result: resultOf(reply.outcomes[position]), reply };
 }

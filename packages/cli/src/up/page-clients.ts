@@ -1,7 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { type Client, connect } from "@destiny/client/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { KeyValueClient } from "@destiny/client/key-value-client";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { resultOf } from "@destiny/client/operation-result";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { encodePut } from "@destiny/core/service/key-value";
 import { type OpenProofVerifier, openProofVerifier } from "@destiny/client/proof-verifier";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { GatewayTimes } from "@destiny/node/live/live-report";
@@ -83,7 +86,10 @@ export class PageClients {
     const client = this.#clients[this.#turn];
     if (client === undefined) throw new Error("a cluster has replicas");
     const received = wallClock();
-    const { reply } = await new KeyValueClient(client).put(key, value);
+    const bytes = typeof value === "string" ? encodeUtf8(value) : value;
+    const reply = await client.submit(encodeOperation(OperationKind.Command, encodePut(key, bytes)));
+    // Throws if the put has failed.
+    resultOf(reply.outcomes[0]);
     const { seq, entry } = reply;
     if (this.#times.length === TIMES_MAX) this.#times.shift();
     this.#times.push({ seq, entry, received, answered: wallClock() });

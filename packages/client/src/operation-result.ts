@@ -1,0 +1,31 @@
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+
+/** A command or query was executed and failed in the same way at every replica. The state is unchanged. */
+export class OperationFailedError extends Error {
+  override readonly name = "OperationFailedError";
+  readonly code: OutcomeCode;
+
+  /** `text` is the message of the error that the service threw. */
+  constructor(code: OutcomeCode, text?: string) {
+    super(
+      text ??
+        FAILURES.get(code) ??
+        `the operation failed for reason ${code}, which this client does not know`,
+    );
+    this.code = code;
+  }
+}
+
+/** Returns the bytes of an operation's result. Throws {@link OperationFailedError} if the operation failed. */
+export function resultOf(outcome: Outcome | undefined): Uint8Array {
+  if (outcome === undefined) throw new OperationFailedError(OutcomeCode.Malformed);
+  if (!outcome.ok) throw new OperationFailedError(outcome.code, outcome.text);
+  return outcome.result;
+}
+
+const FAILURES: ReadonlyMap<number, string> = new Map([
+  [OutcomeCode.ServiceFailed, "the service threw"],
+  [OutcomeCode.Malformed, "the service does not know such an operation"],
+  [OutcomeCode.ResultTooLarge, "the result is above its limit"],
+  [OutcomeCode.InvalidArguments, "the arguments do not fit their schema"],
+]);
