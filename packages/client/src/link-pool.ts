@@ -1,3 +1,4 @@
+import type { OpenSocket } from "./open-socket.ts";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClusterDescription, ReplicaAddress } from "./cluster-description.ts";
 import { EpochFollower, type PageSource } from "./epochs/epoch-follower.ts";
@@ -45,6 +46,8 @@ export interface LinkPoolOptions {
   readonly epochs?: EpochFollower | undefined;
   /** Gives the address at which this process reaches a replica, if that is not the one in the description. */
   readonly locate?: ((address: ReplicaAddress) => ReplicaAddress) | undefined;
+  /** Opens the pool's TCP connections; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
 }
 
 /**
@@ -54,6 +57,7 @@ export interface LinkPoolOptions {
 export class LinkPool implements LinkSource {
   readonly epochs: EpochFollower;
   readonly #locate: (address: ReplicaAddress) => ReplicaAddress;
+  readonly #openSocket: OpenSocket | undefined;
   #links = new Map<ReplicaId, Set<ReplicaLink>>();
   /** The epoch to which the replica ids in `#links` refer. */
   #epoch: number;
@@ -64,9 +68,10 @@ export class LinkPool implements LinkSource {
   #silentSince: number | undefined;
   #asked = 0;
 
-  constructor(cluster: ClusterDescription, { epochs, locate }: LinkPoolOptions = {}) {
+  constructor(cluster: ClusterDescription, { epochs, locate, openSocket }: LinkPoolOptions = {}) {
     this.epochs = epochs ?? new EpochFollower(cluster);
     this.#locate = locate ?? ((address) => address);
+    this.#openSocket = openSocket;
     this.#epoch = this.epochs.epoch;
     this.#hurriesUntil = this.#epoch > (cluster.epoch ?? 0) ? performance.now() + HURRY_MILLIS : 0;
   }
@@ -92,7 +97,7 @@ export class LinkPool implements LinkSource {
   }
 
   pageSources(): readonly PageSource[] {
-    return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address)));
+    return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address), this.#openSocket));
   }
 
   #enter(): void {
@@ -107,6 +112,7 @@ export class LinkPool implements LinkSource {
     return new ReplicaLink({
       address,
       context: clientContext(),
+      openSocket: this.#openSocket,
       epoch: this.#epoch,
       hurriesUntil: this.#hurriesUntil,
       onDown,
@@ -146,7 +152,7 @@ export class LinkPool implements LinkSource {
   }
 
   #look(address: ReplicaAddress): void {
-    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address));
+    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address, this.#openSocket));
   }
 }
 
@@ -154,8 +160,8 @@ export class LinkPool implements LinkSource {
  * Returns the function that asks this address for handovers. The TLS certificate is not checked, because
  * handovers carry their own proof and the rest of the answer is not used.
  */
-function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress): PageSource {
-  return (after, signal) => fetchEpochPage({ host, port }, { after, signal });
+function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress, openSocket?: OpenSocket): PageSource {
+  return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket });
 }
 
 function detach(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {

@@ -6,7 +6,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from "node:tls";
-import { openSocket, type Target } from "./open-socket.ts";
+import { type OpenSocket, openSocket, type Target } from "./open-socket.ts";
 
 /** Callbacks for the outcome of a connection attempt. Exactly one of them is called. */
 export interface TlsOutcome {
@@ -16,11 +16,12 @@ export interface TlsOutcome {
   readonly failed: (error: Error, reached: boolean) => void;
 }
 
-let open: (target: Target, signal: AbortSignal) => Promise<Socket> = openSocket;
-
-/** Has another function open all later connections of this process to replicas. Only `--wan` of the command line does so. */
-export function divertConnections(opener: typeof open): void {
-  open = opener;
+/** How one connection attempt is made. */
+export interface TlsAttempt {
+  /** Aborts the attempt. */
+  readonly signal: AbortSignal;
+  /** Opens the TCP connection; {@link openSocket} by default. */
+  readonly openSocket?: OpenSocket | undefined;
 }
 
 let context: SecureContext | undefined;
@@ -43,11 +44,11 @@ export function fingerprintOf(socket: TLSSocket): string | undefined {
   return socket.getPeerX509Certificate()?.fingerprint256.replaceAll(":", "").toLowerCase();
 }
 
-/** Connects to a host by {@link openSocket} and makes the connection secure, unless the signal aborts it. */
+/** Opens a TCP connection to the target, and performs the TLS handshake. */
 export function openTls(
   target: Target,
   options: ConnectionOptions,
-  signal: AbortSignal,
+  { signal, openSocket: open = openSocket }: TlsAttempt,
   outcome: TlsOutcome,
 ): void {
   open(target, signal).then(

@@ -1,3 +1,4 @@
+import type { OpenSocket } from "./open-socket.ts";
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
@@ -81,6 +82,8 @@ export interface LinkUser {
 export interface LinkOptions {
   readonly address: ReplicaAddress;
   readonly context: SecureContext;
+  /** Opens the TCP connection; a direct one by default. */
+  readonly openSocket?: OpenSocket | undefined;
   readonly heartbeatMillis?: number | undefined;
   /** The epoch in which the replica has the id `address.id`; 0 by default. */
   readonly epoch?: number;
@@ -195,7 +198,7 @@ export class ReplicaLink {
   }
 
   #open(): void {
-    const { address, context } = this.#options;
+    const { address, context, openSocket } = this.#options;
     const options: ConnectionOptions = {
       secureContext: context,
       ALPNProtocols: [FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS],
@@ -208,7 +211,7 @@ export class ReplicaLink {
     const late = new Error(`no welcome within ${GREETING_MILLIS} ms`);
     this.#greetingEnd = new Countdown(GREETING_MILLIS, () => this.#end?.(late));
     const target = { host: address.clientHost, port: address.clientPort };
-    openTls(target, options, attempt.signal, {
+    openTls(target, options, { signal: attempt.signal, openSocket }, {
       failed: (error) => this.#onClose(error),
       secured: (socket) => this.#onSecure(socket),
     });

@@ -78,7 +78,7 @@ async function runIn<T>(
     ended.abort(new Failure(`replica ${id} was lost (${describeExit(exit)})`));
   const wan = plan.placement && (await LocalWan.open(plan.placement, directory));
   const cluster = new LocalCluster(directory, {
-    runtimeOptionsOf: wan?.runtimeOptionsOf,
+    wanRelayPort: wan?.port,
     runtimeOptions,
     service: service?.module,
     onLost: lost,

@@ -213,7 +213,7 @@ async function serve(
   const cluster: LocalCluster = new LocalCluster(directory, {
     service: options.program,
     acceptsChangedResults: options.acceptChangedResults,
-    runtimeOptionsOf: wan?.runtimeOptionsOf,
+    wanRelayPort: wan?.port,
     onSlow: progress.slow,
     onLost: (lost, exit) => {
       const position = cluster.positionOf(lost.directory);

@@ -3,7 +3,7 @@ import { Worker } from "node:worker_threads";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import type { Call, Route } from "./relay-protocol.ts";
+import type { Call, Route } from "@destiny/node/wan/relay-protocol";
 
 /** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays their connections. */
 export class LocalWan {
@@ -29,11 +29,6 @@ export class LocalWan {
     relay.unref();
     return new LocalWan(placement, machines, relay, port);
   }
-
-  /** The options of Node with which a member's process dials through the relay. */
-  readonly runtimeOptionsOf = (member: number): readonly string[] => [
-    `--import=${new URL("./replica-preload.js", import.meta.url)}?relay=${this.port}&member=${member}`,
-  ];
 
   async close(): Promise<void> {
     await this.#relay.terminate();

@@ -1,22 +1,12 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { LinkPool } from "@destiny/client/link-pool";
-import { divertConnections } from "@destiny/client/open-tls";
-import { dialRelay } from "./dial-relay.ts";
+import { throughRelay } from "@destiny/node/wan/dial-relay";
 
-/** One process has clients in many regions, so the name of the host that a pool dials says from which region. */
-const FROM_REGION = ".from-region-";
-
-/** Sends all connections of this process through the relay. Returns a function that gives the connections of a region's clients. */
+/** Returns a function that gives the pool of connections for the clients of one region. Each pool dials through the relay. */
 export function regionalLinks(cluster: ClusterDescription, relayPort: number): (region: number) => LinkPool {
-  divertConnections(({ host: name, port }, signal) => {
-    const [host = name, region] = name.split(FROM_REGION);
-    return dialRelay(relayPort, { from: { region: Number(region) }, host, port }, signal);
-  });
   const pools: LinkPool[] = [];
   return (region) => {
-    pools[region] ??= new LinkPool(cluster, {
-      locate: (address) => ({ ...address, clientHost: `${address.clientHost}${FROM_REGION}${region}` }),
-    });
+    pools[region] ??= new LinkPool(cluster, { openSocket: throughRelay(relayPort, { region }) });
     return pools[region];
   };
 }

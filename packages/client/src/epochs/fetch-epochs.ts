@@ -4,7 +4,7 @@ import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import type { Target } from "../open-socket.ts";
-import { clientContext, fingerprintOf, openTls } from "../open-tls.ts";
+import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "../open-tls.ts";
 import { CLIENT_PROTOCOL } from "../replica-link.ts";
 import {
   EPOCH_PROTOCOL,
@@ -19,7 +19,7 @@ import { OldEngineError, OtherCertificateError } from "./errors.ts";
 const HANDOVER_BYTES_MAX = 256 * 1_048_576;
 
 /** Options of {@link fetchEpochs}. */
-export interface FetchEpochsOptions {
+export interface FetchEpochsOptions extends TlsAttempt {
   /** The epoch that the caller knows. The first handover of the answer ends this epoch. */
   readonly after: number;
   /**
@@ -27,7 +27,6 @@ export interface FetchEpochsOptions {
    * the machine's report can be trusted only with this check.
    */
   readonly fingerprint?: string | undefined;
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -60,7 +59,7 @@ export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Pr
     ...(isIP(address.host) === 0 && { servername: address.host }),
   };
   return new Promise<string>((resolve, reject) => {
-    openTls(address, tls, options.signal, {
+    openTls(address, tls, options, {
       failed: reject,
       secured: (socket) => void ask(socket, options).then(resolve, reject),
     });

@@ -19,8 +19,8 @@ import { type Exit, ReplicaProcess } from "./replica-process.ts";
 export interface LocalClusterOptions {
   /** Options of the runtime for every replica. */
   readonly runtimeOptions?: readonly string[] | undefined;
-  /** Further options of the runtime for the machine with this member number. */
-  readonly runtimeOptionsOf?: ((member: number) => readonly string[]) | undefined;
+  /** The port of the relay through which replicas dial each other under `--wan`. */
+  readonly wanRelayPort?: number | undefined;
   /** The program of every replica, which must call `replicaProgram`. The default program runs `service`. */
   readonly program?: string | undefined;
   /**
@@ -142,8 +142,7 @@ export class LocalCluster {
    * `member`.
    */
   async startMachine(directory: string, member: number): Promise<ReplicaProcess> {
-    const { onLost: _, runtimeOptionsOf, runtimeOptions: common = [], ...others } = this.#options;
-    const how = { ...others, runtimeOptions: [...common, ...(runtimeOptionsOf?.(member) ?? [])] };
+    const { onLost: _, ...how } = this.#options;
     const started = await ReplicaProcess.start({ id: member, directory, ...how }, this.#stopping.signal);
     this.#running.set(directory, started);
     void started.exited.then((exit) => this.#onExit(started, exit));

@@ -58,6 +58,8 @@ export interface ReplicaProcessOptions {
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
+  /** The port of the relay through which replicas dial each other under `--wan`. */
+  readonly wanRelayPort?: number | undefined;
   /**
    * Called every 30 seconds while the replica is starting. Startup has no timeout, because a busy machine may
    * be slow.
@@ -202,6 +204,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
     const args = [...RUNTIME_OPTIONS, ...runtimeOptions, program, "--config", directory, "--exit-with-stdin"];
     if (service !== undefined) args.push("--program", resolve(service));
     if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
+    if (options.wanRelayPort !== undefined) args.push("--wan-relay", String(options.wanRelayPort));
     const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
     child.stdin?.on("error", () => undefined); // `exited` reports the exit of the child.
     return child;

@@ -59,9 +59,10 @@ export class ChangeFollower {
 
   /** To be called once the run has started. */
   start(): void {
-    const { known, fail } = this.#run.shared;
+    const { known, fail, openSocket } = this.#run.lasting;
     this.#watch = new EpochWatch({
-      machinesToAsk: () => this.#machinesToAsk(),
+      openSocket,
+      informants: () => this.#informants(),
       after: () => known.number,
       pauseMillisMax: this.#run.role === "joining" ? JOINING_PAUSE_MILLIS : PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),

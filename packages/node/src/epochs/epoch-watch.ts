@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -31,6 +32,8 @@ export interface EpochWatchOptions {
   /** The newest epoch that this machine knows. */
   readonly after: () => number;
   readonly pauseMillisMax: number;
+  /** Opens the TCP connections to other machines; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
   /** Gets each answer. The same machine is not asked again before the promise settles. */
   readonly onPage: (page: EpochPage, from: MachineAddress) => Promise<void>;
   readonly onSilence?: (from: MachineAddress, error: Error) => void;
@@ -108,8 +111,8 @@ export class EpochWatch {
       for (const informant of left.splice(randomInt(left.length), 1)) this.#ask(informant).catch(failed);
   }
 
-  async #ask(informant: MachineAddress): Promise<void> {
-    const { after, onPage, onSilence } = this.#options;
+  async #ask(informant: Informant): Promise<void> {
+    const { after, onPage, onSilence, openSocket } = this.#options;
     const { host, port, fingerprint } = informant;
     const key = `${host} ${port} ${fingerprint}`;
     if (this.#openRequests.has(key)) return;
@@ -117,7 +120,7 @@ export class EpochWatch {
     this.#openRequests.set(key, question);
     const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_MILLIS);
     try {
-      const options = { after: after(), fingerprint, signal: question.signal };
+      const options = { after: after(), fingerprint, signal: question.signal, openSocket };
       const page = await fetchEpochs({ host, port }, options).catch((error: Error) => error);
       if (this.#isStopped) return;
       if (page instanceof Error) onSilence?.(informant, page);

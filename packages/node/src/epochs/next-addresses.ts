@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import { clientContext, fingerprintOf, openTls } from "@destiny/client/open-tls";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { memberOf } from "../genesis/epoch.ts";
@@ -12,11 +13,11 @@ const WILDCARDS = ["::", "0.0.0.0"];
  * Why a member of the next epoch cannot be reached at its next addresses; null if it can. A member that gets
  * new keys still shows the certificate that it has in the `present` epoch.
  */
-export async function whyUnreachable(next: GenesisReplica, present: Genesis): Promise<string | null> {
+export async function unreachability(next: GenesisReplica, present: Genesis, openSocket?: OpenSocket): Promise<string | null> {
   const before = present.replicas.find((replica) => memberOf(replica) === memberOf(next));
   const expected = [next, before ?? next].map(({ certificate }) => certificate.fingerprint);
   for (const address of [next.mesh, next.client]) {
-    const found = await certificateAt(address).catch((error: Error) => error);
+    const found = await certificateAt(address, openSocket).catch((error: Error) => error);
     const who = `replica ${memberOf(next)} at ${address.host}:${address.port}`;
     if (found instanceof Error) return `it cannot reach ${who} (${found.message})`;
     if (!expected.includes(found)) return `another machine answers in place of ${who}`;
@@ -29,10 +30,10 @@ export async function isListening({ client, certificate }: GenesisReplica): Prom
   return (await certificateAt(client).catch(() => null)) === certificate.fingerprint;
 }
 
-function certificateAt(address: HostPort): Promise<string> {
+function certificateAt(address: HostPort, openSocket?: OpenSocket): Promise<string> {
   const tls = { secureContext: clientContext(), ALPNProtocols: [PROBE_PROTOCOL], rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
-    openTls(address, tls, AbortSignal.timeout(PROBE_MILLIS), {
+    openTls(address, tls, { signal: AbortSignal.timeout(PROBE_MILLIS), openSocket }, {
       failed: reject,
       secured: (socket) => {
         resolve(fingerprintOf(socket) ?? "");

@@ -88,7 +88,7 @@ function dial(
   return new Promise<TLSSocket>((resolve, failed) => {
     // The listener ignores errors, because the stream's iterator reports them.
     const secured = (socket: TLSSocket): void => resolve(socket.on("error", () => undefined));
-    openTls({ host, port }, tls, AbortSignal.any([signal, late.signal]), { secured, failed });
+    openTls({ host, port }, tls, { signal: AbortSignal.any([signal, late.signal]) }, { secured, failed });
   }).finally(() => deadline.stop());
 }
 

@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
@@ -35,6 +36,8 @@ export interface EpochMeshOptions {
   /** Called on a sign that a peer is in another epoch. */
   readonly onEpochMismatch: () => void;
   readonly log: HostLog;
+  /** Opens the TCP connections to other machines; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
 }
 
 /** Opens the links to the members of one epoch. */
@@ -52,6 +55,7 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     cluster: linkNameOf(epoch),
     gatherMillis: gathers ? GATHER_MILLIS : undefined,
     limits: { backlogBytesMax: configuration.limits.meshBacklogBytesMax },
+    openSocket: options.openSocket,
     onFrame: (from, frame) => driver.onFrame(from, frame),
     onLink: (peer, up) => {
       log("info", up ? "link up" : "link down", peer < epoch.replicas.length ? { peer } : { guest: peer });

@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import type { EpochSource, MachineReport } from "@destiny/client/epoch-messages";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
@@ -14,6 +15,8 @@ export interface HostOptions {
   readonly services: ServiceVersions;
   /** Ends a wait for an external signer. */
   readonly stopping?: AbortSignal | undefined;
+  /** Opens the TCP connections to other machines; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
   /** Returns, for each epoch, the observer that is notified of each batch's progress. */
   readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
 }

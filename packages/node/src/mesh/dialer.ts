@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import { openTls } from "@destiny/client/open-tls";
 import { Countdown } from "@destiny/system/time/running-time";
@@ -12,6 +13,8 @@ export interface DialerOptions {
   readonly peer: MeshPeer;
   readonly tls: ConnectionOptions;
   readonly limits: MeshLimits;
+  /** Opens the TCP connection; a direct one by default. */
+  readonly openSocket?: OpenSocket | undefined;
   /** Whether the peer is expected at any moment, so that the delay between attempts does not grow. */
   readonly isExpected: () => boolean;
   readonly onSecure: (socket: TLSSocket) => void;
@@ -60,12 +63,12 @@ export class Dialer {
   }
 
   #dial(): void {
-    const { peer, tls, limits, onSecure } = this.#options;
+    const { peer, tls, limits, openSocket, onSecure } = this.#options;
     const attempt = new AbortController();
     this.#attempt = attempt;
     const late = new Error("no answer in time");
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => attempt.abort(late));
-    openTls(peer, tls, attempt.signal, {
+    openTls(peer, tls, { signal: attempt.signal, openSocket }, {
       secured: (socket) => {
         this.#deadline?.stop();
         this.#securedMillis = performance.now();

@@ -220,6 +220,7 @@ export class Mesh {
     const dialer = new Dialer({
       peer: peer.address,
       tls,
+      openSocket: this.#options.openSocket,
       limits: this.#limits,
       isExpected: () => this.#gatherTimer !== undefined && peer.early !== undefined,
       onSecure: (socket) => this.#onSecure(socket, peer, () => undefined),

@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Fingerprint } from "../identity/fingerprint.ts";
 
@@ -100,6 +101,8 @@ export interface MeshOptions {
    */
   readonly gatherMillis?: number | undefined;
   readonly limits?: Partial<MeshLimits>;
+  /** Opens the TCP connections to peers; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
   /**
    * Receives a frame from an authenticated peer. The frame is a view whose bytes are never reused. The
    * callback must not throw, whatever the bytes are.

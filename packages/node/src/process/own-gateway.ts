@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import { Bundler } from "@destiny/client/bundler";
 import { type Client, connect } from "@destiny/client/client";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
@@ -30,6 +31,8 @@ export interface GatewayParts {
   readonly live: LiveView;
   readonly own: OwnStatus;
   readonly log: Log;
+  /** Opens the TCP connections to replicas; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
 }
 
 /**
@@ -79,12 +82,12 @@ export class OwnGateway {
   }
 
   async #connect(): Promise<void> {
-    const { replica, log } = this.#parts;
+    const { replica, log, openSocket } = this.#parts;
     const { epochs, secrets, limits, self, id } = replica.configuration;
     const logger = partLog(log.logger, "gateway");
     const cluster = describeEpochs(epochs);
-    const locate = (address: ReplicaAddress): ReplicaAddress => localAddressOf(address, replica);
-    const pool = { epochs: new EpochFollower(cluster), locate };
+    const locate = (address: ReplicaAddress): ReplicaAddress => locally(address, replica);
+    const pool = { epochs: new EpochFollower(cluster), locate, openSocket };
     const client = await connect({
       cluster,
       pool,

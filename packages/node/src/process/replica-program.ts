@@ -15,6 +15,7 @@ import {
   ExitCode,
   FOUNDING_ON_STDIN,
   runReplica,
+  wanSocketsOf,
 } from "./run-replica.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
@@ -79,8 +80,9 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       told,
     },
     async (configuration, log) => {
-      checkAndRecordService(configuration, replicated, program);
-      return serve(configuration, log, replicated, { parent, stopping: stopping.signal });
+      settleService(configuration, replicated, program);
+      const openSocket = wanSocketsOf(argv.slice(2), configuration.member);
+      return serve(configuration, log, replicated, { parent, stopping: stopping.signal, openSocket });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
   );

@@ -1,3 +1,5 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
+import { throughRelay } from "../wan/dial-relay.ts";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -68,10 +70,14 @@ export const FOUNDING_ON_STDIN = "founding-on-stdin";
 export const CONTINUES_STATE = "continues-state";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
 const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
+/** Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it. */
+const WAN_RELAY = "wan-relay";
+const PORT_MAX = 65_535;
 const OPTIONS = {
   config: { type: "string" },
   program: { type: "string" },
   protocol: { type: "string" },
+  [WAN_RELAY]: { type: "string" },
   [EXIT_WITH_STDIN]: { type: "boolean" },
   [ACCEPT_CHANGED_RESULTS]: { type: "boolean" },
 } as const;
@@ -252,4 +258,14 @@ function logFailure(error: unknown, { reason }: Surroundings, { logger }: Log): 
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** Returns the function by which a member dials through the WAN relay that the arguments name; undefined if they name none. */
+export function wanSocketsOf(args: readonly string[], member: number): OpenSocket | undefined {
+  const text = parseArgs({ args: [...args], options: OPTIONS }).values[WAN_RELAY];
+  if (text === undefined) return undefined;
+  const port = Number(text);
+  if (!Number.isInteger(port) || port < 1 || port > PORT_MAX)
+    throw new ConfigurationError(`--${WAN_RELAY} takes a port from 1 to ${PORT_MAX}, not ${text}`);
+  return throughRelay(port, { member });
 }

@@ -1,3 +1,4 @@
+import type { OpenSocket } from "@destiny/client/open-socket";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
@@ -38,6 +39,8 @@ export interface ProcessTies {
   readonly parent?: number | null;
   /** Ends a wait for an external signer. */
   readonly stopping?: AbortSignal | undefined;
+  /** Opens the TCP connections to other machines; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
 }
 
 /**
@@ -48,19 +51,19 @@ export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  { parent = null, stopping }: ProcessTies = {},
+  { parent = null, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
     assumed: readServiceMemory(configuration.directory)?.service,
   };
   if (program === STORE_PROGRAM || program instanceof KeyValue)
-    return serveWith(configuration, log, { services: new ServiceVersions(program, options), stopping });
+    return serveWith(configuration, log, { services: new ServiceVersions(program, options), ...ties });
   const watched = new WatchedService({ replica: configuration.member, logger: log.logger, parent });
   try {
     const serving = await serveWith(configuration, log, {
       services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
-      stopping,
+      ...ties,
       onExecuting: (delivery) => watched.onExecuting(delivery),
     });
     return { ...serving, stop: () => serving.stop().finally(() => watched.close()) };
@@ -71,14 +74,14 @@ export async function serve(
 }
 
 /** A service, and an optional callback that is called before the service executes an entry. */
-type Executing = Pick<HostOptions, "services" | "stopping"> & Pick<BatchObserver, "onExecuting">;
+type Executing = Pick<HostOptions, "services" | "stopping" | "openSocket"> & Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
   configuration: ReplicaConfiguration,
   log: Log,
   executing: Executing,
 ): Promise<Serving> {
-  const { services, stopping } = executing;
+  const { services, stopping, openSocket } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const live = new LiveView(traceOf(configuration));
   const own = new OwnStatus({ metrics, live, keyValue: services.versions[0]?.name === KEY_VALUE.name });
@@ -91,11 +94,11 @@ async function serveWith(
     // The status listener opens first, so that a supervisor can see that the replica is starting.
     await listenForStatus(configuration);
     const replica = await startReplica(configuration, {
-      ...{ log: hostLog(log), recorder: metrics, services, stopping },
+      ...{ log: hostLog(log), recorder: metrics, services, stopping, openSocket },
       observerOf: (now) =>
         observerOf(now.listen.http === null ? undefined : live.follow(traceOf(now)), executing),
     });
-    const gateway = new OwnGateway({ replica, services, metrics, live, own, log });
+    const gateway = new OwnGateway({ replica, services, metrics, live, own, log, openSocket });
     parts.onStop(() => replica.stop());
     parts.onStop(() => gateway.close());
     parts.onStop(() => live.stop());

@@ -1,6 +1,11 @@
 import type { Socket } from "node:net";
-import { openSocket } from "@destiny/client/open-socket";
-import { Answer, type Call } from "./relay-protocol.ts";
+import { type OpenSocket, openSocket } from "@destiny/client/open-socket";
+import { Answer, type Call, type Caller } from "./relay-protocol.ts";
+
+/** Returns the function by which this caller opens its connections through the relay at this port. */
+export function throughRelay(relayPort: number, from: Caller): OpenSocket {
+  return ({ host, port }, signal) => dialRelay(relayPort, { from, host, port }, signal);
+}
 
 /** Opens a connection through the relay at this port. Rejects as a direct attempt does if the target does not answer. */
 export async function dialRelay(relayPort: number, call: Call, signal: AbortSignal): Promise<Socket> {
