@@ -1,5 +1,6 @@
+import { fromHex } from "@destiny/core/wire/hex";
 import { checkOptionNames } from "@destiny/client/check-options";
-import type { Selection } from "@destiny/core/service/key-value/bytes";
+import { deleteRangeStepOf, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,
   type DeleteRangeStep,
@@ -14,7 +15,6 @@ import { DestinyError } from "../errors.ts";
 import type { CallOptions } from "../transport.ts";
 import type {
   Conditions,
-  KeyRange,
   RangeDeletion,
   RangeQuery,
   ReadOptions,
@@ -23,7 +23,6 @@ import type {
   Value,
 } from "./types.ts";
 
-const PAGE_KEYS = 100;
 const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
 const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
 
@@ -83,22 +82,19 @@ export function transactionOf(transaction: Transaction, withRevisions = true): T
 }
 
 export function rangeOf(query: RangeQuery = {}): RangeStep {
-  const { limit = PAGE_KEYS, after = null, reverse = false, keysOnly = false } = query;
+  const { reverse = false, keysOnly = false } = query;
   const flags = { reverse: flagOf("reverse", reverse), keysOnly: flagOf("keysOnly", keysOnly) };
-  return { type: "range", ...selectionOf(query), after, limit, ...flags };
+  return rangeStepOf({ ...query, ...flags });
 }
 
 export function deletionOf(deletion: RangeDeletion = {}): DeleteRangeStep {
-  const { prefix, from, to, limit } = deletion;
-  if (prefix === undefined && from === undefined && to === undefined) {
+  const { limit } = deletion;
+  const step = deleteRangeStepOf(deletion);
+  if (step === null) {
     throw badArgument('deleteRange needs a prefix, from or to. To delete all keys, pass the prefix ""');
   }
   if (limit !== undefined && !(limit >= 1)) throw badArgument("the limit of deleteRange is at least 1");
-  return { type: "deleteRange", ...selectionOf(deletion), limit: limit ?? 0 };
-}
-
-function selectionOf({ prefix = "", from = "", to }: KeyRange): Selection {
-  return { prefix, from, to: to ?? null };
+  return step;
 }
 
 /** A condition that is present but undefined is an error. Leaving it out would make the comparison hold more often. */
@@ -129,7 +125,7 @@ function digestOf(hex: unknown): Uint8Array {
   if (typeof hex !== "string" || !/^[0-9a-f]{64}$/i.test(hex)) {
     throw badArgument("a digest is the SHA-256 of a value, as 64 hexadecimal digits");
   }
-  return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  return fromHex(hex);
 }
 
 function stepOf(step: TransactionStep): Step {

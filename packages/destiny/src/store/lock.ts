@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { type LockEntry, lockKeyOf, lockQueueOf, lockRangeOf } from "@destiny/core/service/key-value/lock-queue";
 import { quoted } from "@destiny/core/service/key-value/refusal";
 import { DestinyError } from "../errors.ts";
 import { badArgument, CALL_NAMES, checkNames } from "./arguments.ts";
 import { hasCode, KeptLease } from "./kept-lease.ts";
 import type { StoreCalls } from "./store-calls.ts";
-import type { Entry, Lock, LockOptions } from "./types.ts";
+import type { Lock, LockOptions } from "./types.ts";
 
 const TTL_MILLIS = 10_000;
 /** The longest delay that a timer takes. */
@@ -63,7 +63,7 @@ function checked(name: string, options: LockOptions | undefined): LockOptions {
 }
 
 async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: AbortSignal): Promise<Lock> {
-  const key = `${name}/${lease.id}`;
+  const key = lockKeyOf(name, lease.id);
   const put = { put: key, value: "", lease: lease.id };
   const { revision: token } = await store.transaction({ success: [put] }, { signal });
   // Whoever may write the key can also take it away.
@@ -103,15 +103,14 @@ async function queueOf(
   store: StoreCalls,
   name: string,
   signal: AbortSignal,
-): Promise<{ queue: Entry<undefined>[]; revision: number }> {
-  const queue: Entry<undefined>[] = [];
+): Promise<{ queue: LockEntry[]; revision: number }> {
+  const entries: LockEntry[] = [];
   let revision = 0;
-  const range = { prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax, signal } as const;
-  for await (const page of store.pages(range)) {
+  for await (const page of store.pages({ ...lockRangeOf(name), signal })) {
     revision ||= page.revision;
-    queue.push(...page.entries.filter(({ key, lease }) => lease !== 0 && key === `${name}/${lease}`));
+    entries.push(...page.entries);
   }
-  return { queue: queue.sort((a, b) => a.createRevision - b.createRevision), revision };
+  return { queue: lockQueueOf(name, entries), revision };
 }
 
 /** Resolves with true at the next change of a key, and with false if the signal or the connection ends first. */

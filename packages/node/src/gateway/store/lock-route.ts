@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { CursorTooOldError } from "@destiny/client/errors";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { type LockEntry, lockKeyOf, lockQueueOf, lockRangeOf } from "@destiny/core/service/key-value/lock-queue";
 import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { type Answer, json, notAllowed } from "../answer.ts";
@@ -9,7 +9,7 @@ import { sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
 import { badQuery, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
-import { rangeStepOf } from "./transaction-schema.ts";
+import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 
 /** A key that holds a lock or waits for it, and the revision at which the key was created. */
 interface Contender {
@@ -31,7 +31,7 @@ export async function lockRoute(
   const lease = wholeNumberOf("lease", queryOf(request, ["lease"]).lease);
   if (!lease)
     throw badQuery("A lock ends with a lease. Take one by POST /leases, and give its id as ?lease=ID.");
-  const key = `${name}/${lease}`;
+  const key = lockKeyOf(name, lease);
   if (request.method === "DELETE") {
     const { headers } = await runStep({ type: "delete", key }, context);
     return { status: 204, headers, body: "" };
@@ -73,7 +73,7 @@ async function awaitTurn(
         "The lease has ended, or its key was deleted, during the wait.",
       );
     }
-    if (before === undefined) return own;
+    if (before === undefined) return { key, token: own.createRevision };
     if (!signal.aborted) await nextChange(before.key, revision, remaining(), signal);
     if (signal.aborted) {
       throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
@@ -88,22 +88,21 @@ async function awaitTurn(
 async function queueOf(
   name: string,
   remaining: () => RouteContext,
-): Promise<{ queue: Contender[]; revision: number }> {
-  const queue: Contender[] = [];
+): Promise<{ queue: LockEntry[]; revision: number }> {
+  const entries: LockEntry[] = [];
   let revision = 0;
-  let step: RangeStep = rangeStepOf({ prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax });
+  let step: RangeStep = rangeStepOf(lockRangeOf(name));
   for (let more = true; more; ) {
     const page = await runStep(step, remaining());
     revision ||= page.revision;
     more = page.result.more;
     for (const { key: bytes, revisions } of page.result.entries) {
       const key = decodeUtf8(bytes);
-      if (revisions.lease !== 0 && key === `${name}/${revisions.lease}`)
-        queue.push({ key, token: revisions.createRevision });
+      entries.push({ key, ...revisions });
       step = { ...step, after: key };
     }
   }
-  return { queue: queue.sort((a, b) => a.token - b.token), revision };
+  return { queue: lockQueueOf(name, entries), revision };
 }
 
 /** Resolves at the next change of a key, when the signal aborts, or if the changes are no longer kept. */

@@ -6,7 +6,8 @@ import { readJsonBody } from "../read-json.ts";
 import { flagOf, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
-import { deletionStepOf, rangeStepOf, transactionOf } from "./transaction-schema.ts";
+import { deletionStepOf, transactionOf } from "./transaction-schema.ts";
+import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 
 const BOUNDS = ["prefix", "from", "to", "limit"] as const;
 

@@ -1,9 +1,9 @@
+import { deleteRangeStepOf, type GivenRange, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import {
   type Comparison,
   type DeleteRangeStep,
   OPERATORS,
-  type RangeStep,
   type Step,
   type TransactionRequest,
 } from "@destiny/core/service/key-value/requests";
@@ -11,8 +11,6 @@ import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http-error.ts";
 
-/** The number of keys in one page of a range, unless the request gives a limit. */
-const PAGE_KEYS = 100;
 const TARGETS = [
   "value",
   "valueBase64",
@@ -56,17 +54,6 @@ const TRANSACTION = z
   .strictObject({ compare: z.array(COMPARISON).max(STORE_LIMITS.stepsMax), success: STEPS, failure: STEPS })
   .partial();
 
-/** Which keys to read or to delete. */
-interface Range {
-  readonly prefix?: string | undefined;
-  readonly from?: string | undefined;
-  readonly to?: string | undefined;
-  readonly after?: string | undefined;
-  readonly limit?: number | undefined;
-  readonly reverse?: boolean | undefined;
-  readonly keysOnly?: boolean | undefined;
-}
-
 /** The JSON Schema of the body of `POST /txn`. */
 export function transactionJsonSchema(): object {
   const { $schema: _, ...schema } = z.toJSONSchema(TRANSACTION);
@@ -91,20 +78,14 @@ export function transactionOf(body: unknown): Pick<TransactionRequest, "compare"
   };
 }
 
-/** The step that reads one page of a range. */
-export function rangeStepOf(range: Range): RangeStep {
-  const { prefix = "", from = "", to = null, after = null, limit = PAGE_KEYS } = range;
-  const flags = { reverse: range.reverse === true, keysOnly: range.keysOnly === true };
-  return { type: "range", prefix, from, to, after, limit, ...flags };
-}
-
 /** The step that deletes a range. Throws an {@link HttpError} if the range has no bound. */
-export function deletionStepOf({ prefix, from, to, limit }: Range): DeleteRangeStep {
-  if ((prefix ?? from ?? to) === undefined) {
+export function deletionStepOf(range: GivenRange): DeleteRangeStep {
+  const step = deleteRangeStepOf(range);
+  if (step === null) {
     throw invalid("Deleting a range needs prefix, from or to. To delete all keys, give an empty prefix.");
   }
-  if (limit === 0) throw invalid("The limit is at least 1.");
-  return { type: "deleteRange", prefix: prefix ?? "", from: from ?? "", to: to ?? null, limit: limit ?? 0 };
+  if (range.limit === 0) throw invalid("The limit is at least 1.");
+  return step;
 }
 
 function comparisonsOf(given: z.infer<typeof COMPARISON>): Comparison[] {

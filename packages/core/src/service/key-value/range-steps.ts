@@ -1,0 +1,32 @@
+import type { DeleteRangeStep, RangeStep } from "./requests.ts";
+
+/** The number of keys in a page of a range, unless the caller gives a limit. */
+const PAGE_KEYS = 100;
+
+/** A range of keys as a caller of the library or of the gateway gives it. Every field may be left out. */
+export interface GivenRange {
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | null | undefined;
+  readonly after?: string | null | undefined;
+  readonly limit?: number | undefined;
+  readonly reverse?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+}
+
+/** Returns the step of a transaction that reads one page of the range. */
+export function rangeStepOf(range: GivenRange): RangeStep {
+  const { prefix = "", from = "", to = null, after = null } = range;
+  const { limit = PAGE_KEYS, reverse = false, keysOnly = false } = range;
+  return { type: "range", prefix, from, to, after, limit, reverse, keysOnly };
+}
+
+/**
+ * Returns the step of a transaction that deletes the range. Returns null if the range has no bound, so that
+ * a forgotten argument does not delete all keys.
+ */
+export function deleteRangeStepOf(range: GivenRange): DeleteRangeStep | null {
+  if (range.prefix === undefined && range.from === undefined && range.to === undefined) return null;
+  const { prefix = "", from = "", to = null, limit = 0 } = range;
+  return { type: "deleteRange", prefix, from, to, limit };
+}
