@@ -1,3 +1,5 @@
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { HandoverError } from "@destiny/client/epochs/errors";
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { toHex } from "@destiny/core/wire/hex";
@@ -7,7 +9,7 @@ import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
-import { decodeHandover, endsEpoch, handoverChecks } from "@destiny/core/wire/handover";
+import { decodeHandover } from "@destiny/core/wire/handover";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -57,7 +59,7 @@ interface Tools {
 export async function checkHeader(header: ExportHeader, expected?: ClusterDescription): Promise<ExportHead> {
   const tools = { backend: openBls(() => undefined), signatures: new SignatureVerifier(openEd25519()) };
   try {
-    const epochs = await epochsOf(header, tools);
+    const epochs = await epochsOf(header);
     if (expected !== undefined) checkCluster(header, epochs, expected);
     return await checkState(header, epochs.at(-1) as Genesis, tools);
   } catch (error) {
@@ -69,7 +71,7 @@ export async function checkHeader(header: ExportHeader, expected?: ClusterDescri
   }
 }
 
-async function epochsOf({ identity, handovers }: ExportHeader, tools: Tools): Promise<readonly Genesis[]> {
+async function epochsOf({ identity, handovers }: ExportHeader): Promise<readonly Genesis[]> {
   const first = parseIdentity(identity);
   if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
   // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
@@ -78,13 +80,21 @@ async function epochsOf({ identity, handovers }: ExportHeader, tools: Tools): Pr
   for (const bytes of handovers) {
     const ended = epochs.at(-1) as Genesis;
     const handover = decodeHandover(bytes, digestOf);
-    const isSigned = await holds(ended, handoverChecks(handover, digestOf), tools);
-    const next = isSigned && endsEpoch(handover, epochOf(ended), digestOf) ? genesisAfter(handover) : null;
+    const next = (await endsEpochOf(ended, bytes)) ? genesisAfter(handover) : null;
     if (next === null || next.identity !== ended.identity || next.epoch !== epochs.length)
       throw new ExportError(`the handover that ends epoch ${epochs.length - 1} is not valid`);
     epochs.push(next);
   }
   return epochs;
+}
+
+/** Whether the members of an epoch have certified this handover as the epoch's end, and its administrators have approved it. */
+async function endsEpochOf(ended: Genesis, handover: Uint8Array): Promise<boolean> {
+  const chain = new EpochChain(describeCluster(ended));
+  await chain.extend({ handovers: [handover] }).catch((error: unknown) => {
+    if (!(error instanceof HandoverError)) throw error;
+  });
+  return chain.handovers.length === 1;
 }
 
 function checkCluster(header: ExportHeader, epochs: readonly Genesis[], expected: ClusterDescription): void {
