@@ -12,7 +12,7 @@ import {
   type ConvertCollections,
   type ConvertState,
   type DefinedService,
-  defineService as define,
+  buildService,
   type Holding,
   type ServiceDefinition,
 } from "@destiny/core/service/define-service";
@@ -70,7 +70,7 @@ export function defineService<
   definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
-  const defined = define(definition as Exclude<AnyDefinition, { collections: unknown }>);
+  const defined = buildService(definition);
   const commands = Object.keys(definition.commands);
   const queries = Object.keys(definition.queries ?? {});
   if ([...commands, ...queries].includes("then")) {

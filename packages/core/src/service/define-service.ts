@@ -135,7 +135,10 @@ export interface DefinedService<Commands, Queries, Events = AnyEvents, State = u
   readonly eventTypes?: Events;
 }
 
-/** Makes a service of functions over a state. Throws a TypeError for a definition that contradicts itself. */
+/**
+ * Makes a service whose state is in collections. Throws a TypeError for a definition that contradicts itself.
+ * @deprecated Use `defineService` of `destiny`, whose result clients can also call.
+ */
 export function defineService<
   Kinds extends CollectionKinds,
   Commands extends object,
@@ -146,6 +149,10 @@ export function defineService<
 >(
   definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old>,
 ): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
+/**
+ * Makes a service of functions over one state. Throws a TypeError for a definition that contradicts itself.
+ * @deprecated Use `defineService` of `destiny`, whose result clients can also call.
+ */
 export function defineService<
   State extends object,
   Commands extends object,
@@ -159,6 +166,11 @@ export function defineService<
 export function defineService(
   definition: AnyDefinition,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
+  return buildService(definition);
+}
+
+/** Makes a service from either form of definition, without inferring its types. Throws a TypeError for a definition that contradicts itself. */
+export function buildService(definition: AnyDefinition): DefinedService<CommandsOver<object>, QueriesOver<object>> {
   const commands = functionsOf(definition.commands);
   const queries = functionsOf(definition.queries ?? {});
   for (const name of commands.keys()) {
