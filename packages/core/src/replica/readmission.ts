@@ -1,3 +1,4 @@
+import { signHostRequest } from "./host-request.ts";
 import type { Jobs } from "../effects/jobs.ts";
 import type { Port } from "../effects/port.ts";
 import type { ReplicaId } from "../kernel/ids.ts";
@@ -28,7 +29,7 @@ export class Readmission {
 
   /** Broadcasts the readmission request once per status period, until the request has executed. */
   tick(): void {
-    const { self, identities, members, clients, hash, jobs } = this.#options;
+    const { self, identities, members, clients } = this.#options;
     const host = identities?.genesis[self]?.hostKey;
     if (identities === null || host === undefined || members.ownSince <= members.configuration) return;
     const admission = new Admission(self, members.epochOf(self), identities.own, identities.approved);
@@ -37,12 +38,9 @@ export class Readmission {
       timestamp: clients.last(host) + 1,
       operations: [encodeAdmission(admission)],
     };
-    const { digest } = Request.create(fields, hash, () => UNSIGNED);
-    jobs.certify({ type: "request", digest }, (result) => {
-      if (result.type !== "certified") return;
-      this.#options.port.broadcast(new Forward(Request.create(fields, hash, () => result.certificate)));
+    signHostRequest(this.#options, fields, (request) => {
+      this.#options.port.broadcast(new Forward(request));
     });
   }
 }
 
-const UNSIGNED: Uint8Array = new Uint8Array(64);

@@ -1,3 +1,4 @@
+import { signHostRequest } from "../host-request.ts";
 import { DIGEST_BYTES, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Forward } from "../../wire/forward.ts";
@@ -11,7 +12,6 @@ import type { RequestHandler } from "../request-handler.ts";
 import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
 import type { PendingChange } from "./epoch-state.ts";
 
-const UNSIGNED: Uint8Array = new Uint8Array(64);
 const NO_CHANGE: Digest = "\0".repeat(DIGEST_BYTES);
 
 export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
@@ -111,14 +111,11 @@ export class Epochs {
 
   /** Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot. */
   #open(): void {
-    const { self, hostKeys, epoch, hash, jobs } = this.#options;
+    const { self, hostKeys, epoch } = this.#options;
     const hostKey = hostKeys?.[self];
     if (hostKey === undefined) return;
     const fields = readyFields(hostKey, { epoch: epoch.number, serial: 0, change: NO_CHANGE });
-    const { digest } = Request.create(fields, hash, () => UNSIGNED);
-    jobs.certify({ type: "request", digest }, (result) => {
-      if (result.type !== "certified") return;
-      const request = Request.create(fields, hash, () => result.certificate);
+    signHostRequest(this.#options, fields, (request) => {
       request.valid = true;
       this.#send(request);
     });

@@ -1,3 +1,4 @@
+import { signHostRequest } from "../host-request.ts";
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId, type TimerId } from "../../kernel/ids.ts";
@@ -16,7 +17,6 @@ const FIRST_PERIOD_MILLIS = 1_000;
  * is then suspected before the next reading replaces that one.
  */
 const SUSPICION_DELAYS = 4;
-const UNSIGNED: Uint8Array = new Uint8Array(64);
 
 /** The clock and the callback that a driver gives a replica for the agreed time. */
 export interface ClockOptions {
@@ -121,7 +121,7 @@ export class ClockReader {
   }
 
   #read(clock: number): void {
-    const { self, hostKeys, time, hash, jobs } = this.#options;
+    const { self, hostKeys, time } = this.#options;
     const client = hostKeys?.[self];
     if (client === undefined) return;
     const repeats = this.#count;
@@ -130,10 +130,7 @@ export class ClockReader {
     this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client)) + 1, COUNTER_MAX);
     const operations = [encodeReading({ round: time.round, clock })];
     const fields = { client, timestamp: this.#timestamp, operations };
-    const { digest } = Request.create(fields, hash, () => UNSIGNED);
-    jobs.certify({ type: "request", digest }, (result) => {
-      if (result.type !== "certified") return;
-      const request = Request.create(fields, hash, () => result.certificate);
+    signHostRequest(this.#options, fields, (request) => {
       request.valid = true;
       routeReading(this.#options, request, repeats);
     });
