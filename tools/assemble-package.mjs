@@ -60,8 +60,11 @@ function addManifest(name) {
     name: fullName,
     version,
     license,
+    exports: inCheckout,
   } = JSON.parse(readFileSync(join(root, "packages", name, "package.json"), "utf8"));
-  const exports = { "./*": { types: "./dist/*.d.ts", default: "./dist/*.js" } };
+  // The package has no sources, so the condition that leads to them is left out.
+  const built = Object.entries(inCheckout).map(([path, { source: _, ...targets }]) => [path, targets]);
+  const exports = { ...Object.fromEntries(built), "./*": { types: "./dist/*.d.ts", default: "./dist/*.js" } };
   const manifest = { name: fullName, version, license, type: "module", exports };
   writeFileSync(join(lib, name, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }

@@ -2,7 +2,7 @@
 // --json fields, HTTP routes, the fields of /status, and metrics. Usage: node tools/public-interface.mjs [--quick] [CHECKOUT]
 // --quick leaves out the --json fields of init and sim.
 // tests/released/ holds the output for each released version.
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -54,8 +54,17 @@ const CLUSTER_COMMANDS = ["put KEY VALUE", "get KEY", "get KEY --proof", "del KE
 const SIMULATION = "sim -n 3 -c 2 -d 1";
 const FIELD_DEPTH = 2;
 
+/** The file with a module's declarations. The `exports` of a workspace may map a released import path to another file. */
+function declarationsOf(name, path) {
+  const [, workspace, module] = /^@destiny\/(\w+)\/(.+)$/.exec(name) ?? [];
+  if (workspace === undefined) return built(`${path}.d.ts`);
+  const folder = join(checkout, "packages", workspace);
+  const mapped = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")).exports[`./${module}`];
+  return mapped === undefined ? built(`${path}.d.ts`) : join(folder, mapped.types);
+}
+
 function* exportedNames() {
-  const modules = MODULES.map(([name, path]) => [name, built(`${path}.d.ts`)]).filter(([, file]) =>
+  const modules = MODULES.map(([name, path]) => [name, declarationsOf(name, path)]).filter(([, file]) =>
     existsSync(file),
   );
   const options = { module: ts.ModuleKind.NodeNext, lib: ["lib.es2022.d.ts"], types: [], strict: true };

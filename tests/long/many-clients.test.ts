@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@destiny/client/client";
-import type { ConnectOptions } from "@destiny/client/connect-options";
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { LinkPool } from "@destiny/client/link-pool";
+import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/test-cluster.ts";

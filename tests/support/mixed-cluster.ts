@@ -14,7 +14,9 @@ const WRITES_PER_STEP = 20;
 /** The source of a program that can import the built modules of a checkout. */
 function programOf(checkout: string, body: string): string {
   const packages = pathToFileURL(join(checkout, "packages")).href;
-  return `const load = (name, path) => import(\`${packages}/\${name}/dist/\${path}.js\`);\n${body}`;
+  return `import { createRequire } from "node:module";
+const load = (name, path) => import(createRequire(\`${packages}/\${name}/\`).resolve(\`@destiny/\${name}/\${path}\`));
+${body}`;
 }
 
 /** Makes a cluster. The arguments are the protocol and the number of replicas. */

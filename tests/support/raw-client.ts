@@ -1,5 +1,5 @@
 import { connect, type TLSSocket } from "node:tls";
-import { CLIENT_PROTOCOL } from "@destiny/client/replica-link";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import {
   type ClientMessage,

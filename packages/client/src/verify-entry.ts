@@ -8,7 +8,7 @@ import { EpochFollower } from "./epochs/epoch-follower.ts";
 import { pagesOfGateway } from "./epochs/gateway-pages.ts";
 import { findVoucher } from "./epochs/lineage.ts";
 import type { Voucher } from "./epochs/vouching.ts";
-import { ConnectError, UnprovenError } from "./errors.ts";
+import { ConnectError, UnprovenError } from "./client-errors.ts";
 import { isQuorumCheckpoint, type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 
 const DEADLINE_MILLIS = 30_000;

@@ -4,11 +4,11 @@ import type { ClusterDescription } from "./cluster-description.ts";
 import { descend, findVoucher } from "./epochs/lineage.ts";
 import type { Voucher } from "./epochs/vouching.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
-import { claimOf } from "./reply-json.ts";
-import type { VerifiedReply } from "./verified-reply.ts";
+import { claimOf } from "./proofs/reply-json.ts";
+import type { VerifiedReply } from "./proofs/verified-reply.ts";
 
 // biome-ignore lint/performance/noBarrelFile: programs import them from here.
-export { replyFromJson, replyToJson } from "./reply-json.ts";
+export { replyFromJson, replyToJson } from "./proofs/reply-json.ts";
 
 /**
  * Verifies a reply's proof offline: that the cluster executed the client's request with that timestamp, at

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { type AnyProof, proofHolds } from "@destiny/client/proof";
-import type { VerifiedReceipt } from "@destiny/client/receipt";
+import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
+import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { checkOptionNames } from "@destiny/client/check-options";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
 import {
   decodeExisted,
   decodeValue,

@@ -1,4 +1,4 @@
-import type { Executed } from "@destiny/client/verified-reply";
+import type { Executed } from "@destiny/client/proofs/verified-reply";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { decodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";

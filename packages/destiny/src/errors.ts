@@ -10,8 +10,8 @@ import {
   RefusedError,
   SupersededError,
   UnlistedError,
-} from "@destiny/client/errors";
-import { OperationFailedError } from "@destiny/client/operation-result";
+} from "@destiny/client/client-errors";
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";

@@ -1,4 +1,4 @@
-import { checkOptionNames } from "@destiny/client/check-options";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";

@@ -1,5 +1,5 @@
-export type { Receipt, VerifiedReceipt } from "@destiny/client/receipt";
-export type { ReceiptOutcome } from "@destiny/client/receipt-contents";
+export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
+export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 export type { Json } from "@destiny/core/service/canonical-json";
 export { command, query } from "@destiny/core/service/checked-function";
 export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";

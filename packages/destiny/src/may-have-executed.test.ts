@@ -1,5 +1,5 @@
-import { DeadlineError, RefusedError } from "@destiny/client/errors";
-import { errorOfRefusal } from "@destiny/client/refusal-error";
+import { DeadlineError, RefusedError } from "@destiny/client/client-errors";
+import { errorOfRefusal } from "@destiny/client/session/refusal-error";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";

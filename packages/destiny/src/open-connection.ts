@@ -1,8 +1,8 @@
-import { Bundler } from "@destiny/client/bundler";
-import { checkOptionNames } from "@destiny/client/check-options";
-import { connect } from "@destiny/client/client";
-import type { ConnectOptions as ClientOptions } from "@destiny/client/connect-options";
-import { RefusedError } from "@destiny/client/errors";
+import { Bundler } from "@destiny/client/calls/bundler";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
+import { openClient } from "@destiny/client/calls/open-client";
+import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
+import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
@@ -33,7 +33,7 @@ export async function openConnection(
   const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch, onWarning } = options;
   try {
     checkOptions(options);
-    const client = await connect({
+    const client = await openClient({
       ...surroundings,
       deadlineMillis: timeoutMillis,
       onEpoch,

@@ -1,4 +1,4 @@
-import { connect as connectClient } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test, vi } from "vitest";
@@ -57,7 +57,7 @@ test("connect refuses an unknown option", async () => {
 });
 
 test("the lower client library refuses an unknown option", async () => {
-  const client = await connectClient({ cluster, links, awaitReplicas: false });
+  const client = await openClient({ cluster, links, awaitReplicas: false });
   const put = new KeyValueClient(client).put("k", "v", { ifAbsent: true, deadlineMillis: 50 } as never);
   await expect(put).rejects.toThrow('no option "ifAbsent"');
   await client.close();

@@ -1,6 +1,6 @@
-import { Bundler } from "@destiny/client/bundler";
-import { replyFromJson } from "@destiny/client/reply-json";
-import type { VerifiedReply } from "@destiny/client/verified-reply";
+import { Bundler } from "@destiny/client/calls/bundler";
+import { replyFromJson } from "@destiny/client/proofs/reply-json";
+import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
 import type { TimeAnswer } from "@destiny/core/replica/operations/running-invocation";
 import { KeyValue } from "@destiny/core/service/key-value";

@@ -5,9 +5,9 @@ import {
   type Receipt,
   toReceipt,
   type VerifiedReceipt,
-} from "@destiny/client/receipt";
-import type { ReceiptOption } from "@destiny/client/receipt-option";
-import type { VerifiedReply } from "@destiny/client/verified-reply";
+} from "@destiny/client/proofs/receipt";
+import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
+import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { DestinyError } from "./errors.ts";
 

@@ -1,6 +1,6 @@
 // `destiny/testing`: unit tests of a service, without a cluster.
-import { checkOptionNames } from "@destiny/client/check-options";
-import { OperationFailedError } from "@destiny/client/operation-result";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { AnyEvents } from "@destiny/core/service/event-kinds";
 import { LIMITS } from "@destiny/core/wire/limits";

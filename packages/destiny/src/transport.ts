@@ -1,7 +1,7 @@
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import type { ReceiptOption } from "@destiny/client/receipt-option";
-import { resultOf } from "@destiny/client/operation-result";
-import type { Executed } from "@destiny/client/verified-reply";
+import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
+import { resultOf } from "@destiny/client/calls/operation-result";
+import type { Executed } from "@destiny/client/proofs/verified-reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
 import { type Encoding, type Proof, proofOf } from "./proof.ts";

@@ -1,8 +1,8 @@
-import { RequestSigner } from "@destiny/client/request-signer";
-import { Session } from "@destiny/client/session";
-import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session-port";
-import { Submission } from "@destiny/client/submission";
-import { Timestamps } from "@destiny/client/timestamps";
+import { RequestSigner } from "@destiny/client/session/request-signer";
+import { Session } from "@destiny/client/session/session";
+import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
+import { Submission } from "@destiny/client/session/submission";
+import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";

@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { isLoopback } from "@destiny/node/configuration/addresses";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { InvalidArgumentError } from "commander";

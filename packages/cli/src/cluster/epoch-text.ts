@@ -1,4 +1,4 @@
-import type { MachineReport, ServiceVersion } from "@destiny/client/epoch-messages";
+import type { MachineReport, ServiceVersion } from "@destiny/client/epochs/epoch-messages";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import { printable } from "../output/user-text.ts";
 import type { GuestStatus, PresentEpoch } from "./present-epoch.ts";

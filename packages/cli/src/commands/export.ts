@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { connect } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
@@ -125,7 +125,7 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
   const { key: _, clientKey, ...where } = options;
   const seed = seedOf(clientKey === undefined ? where : { ...where, key: clientKey }) ?? administrator;
   return withProgress("exporting", async (told) => {
-    const client = await connect({
+    const client = await openClient({
       cluster,
       seed,
       deadlineMillis: millis,

@@ -1,5 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { ReadRefusedError } from "@destiny/client/errors";
+import { ReadRefusedError } from "@destiny/client/client-errors";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { readExportFile } from "@destiny/node/export/export-file";

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { connect } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { findProtocol } from "@destiny/core/catalogue";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
@@ -370,7 +370,7 @@ const QUESTION = encodeOperation(OperationKind.Query, new Uint8Array(0));
 
 /** Has a first command executed, one that changes nothing. Rejects with an error of the client library. */
 async function firstCommand(cluster: LocalCluster): Promise<void> {
-  const client = await connect({ cluster: cluster.description, ...admittedKey(cluster), log: note });
+  const client = await openClient({ cluster: cluster.description, ...admittedKey(cluster), log: note });
   try {
     await client.submit(QUESTION);
   } finally {

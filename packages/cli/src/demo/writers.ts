@@ -1,13 +1,14 @@
 import { setTimeout } from "node:timers/promises";
-import { Bundler } from "@destiny/client/bundler";
-import { type Client, connect } from "@destiny/client/client";
+import { Bundler } from "@destiny/client/calls/bundler";
+import { type Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { resultOf } from "@destiny/client/operation-result";
+import { resultOf } from "@destiny/client/calls/operation-result";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
-import type { VerifiedReply } from "@destiny/client/verified-reply";
+import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { clientSeeds } from "../load/client-seeds.ts";
 import { type Latencies, Tally } from "../load/tally.ts";
@@ -63,7 +64,7 @@ export class Writers {
     const shared = proofs === null ? { cluster } : { cluster, proofs };
     const seeds = clientSeeds("demo", n, n);
     const clients = await Promise.all(
-      seeds.map((seed) => connect({ ...shared, seed, coordinator: "assigned" })),
+      seeds.map((seed) => openClient({ ...shared, seed, coordinator: "assigned" })),
     );
     return new Writers(clients, { proven: proofs !== null, release: close });
   }

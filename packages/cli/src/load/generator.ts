@@ -1,8 +1,9 @@
-import { type Client, connect } from "@destiny/client/client";
+import { type Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { type ClusterDescription, parseClusterDescription } from "@destiny/client/cluster-description";
-import type { ConnectOptions } from "@destiny/client/connect-options";
-import { LinkPool } from "@destiny/client/link-pool";
-import { drawNearest } from "@destiny/client/nearest";
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
+import { LinkPool } from "@destiny/client/links/link-pool";
+import { drawNearest } from "@destiny/client/calls/nearest";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { regionalLinks } from "../wan/regional-links.ts";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";
@@ -49,7 +50,7 @@ export class Generator {
         const [index, hex] = next;
         const seed = Uint8Array.from(Buffer.from(hex, "hex"));
         const options = { cluster, deadlineMillis, pipeline: 1, seed, ...placeOf(index) };
-        clients[index] = await connect(proofs === null ? options : { ...options, proofs });
+        clients[index] = await openClient(proofs === null ? options : { ...options, proofs });
       }
     };
     await Promise.all(Array.from({ length: CONNECTING_MAX }, connectSome));

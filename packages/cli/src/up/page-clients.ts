@@ -1,8 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { type Client, connect } from "@destiny/client/client";
+import { type Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { resultOf } from "@destiny/client/operation-result";
+import { resultOf } from "@destiny/client/calls/operation-result";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { encodePut } from "@destiny/core/service/key-value";
 import { type OpenProofVerifier, openProofVerifier } from "@destiny/client/proof-verifier";
@@ -65,7 +66,7 @@ export class PageClients {
     if (seed === undefined) return;
     const proofs = this.#cluster.epoch === this.#firstEpoch ? this.#verifier.proofs : null;
     const options = { cluster: this.#cluster, seed, coordinator: "assigned" } as const;
-    const client = await connect(proofs === null ? options : { ...options, proofs });
+    const client = await openClient(proofs === null ? options : { ...options, proofs });
     const former = this.#clients[replica];
     if (this.#isClosed) return client.close();
     this.#clients[replica] = client;

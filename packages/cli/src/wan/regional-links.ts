@@ -1,5 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { LinkPool } from "@destiny/client/link-pool";
+import { LinkPool } from "@destiny/client/links/link-pool";
 import { throughRelay } from "@destiny/node/wan/dial-relay";
 
 /** Returns a function that gives the pool of connections for the clients of one region. Each pool dials through the relay. */

@@ -1,5 +1,5 @@
 import { DecodeError } from "@destiny/core/wire/reader";
-import type { EpochSource, MachineReport } from "../epoch-messages.ts";
+import type { EpochSource, MachineReport } from "./epoch-messages.ts";
 import { isMachineReport } from "./report-shape.ts";
 
 /** The ALPN name of a connection to the client port that carries one question for handovers, and one page in answer. */

@@ -16,10 +16,11 @@ import {
 } from "@destiny/testkit/client/scripted-epochs";
 import { ScriptedMachine } from "@destiny/testkit/client/scripted-machine";
 import { afterEach, expect, test, vi } from "vitest";
-import { CertifiedReader } from "../certified-reader.ts";
-import { type Client, connect } from "../client.ts";
-import type { ConnectOptions } from "../connect-options.ts";
-import { LinkPool } from "../link-pool.ts";
+import { CertifiedReader } from "../reads/certified-reader.ts";
+import { type Client } from "../calls/client.ts";
+import { openClient } from "../calls/open-client.ts";
+import type { ConnectOptions } from "../calls/connect-options.ts";
+import { LinkPool } from "../links/link-pool.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EPOCH_PROTOCOL } from "./epoch-page.ts";
 import { OldEngineError, OtherCertificateError } from "./errors.ts";
@@ -56,7 +57,7 @@ async function scene() {
     await Promise.all(machines.map((machine) => machine.stop()));
   };
   const open = async (options: Partial<ConnectOptions> = {}): Promise<Client> =>
-    closed(await connect({ cluster: first, ...PATIENT, ...options }));
+    closed(await openClient({ cluster: first, ...PATIENT, ...options }));
   return { leaver, a, b, joiner, first, next, end, open };
 }
 

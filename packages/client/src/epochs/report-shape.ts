@@ -1,4 +1,4 @@
-import type { MachineReport } from "../epoch-messages.ts";
+import type { MachineReport } from "./epoch-messages.ts";
 
 type Test = (value: unknown) => boolean;
 

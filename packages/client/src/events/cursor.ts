@@ -1,6 +1,6 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { BadCursorError } from "../errors.ts";
+import { BadCursorError } from "../client-errors.ts";
 import { toHex } from "@destiny/core/wire/hex";
 
 const CLUSTER_BYTES = 8;

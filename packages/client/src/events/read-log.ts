@@ -11,7 +11,7 @@ import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
-import type { CertifiedReader } from "../certified-reader.ts";
+import type { CertifiedReader } from "../reads/certified-reader.ts";
 
 type Reader = Pick<CertifiedReader, "read">;
 

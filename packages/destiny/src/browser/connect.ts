@@ -1,7 +1,7 @@
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
-import { type AnyProof, proofHolds } from "@destiny/client/proof";
-import type { VerifiedReceipt } from "@destiny/client/receipt";
+import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
+import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";

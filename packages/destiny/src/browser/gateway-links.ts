@@ -1,8 +1,8 @@
 import type { EpochFollower, PageSource } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
-import type { Link } from "@destiny/client/link-pool";
-import type { LinkUser } from "@destiny/client/replica-link";
-import { TICKS_PER_MILLI } from "@destiny/client/timestamps";
+import type { Link } from "@destiny/client/links/link-pool";
+import type { LinkUser } from "@destiny/client/links/replica-link";
+import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";

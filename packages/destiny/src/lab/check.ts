@@ -1,6 +1,6 @@
 import { playSeeds, type Seeds } from "@destiny/check/campaign/campaign";
 import { describeFinding, replay } from "@destiny/check/campaign/replay";
-import { checkOptionNames } from "@destiny/client/check-options";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ProtocolDefinition } from "@destiny/core/own/definition";
 import { type ClusterChoice, subjectOf } from "./subject.ts";

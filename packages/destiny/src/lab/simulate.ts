@@ -1,4 +1,4 @@
-import { checkOptionNames } from "@destiny/client/check-options";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
 import type { ProtocolDefinition } from "@destiny/core/own/definition";
 import type { RunResult } from "@destiny/experiments/run/run-result";
 import { closedLoad, type ScenarioEvent } from "@destiny/experiments/run/scenario";

@@ -1,5 +1,5 @@
 import { fromHex } from "@destiny/core/wire/hex";
-import { checkOptionNames } from "@destiny/client/check-options";
+import { checkOptionNames } from "@destiny/client/calls/check-options";
 import { deleteRangeStepOf, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,

@@ -1,4 +1,4 @@
-import { chooseFrom } from "@destiny/client/nearest";
+import { chooseFrom } from "@destiny/client/calls/nearest";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { openWan, type Wan } from "@destiny/simulator/network/wan";

@@ -1,4 +1,4 @@
-import type { Comparison } from "@destiny/client/coordinator-choice";
+import type { Comparison } from "@destiny/client/session/coordinator-choice";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";

@@ -1,4 +1,4 @@
-import { Comparison } from "@destiny/client/coordinator-choice";
+import { Comparison } from "@destiny/client/session/coordinator-choice";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { RegionLoad } from "../load/load.ts";

@@ -1,6 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import { FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
-import { NOTICE_PROTOCOLS, READ_PROTOCOLS } from "@destiny/client/replica-link";
+import { NOTICE_PROTOCOLS, READ_PROTOCOLS } from "@destiny/client/links/client-protocols";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";

@@ -2,7 +2,7 @@ import { constants } from "node:crypto";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import { encodeEpochNotice, FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
-import { CLIENT_PROTOCOLS } from "@destiny/client/replica-link";
+import { CLIENT_PROTOCOLS } from "@destiny/client/links/client-protocols";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";

@@ -4,7 +4,7 @@ import {
   CLIENTS_PER_CONNECTION_MAX,
   ConnectionLimit,
   refusalAtLimit,
-} from "@destiny/client/connection-limits";
+} from "@destiny/client/links/connection-limits";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeNotice, HEARTBEAT, isHeartbeat } from "@destiny/core/wire/client-link";

@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import type { EpochSource } from "@destiny/client/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import { QUESTION_BYTES, writeEpochPage } from "@destiny/client/epochs/epoch-page";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { Reader } from "@destiny/core/wire/reader";

@@ -1,5 +1,5 @@
 import { createSecureContext } from "node:tls";
-import { ReplicaLink } from "@destiny/client/replica-link";
+import { ReplicaLink } from "@destiny/client/links/replica-link";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { AssignRequest } from "@destiny/core/wire/messages";

@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import type { EpochSource } from "@destiny/client/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Notice } from "@destiny/core/wire/client-link";

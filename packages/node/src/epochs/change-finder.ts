@@ -1,4 +1,4 @@
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, approvalChecks, isApproved, readChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";

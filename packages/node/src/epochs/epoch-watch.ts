@@ -1,4 +1,4 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epoch-messages";
+import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { Readiness } from "@destiny/core/replica/epochs/epoch-state";

@@ -1,5 +1,5 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
-import { clientContext, fingerprintOf, openTls } from "@destiny/client/open-tls";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
+import { clientContext, fingerprintOf, openTls } from "@destiny/client/links/open-tls";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import type { Genesis, GenesisReplica, HostPort } from "../genesis/genesis.ts";

@@ -1,4 +1,4 @@
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { connect, createServer, type TLSSocket } from "node:tls";
-import type { VerifiedReply } from "@destiny/client/verified-reply";
+import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { encodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";

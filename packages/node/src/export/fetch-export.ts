@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import type { Client } from "@destiny/client/client";
+import type { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";

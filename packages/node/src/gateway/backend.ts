@@ -1,4 +1,4 @@
-import type { EpochSource } from "@destiny/client/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { SlotReport } from "../live/live-report.ts";

@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
-import { type Link, LinkPool, type LinkPoolOptions } from "@destiny/client/link-pool";
-import type { LinkUser } from "@destiny/client/replica-link";
+import { type Link, LinkPool, type LinkPoolOptions } from "@destiny/client/links/link-pool";
+import type { LinkUser } from "@destiny/client/links/replica-link";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import {

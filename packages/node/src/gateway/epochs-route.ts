@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import type { EpochSource } from "@destiny/client/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
 import { type Answer, JSON_TYPE, read } from "./answer.ts";
 import { HttpError } from "./http-error.ts";

@@ -1,5 +1,5 @@
-import type { Client } from "@destiny/client/client";
-import { DeadlineError } from "@destiny/client/errors";
+import type { Client } from "@destiny/client/calls/client";
+import { DeadlineError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { readLogFacts } from "@destiny/client/events/read-log";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";

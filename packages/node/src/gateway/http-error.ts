@@ -7,7 +7,7 @@ import {
   ReadRefusedError,
   RefusedError,
   SupersededError,
-} from "@destiny/client/errors";
+} from "@destiny/client/client-errors";
 import { readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";

@@ -1,4 +1,4 @@
-import type { CertifiedReader, ReadOptions } from "@destiny/client/certified-reader";
+import type { CertifiedReader, ReadOptions } from "@destiny/client/reads/certified-reader";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { expect, test } from "vitest";

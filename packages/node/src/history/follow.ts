@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { CertifiedReader } from "@destiny/client/certified-reader";
+import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { verifyRead } from "@destiny/client/certified-reader";
+import { verifyRead } from "@destiny/client/reads/certified-reader";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { HandoverError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";

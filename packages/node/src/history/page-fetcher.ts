@@ -1,4 +1,4 @@
-import type { CertifiedReader } from "@destiny/client/certified-reader";
+import type { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";

@@ -1,4 +1,4 @@
-import type { EpochSource } from "@destiny/client/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Replica } from "@destiny/core/replica/replica";
 import { ClientPort } from "../clients/client-port.ts";

@@ -1,4 +1,4 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { EpochSource, MachineReport } from "@destiny/client/epoch-messages";
+import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochNews } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
 import { holdsState } from "@destiny/core/replica/epochs/learner";

@@ -1,6 +1,6 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
-import { openTls } from "@destiny/client/open-tls";
+import { openTls } from "@destiny/client/links/open-tls";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Backoff } from "./backoff.ts";
 import type { MeshFault, MeshLimits, MeshPeer } from "./options.ts";

@@ -1,4 +1,4 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Fingerprint } from "../identity/fingerprint.ts";
 

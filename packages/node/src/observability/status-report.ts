@@ -1,4 +1,4 @@
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";

@@ -1,6 +1,7 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
-import { Bundler } from "@destiny/client/bundler";
-import { type Client, connect } from "@destiny/client/client";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
+import { Bundler } from "@destiny/client/calls/bundler";
+import { type Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { present } from "@destiny/core/kernel/invariant";
@@ -88,7 +89,7 @@ export class OwnGateway {
     const cluster = describeEpochs(epochs);
     const locate = (address: ReplicaAddress): ReplicaAddress => locally(address, replica);
     const pool = { epochs: new EpochFollower(cluster), locate, openSocket };
-    const client = await connect({
+    const client = await openClient({
       cluster,
       pool,
       seed: Uint8Array.from(Buffer.from(secrets.gatewaySeed, "hex")),

@@ -1,4 +1,4 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { throughRelay } from "../wan/dial-relay.ts";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";

@@ -1,4 +1,4 @@
-import type { OpenSocket } from "@destiny/client/open-socket";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { HandoverError } from "@destiny/client/epochs/errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";

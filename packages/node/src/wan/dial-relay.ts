@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { type OpenSocket, openSocket } from "@destiny/client/open-socket";
+import { type OpenSocket, openSocket } from "@destiny/client/links/open-socket";
 import { Answer, type Call, type Caller } from "./relay-protocol.ts";
 
 /** Returns the function by which this caller opens its connections through the relay at this port. */

@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
-import { CLIENT_PROTOCOL } from "@destiny/client/replica-link";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import {
   type ClientMessage,

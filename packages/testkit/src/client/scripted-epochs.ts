@@ -3,7 +3,7 @@ import {
   clusterDescriptionToJson,
   type ReplicaAddress,
 } from "@destiny/client/cluster-description";
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";

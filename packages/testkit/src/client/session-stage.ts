@@ -1,8 +1,8 @@
-import { RequestSigner } from "@destiny/client/request-signer";
-import { Session } from "@destiny/client/session";
-import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session-port";
-import { Submission } from "@destiny/client/submission";
-import { Timestamps } from "@destiny/client/timestamps";
+import { RequestSigner } from "@destiny/client/session/request-signer";
+import { Session } from "@destiny/client/session/session";
+import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
+import { Submission } from "@destiny/client/session/submission";
+import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type ClientMessage, decodeClientMessage } from "@destiny/core/wire/client-protocol";

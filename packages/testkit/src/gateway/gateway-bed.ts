@@ -1,5 +1,5 @@
 import { EventEmitter, once } from "node:events";
-import { CursorTooOldError } from "@destiny/client/errors";
+import { CursorTooOldError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
 import type { ServiceEvent } from "@destiny/core/service/invocation";

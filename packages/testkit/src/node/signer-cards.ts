@@ -1,4 +1,4 @@
-import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { seatsOf, withSeats } from "@destiny/node/epochs/changes/seats";
 import type { Survey } from "@destiny/node/epochs/changes/survey";

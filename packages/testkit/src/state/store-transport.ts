@@ -1,6 +1,6 @@
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { toHex } from "@destiny/core/wire/hex";
-import type { Executed } from "@destiny/client/verified-reply";
+import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
 import type { StoreInMemory } from "./store-in-memory.ts";

@@ -1,4 +1,4 @@
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
 import { HandoverError, OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout } from "node:timers/promises";
-import { connect } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { encodeChange } from "@destiny/core/wire/change";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { memberOf } from "../../genesis/epoch.ts";
@@ -84,7 +84,7 @@ async function submit(
   signal: AbortSignal,
 ): Promise<void> {
   const cluster = describeCluster(current);
-  const client = await connect({ cluster, seed, coordinator: "assigned", awaitReplicas: false });
+  const client = await openClient({ cluster, seed, coordinator: "assigned", awaitReplicas: false });
   try {
     const operation = encodeChange(approvedChangeOf(proposal));
     const { outcomes } = await client.submit(operation, { signal, deadlineMillis: SUBMIT_MILLIS });

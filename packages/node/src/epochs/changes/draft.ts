@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import type { ServiceId } from "@destiny/core/service/service";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";

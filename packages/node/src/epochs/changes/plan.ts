@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { checkGenesis, faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";

@@ -1,4 +1,4 @@
-import type { ReadmittedSigner } from "@destiny/client/epoch-messages";
+import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { LIMITS } from "@destiny/core/wire/limits";

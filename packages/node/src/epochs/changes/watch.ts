@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import type { MachineReport } from "@destiny/client/epoch-messages";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { toHex } from "@destiny/core/wire/hex";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";

@@ -1,5 +1,5 @@
 import { join, resolve } from "node:path";
-import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { SignerCard } from "@destiny/signer/card";

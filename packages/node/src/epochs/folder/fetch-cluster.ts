@@ -1,5 +1,5 @@
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
-import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { OtherCertificateError } from "@destiny/client/epochs/errors";

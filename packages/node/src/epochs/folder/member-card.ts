@@ -1,4 +1,4 @@
-import type { MemberAddresses } from "@destiny/client/epoch-messages";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";

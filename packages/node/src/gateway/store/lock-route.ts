@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { CursorTooOldError } from "@destiny/client/errors";
+import { CursorTooOldError } from "@destiny/client/client-errors";
 import { type LockEntry, lockKeyOf, lockQueueOf, lockRangeOf } from "@destiny/core/service/key-value/lock-queue";
 import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";

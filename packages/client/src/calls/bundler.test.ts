@@ -1,0 +1,202 @@
+import { expect, test } from "vitest";
+import { Bundler } from "./bundler.ts";
+import { DeadlineError, SupersededError } from "../client-errors.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
+
+const COMMAND = Uint8Array.of(0);
+const QUERY = Uint8Array.of(1);
+const PATIENT = { deadlineMillis: 60_000 };
+
+interface Call {
+  readonly operations: readonly Uint8Array[];
+  readonly deadlineMillis: number;
+  readonly answer: () => void;
+  readonly fail: (error: unknown) => void;
+}
+
+/** A client whose answers a test gives: every operation's result is the operation. */
+function fakeClient() {
+  const calls: Call[] = [];
+  const submit = (
+    operations: Uint8Array | readonly Uint8Array[],
+    options: { deadlineMillis?: number } = {},
+  ) => {
+    const list = operations instanceof Uint8Array ? [operations] : operations;
+    return new Promise<VerifiedReply>((resolve, reject) => {
+      const outcomes = list.map((result) => ({ ok: true, result }) as const);
+      const reply = { client: "", timestamp: 0, seq: calls.length + 1, entry: 0, outcomes, proof: null };
+      calls.push({
+        operations: list,
+        deadlineMillis: options.deadlineMillis ?? 0,
+        answer: () => resolve(reply),
+        fail: reject,
+      });
+    });
+  };
+  return { calls, submit };
+}
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** A bundler that has seen a small result of a command and of a query, and so expects small results. */
+async function warmBundler(client: ReturnType<typeof fakeClient>): Promise<Bundler> {
+  const bundler = new Bundler(client);
+  const replies = [COMMAND, QUERY].map((operation) => bundler.execute(operation, PATIENT));
+  await turn();
+  client.calls.pop()?.answer();
+  await Promise.all(replies);
+  return bundler;
+}
+
+test("what is asked in one turn shares requests, in order, each with its own answer", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 100 }, (_, i) =>
+    bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000 }),
+  );
+  await turn();
+  // 11 results of the largest size fit into one reply, and 8 requests are under way at once.
+  expect(client.calls.map(({ operations }) => operations.length)).toEqual(Array(8).fill(11));
+  expect(bundler.waiting).toBe(12);
+  client.calls[0]?.answer();
+  await turn();
+  expect(client.calls[8]?.operations.map(([first]) => first)).toEqual(
+    Array.from({ length: 11 }, (_, i) => 88 + i),
+  );
+  client.calls[1]?.answer();
+  await turn();
+  expect(client.calls[9]?.operations).toEqual([Uint8Array.of(99)]);
+  for (const { answer } of client.calls) answer();
+  const results = await Promise.all(replies);
+  expect(results.map(({ reply, position }) => reply.outcomes[position])).toEqual(
+    Array.from({ length: 100 }, (_, i) => ({ ok: true, result: Uint8Array.of(i) })),
+  );
+  expect(results[88]?.reply.seq).toBe(9);
+});
+
+test("operations with small results fill a request", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (let i = 0; i < 5_000; i += 1) {
+    bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000, resultBytesMax: 2 }).catch(() => undefined);
+  }
+  await turn();
+  expect(client.calls.map(({ operations }) => operations.length)).toEqual([4096, 904]);
+});
+
+test("a bundle never outgrows a request", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (let i = 0; i < 5; i += 1) {
+    bundler.execute(new Uint8Array(400_000), { deadlineMillis: 1_000 }).catch(() => undefined);
+  }
+  await turn();
+  expect(client.calls.map(({ operations }) => operations.length)).toEqual([2, 2, 1]);
+});
+
+test("a failed bundle fails all that is in it, and those after it go on", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 20 }, (_, i) =>
+    bundler.execute(Uint8Array.of(i), { deadlineMillis: 500 }),
+  );
+  const settled = Promise.allSettled(replies);
+  await turn();
+  expect(client.calls[0]?.deadlineMillis).toBeLessThanOrEqual(500);
+  client.calls[0]?.fail(new DeadlineError("late", true));
+  client.calls[1]?.answer();
+  const states = (await settled).map(({ status }) => status);
+  expect(states).toEqual([...Array(11).fill("rejected"), ...Array(9).fill("fulfilled")]);
+  expect(bundler.waiting).toBe(0);
+});
+
+test("an operation waits no longer than it was told to, whatever it shares a request with", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const patient = bundler.execute(Uint8Array.of(1), { deadlineMillis: 60_000 });
+  const hurried = bundler.execute(Uint8Array.of(2), { deadlineMillis: 10 });
+  await expect(hurried).rejects.toMatchObject({ name: "DeadlineError", sent: true });
+  expect(client.calls[0]?.deadlineMillis).toBeGreaterThan(50_000);
+  client.calls[0]?.answer();
+  expect((await patient).position).toBe(0);
+});
+
+test("an operation that is given up before its turn is never sent", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const aborted = new AbortController();
+  const many = Array.from({ length: 88 }, () =>
+    bundler.execute(new Uint8Array(1), { deadlineMillis: 1_000 }),
+  );
+  const one = bundler.execute(Uint8Array.of(1), { deadlineMillis: 1_000, signal: aborted.signal });
+  const late = bundler.execute(Uint8Array.of(2), { deadlineMillis: 10 });
+  await turn();
+  aborted.abort(new Error("changed my mind"));
+  await expect(one).rejects.toThrow("changed my mind");
+  await expect(late).rejects.toMatchObject({ name: "DeadlineError", sent: false });
+  for (const { answer } of client.calls) answer();
+  await Promise.all(many);
+  expect(client.calls).toHaveLength(8);
+});
+
+test("large results are under way for one request at a time, and small results for eight again", async () => {
+  const client = fakeClient();
+  const bundler = new Bundler(client);
+  const large = new Uint8Array(90_000).fill(1);
+  for (let i = 0; i < 300; i += 1) void bundler.execute(i < 33 ? large : QUERY, PATIENT);
+  const underWay: number[] = [];
+  for (let answered = 0; answered < 28; answered += 1) {
+    await turn();
+    underWay.push(client.calls.length - answered);
+    client.calls[answered]?.answer();
+  }
+  expect(underWay.slice(0, 4)).toEqual([1, 1, 1, 1]);
+  expect(underWay).toContain(8);
+});
+
+test("queries whose reply was displaced by later results are sent again", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 22 }, () => bundler.execute(QUERY, PATIENT));
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  client.calls[1]?.answer();
+  await turn();
+  client.calls[2]?.answer();
+  expect(await Promise.all(replies)).toHaveLength(22);
+});
+
+test("a command whose reply was displaced is never sent again, nor is a query before it", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const replies = Array.from({ length: 22 }, (_, i) => bundler.execute(i === 1 ? COMMAND : QUERY, PATIENT));
+  const settled = Promise.allSettled(replies);
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  client.calls[1]?.answer();
+  const [query, command] = await settled;
+  expect(query).toMatchObject({ reason: { name: "OverloadedError" } });
+  expect(command).toMatchObject({ reason: { name: "DeadlineError", sent: true } });
+  expect(client.calls).toHaveLength(2);
+});
+
+test("a lost reply that no later request explains still says that the key is in use", async () => {
+  const client = fakeClient();
+  const reply = new Bundler(client).execute(QUERY, PATIENT);
+  await turn();
+  client.calls[0]?.fail(new SupersededError("not kept"));
+  await expect(reply).rejects.toThrow(SupersededError);
+});
+
+test("under overload an operation that waits too long for its turn is refused before its deadline", async () => {
+  const client = fakeClient();
+  const bundler = new Bundler(client, { waitMillisMax: 5 });
+  const settled = Promise.allSettled(Array.from({ length: 12 }, () => bundler.execute(QUERY, PATIENT)));
+  await new Promise((resolve) => setTimeout(resolve, 30));
+  client.calls[0]?.answer();
+  expect((await settled).slice(10)).toMatchObject([
+    { status: "fulfilled" },
+    { reason: { name: "OverloadedError" } },
+  ]);
+  expect(client.calls).toHaveLength(1);
+});

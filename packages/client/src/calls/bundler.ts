@@ -1,0 +1,243 @@
+import { present } from "@destiny/core/kernel/invariant";
+import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import type { Client } from "./client.ts";
+import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
+import type { ReceiptOption } from "./receipt-option.ts";
+import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";
+import type { Executed } from "../proofs/verified-reply.ts";
+
+/** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
+const REQUEST_OVERHEAD_BYTES = 256;
+const OPERATION_OVERHEAD_BYTES = 8;
+const RESULT_OVERHEAD_BYTES = 64;
+/**
+ * Delay of the bundler's timeout after an operation's deadline, so that the client's more detailed error can
+ * arrive first. The client reports only at the latest deadline of a bundle, so operations with earlier
+ * deadlines need the bundler's timeout.
+ */
+const GRACE_MILLIS = 50;
+/** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
+const BUNDLES_MAX = 8;
+const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
+
+/** Options of one operation. */
+export interface ExecuteOptions {
+  /** Time in milliseconds from now by which the promise resolves or rejects. */
+  readonly deadlineMillis: number;
+  /** Maximum size of the operation's result. Defaults to the limit for all operations. */
+  readonly resultBytesMax?: number;
+  /**
+   * Cancels the operation: the promise rejects with the signal's reason. An operation that was already sent
+   * may still execute.
+   */
+  readonly signal?: AbortSignal;
+  readonly receipt?: ReceiptOption | undefined;
+}
+
+/** Options of a {@link Bundler}. */
+export interface BundlerOptions {
+  /**
+   * Maximum time in the queue. When a reply arrives, operations that have been queued for longer are rejected
+   * with {@link OverloadedError}. If absent, operations wait until their deadline.
+   */
+  readonly waitMillisMax?: number;
+}
+
+/** An operation that has not settled. `since` is the time at which the operation was queued. */
+interface Waiting extends Sized {
+  readonly receipt: ReceiptOption | undefined;
+  readonly since: number;
+  settled: boolean;
+  readonly deadline: number;
+  readonly resolve: (executed: Executed) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+/**
+ * Packs many operations into few signed requests. Operations that are submitted in one turn of the event
+ * loop, or while the pipeline is full, are sent together; an idle bundler adds no delay. Operations keep
+ * their order of submission. When results are large, fewer requests are in flight: see {@link ResultWindow}.
+ */
+export class Bundler {
+  readonly #client: Pick<Client, "submit">;
+  readonly #waitMillisMax: number;
+  #waiting = new Set<Waiting>();
+  readonly #underWay = new Set<readonly Waiting[]>();
+  readonly #window = new ResultWindow();
+  /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
+  #sent = { commands: 0, resultBytes: 0 };
+  #scheduled = false;
+
+  constructor(
+    client: Pick<Client, "submit">,
+    { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {},
+  ) {
+    this.#client = client;
+    this.#waitMillisMax = waitMillisMax;
+  }
+
+  /** Number of queued operations. The caller must bound this number. */
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /** Executes one operation, encoded by `encodeOperation`. Rejects like `Client.submit`. */
+  execute(operation: Uint8Array, options: ExecuteOptions): Promise<Executed> {
+    const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal, receipt } = options;
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const since = runningMillis();
+      const deadline = since + deadlineMillis;
+      const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, since, deadline };
+      const expire = (): void => settle(() => reject(this.#expired(waiting)));
+      const abort = (): void => settle(() => reject(signal?.reason));
+      const late = new Countdown(deadlineMillis + GRACE_MILLIS, expire);
+      const settle = (how: () => void): void => {
+        waiting.settled = true;
+        late.stop();
+        signal?.removeEventListener("abort", abort);
+        how();
+        this.#waiting.delete(waiting);
+      };
+      const waiting: Waiting = {
+        ...each,
+        receipt,
+        settled: false,
+        resolve: (executed) => settle(() => resolve(executed)),
+        reject: (reason) => settle(() => reject(reason)),
+      };
+      signal?.addEventListener("abort", abort, { once: true });
+      this.#waiting.add(waiting);
+      this.#schedule();
+    });
+  }
+
+  /** Creates the deadline error. An operation that is still queued is reported as not sent. */
+  #expired(waiting: Waiting): DeadlineError {
+    return this.#waiting.has(waiting)
+      ? new DeadlineError("the deadline passed before its turn came", false)
+      : new DeadlineError("no reply that could be verified came in time", true);
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    queueMicrotask(() => {
+      this.#scheduled = false;
+      this.#next();
+    });
+  }
+
+  #next(): void {
+    while (this.#underWay.size < BUNDLES_MAX && this.#waiting.size > 0) {
+      const bundle = this.#nextBundle();
+      const refusal = bundle[0]?.receipt?.refusal;
+      if (refusal !== undefined) {
+        bundle[0]?.reject(refusal);
+        continue;
+      }
+      if (this.#underWay.size > 0 && !this.#window.fits([...this.#underWay, bundle])) return;
+      for (const each of bundle) this.#waiting.delete(each);
+      this.#underWay.add(bundle);
+      void this.#submit(bundle);
+    }
+  }
+
+  /**
+   * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
+   * size, fit in one reply. A call for a receipt is a bundle of its own.
+   */
+  #nextBundle(): readonly Waiting[] {
+    let bytes = REQUEST_OVERHEAD_BYTES;
+    let resultBytes = 0;
+    const bundle: Waiting[] = [];
+    for (const each of this.#waiting) {
+      if (each.receipt?.isWanted === true) return bundle.length > 0 ? bundle : [each];
+      bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
+      resultBytes += each.resultBytes;
+      const full =
+        bundle.length >= LIMITS.requestCommandsMax ||
+        bytes > LIMITS.requestBytesMax ||
+        resultBytes > LIMITS.requestResultsBytesMax;
+      if (full && bundle.length > 0) break;
+      bundle.push(each);
+    }
+    return bundle;
+  }
+
+  /** Submits a bundle with the latest deadline of its operations, and settles the operations. */
+  async #submit(bundle: readonly Waiting[]): Promise<void> {
+    const before = this.#sent;
+    const after = {
+      commands: before.commands + bundle.filter((each) => !isQuery(each)).length,
+      resultBytes: bundle.reduce((sum, each) => sum + each.resultBytes, before.resultBytes),
+    };
+    this.#sent = after;
+    try {
+      const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
+      const operations = bundle.map(bytesToSend);
+      const reply = await this.#client.submit(operations, { deadlineMillis: Math.max(1, left) });
+      this.#window.observe(
+        bundle,
+        reply.outcomes.map((outcome) => (outcome.ok ? outcome.result.length : 0)),
+      );
+      for (const [position, { resolve }] of bundle.entries()) {
+        present(reply.outcomes[position], "one outcome per operation");
+        resolve({ reply, position });
+      }
+      this.#refuseOverdue();
+    } catch (error) {
+      const displaced = this.#sent !== after && exceedsKeptBytes(this.#sent.resultBytes - before.resultBytes);
+      if (error instanceof SupersededError && displaced) {
+        this.#onReplyLost(bundle, this.#sent.commands === before.commands);
+      } else for (const { reject } of bundle) reject(error);
+    } finally {
+      this.#underWay.delete(bundle);
+      this.#next();
+    }
+  }
+
+  /**
+   * Rejects operations that have been queued for too long. Called only after a reply, which shows that the
+   * cluster works and that the wait is caused by overload.
+   */
+  #refuseOverdue(): void {
+    const limit = this.#waitMillisMax;
+    const now = runningMillis();
+    for (const each of this.#waiting) {
+      if (now - each.since <= limit) return;
+      each.reject(
+        new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
+      );
+    }
+  }
+
+  /**
+   * Called when the results of later bundles have displaced this bundle's reply at the replicas. A bundle of
+   * queries is sent again, unless a command was sent with or after those queries: a query must not see the
+   * effect of a later command.
+   */
+  #onReplyLost(bundle: readonly Waiting[], mayRepeat: boolean): void {
+    this.#window.reset();
+    if (mayRepeat) {
+      this.#waiting = new Set([...bundle.filter(({ settled }) => !settled), ...this.#waiting]);
+      return;
+    }
+    for (const each of bundle) {
+      each.reject(isQuery(each) ? new OverloadedError(REPLY_LOST) : new DeadlineError(REPLY_LOST, true));
+    }
+  }
+}
+
+/**
+ * Returns the bytes of an operation for its request, and marks the operation as sent. After that, the caller
+ * can no longer ask for a receipt.
+ */
+function bytesToSend({ operation, receipt }: Waiting): Uint8Array {
+  if (receipt === undefined) return operation;
+  receipt.isSent = true;
+  return receipt.isWanted ? encodeOperation(OperationKind.Receipt, operation) : operation;
+}

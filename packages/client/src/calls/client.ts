@@ -1,0 +1,366 @@
+import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { RefusalCode } from "@destiny/core/wire/reply";
+import { type Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import { CertifiedReader } from "../reads/certified-reader.ts";
+import { checkOptionNames } from "./check-options.ts";
+import type { ClusterDescription } from "../cluster-description.ts";
+import {
+  checkMillis,
+  type FullOptions,
+  type SubmitOptions,
+} from "./connect-options.ts";
+import { EpochProofs } from "../epochs/epoch-proofs.ts";
+import type { Lineage } from "../epochs/lineage.ts";
+import { type OnEpoch, tellEpoch } from "../epochs/on-epoch.ts";
+import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
+import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
+import { type Link, LinkPool, type LinkSource } from "../links/link-pool.ts";
+import { keepNearest } from "./nearest.ts";
+import { type ProofVerifier } from "../proof-verifier.ts";
+import type { LinkEvents } from "../links/replica-link.ts";
+import { RequestSigner } from "../session/request-signer.ts";
+import { Session } from "../session/session.ts";
+import { positionIn, sessionOptionsOf } from "./session-options.ts";
+import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
+import { SharedLinks } from "../links/shared-links.ts";
+import { Submission } from "../session/submission.ts";
+import { Timestamps } from "../session/timestamps.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
+
+const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
+
+/** The functions that settle a submission's promise, and that remove its abort listener. */
+interface Pending {
+  readonly resolve: (reply: VerifiedReply) => void;
+  readonly reject: (error: unknown) => void;
+  readonly release: () => void;
+}
+
+/** The dependencies that `openClient` creates for a client. */
+interface ClientParts {
+  readonly cluster: ClusterDescription;
+  readonly options: FullOptions;
+  readonly key: Ed25519Key;
+  readonly proofs: ProofVerifier | null;
+  readonly pool: LinkSource;
+  readonly onEpoch: OnEpoch | undefined;
+  /**
+   * Whether other clients may use the same connections. Unneeded links then stay open, because closing a link
+   * to a shared connection frees nothing at the replica.
+   */
+  readonly sharesLinks: boolean;
+  /** Releases the resources that were opened for this client alone. */
+  readonly release: () => Promise<void>;
+}
+
+/**
+ * A client of a cluster, created by `openClient`. Each submission executes at most once, and in the order
+ * of submission unless replicas are faulty. Every promise settles by its deadline. The protocol is in {@link
+ * Session}; this class supplies the links, timers and proof verification.
+ */
+export class Client {
+  /** The client's public key, which identifies the client in requests, in replies and in the genesis. */
+  readonly id: Digest;
+  readonly #parts: ClientParts;
+  readonly #pool: SharedLinks;
+  readonly #proofs: EpochProofs;
+  readonly #stopFollowing: (() => void) | undefined;
+  #cluster: ClusterDescription;
+  #session: Session;
+  /**
+   * The id, in the current epoch, of the replica that the option `coordinator` names. Undefined if the option
+   * names no replica.
+   */
+  #chosen: ReplicaId | undefined;
+  readonly #hello: Uint8Array;
+  readonly #links = new Map<ReplicaId, Link>();
+  readonly #pending = new Map<number, Pending>();
+  readonly #misbehaviour = new Map<ReplicaId, number>();
+  /** For each replica whose link is down, the reason. */
+  readonly #troubles = new Map<ReplicaId, string>();
+  /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
+  #lineage: Promise<Lineage | undefined> | undefined;
+  #reader: CertifiedReader | undefined;
+  /** The number of submissions so far. Each submission is identified by its number, called its ticket. */
+  #tickets = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAt: Micros = Number.POSITIVE_INFINITY;
+  #onReached: ((error?: Error) => void) | undefined;
+  #closing: Promise<void> | undefined;
+  readonly #closed = new AbortController();
+
+  /** Called only by `openClient`, which creates the parts. */
+  constructor(parts: ClientParts) {
+    const { cluster, options, key, pool } = parts;
+    const signer = new RequestSigner(cluster, key, new Timestamps());
+    this.id = signer.client;
+    this.#parts = parts;
+    this.#pool = new SharedLinks(pool);
+    this.#hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: signer.client });
+    this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
+    this.#proofs = new EpochProofs(cluster, parts.proofs);
+    this.#proofs.enter(this.#cluster);
+    this.#chosen = positionIn(this.#cluster, cluster, options.coordinator);
+    const session = sessionOptionsOf(this.#cluster, options, this.#chosen ?? this.id);
+    this.#session = new Session(session, signer, this.#port());
+    this.#stopFollowing = pool.epochs?.listen({
+      leave: () => this.#leave(),
+      enter: (next) => this.#enter(next),
+    });
+    if (this.#cluster !== cluster) tellEpoch(parts.onEpoch, this.#cluster);
+  }
+
+  /** The description of the newest epoch that this client knows. */
+  get cluster(): ClusterDescription {
+    return this.#cluster;
+  }
+
+  /** The replica that this client believes to be its coordinator. */
+  get coordinator(): ReplicaId | null {
+    return this.#session.coordinator;
+  }
+
+  /**
+   * The reader that makes certified reads under this client's key and over this client's links. The reader
+   * closes with the client.
+   */
+  get reader(): CertifiedReader {
+    const { cluster, key, proofs, pool } = this.#parts;
+    this.#reader ??= new CertifiedReader({
+      ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool) },
+      ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined },
+    });
+    if (this.#closed.signal.aborted) void this.#reader.close();
+    return this.#reader;
+  }
+
+  /** Number of protocol violations seen from each replica. */
+  get misbehaviour(): ReadonlyMap<ReplicaId, number> {
+    return this.#misbehaviour;
+  }
+
+  /**
+   * Submits one operation, or several as one signed request whose operations execute consecutively and are
+   * answered or refused together. Operations are encoded by `encodeOperation`; do not change the bytes before
+   * the promise settles. Rejects with an error from `client-errors.ts` or with the signal's reason.
+   */
+  submit(
+    operations: Uint8Array | readonly Uint8Array[],
+    options: SubmitOptions = {},
+  ): Promise<VerifiedReply> {
+    const { signal, deadlineMillis = this.#parts.options.deadlineMillis } = options;
+    return new Promise((resolve, reject) => {
+      checkOptionNames(options, SUBMIT_OPTIONS);
+      const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
+      signal?.throwIfAborted();
+      this.#tickets += 1;
+      const ticket = this.#tickets;
+      const abort = (): void => this.#session.cancel(ticket, signal?.reason, now());
+      signal?.addEventListener("abort", abort, { once: true });
+      const release = (): void => signal?.removeEventListener("abort", abort);
+      this.#pending.set(ticket, { resolve, reject, release });
+      const list = operations instanceof Uint8Array ? [operations] : operations;
+      this.#session.submit(new Submission(ticket, list, deadline), now());
+    });
+  }
+
+  /**
+   * Returns the reply with all handovers from the genesis on, so that its proof verifies against the
+   * `client.json` of any epoch. Without them, the proof verifies only against the file with which this client
+   * began, and against later files. Returns the reply unchanged if no replica supplies the handovers.
+   */
+  async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
+    const { pool } = this.#parts;
+    if (reply.proof === null || pool.epochs?.chain.describe(0) !== undefined) return reply;
+    this.#lineage ??= fetchLineage(this.#cluster, pool.pageSources?.() ?? [], this.#closed.signal).catch(
+      () => {
+        this.#lineage = undefined;
+        return undefined;
+      },
+    );
+    const epochs = await this.#lineage;
+    return epochs === undefined ? reply : { ...reply, epochs };
+  }
+
+  /** Rejects all pending submissions with {@link ClosedError}, and closes all connections. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** Opens the first links. Called by `openClient`, and at the start of each later epoch. */
+  start(): void {
+    this.#session.start(now());
+    if (this.#chosen !== undefined) this.#session.prefer(this.#chosen, now());
+  }
+
+  /**
+   * Resolves once enough links are up to get an answer. Called by `openClient` directly after {@link
+   * Client.start}.
+   */
+  reached(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const { connectMillis } = this.#parts.options;
+      const late = new Countdown(connectMillis, () => reject(new ConnectError(this.#unreachable())));
+      this.#onReached = (error) => {
+        late.stop();
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+    });
+  }
+
+  /**
+   * Periodically looks for the replica with the shortest round trip, and moves to that coordinator. Called by
+   * `openClient` for a given key; a new key is drawn to fit the nearest replica.
+   */
+  seekNearest(): void {
+    if (this.#parts.options.coordinator !== "nearest") return;
+    keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#closed.signal);
+  }
+
+  /** Called when an epoch has ended. Closes the links, because replica ids may change. */
+  #leave(): void {
+    for (const link of this.#links.values()) link.close();
+    this.#links.clear();
+    this.#troubles.clear();
+    this.#misbehaviour.clear();
+  }
+
+  /** Called when a later epoch begins. Moves the pending submissions to a new session. */
+  #enter(next: ClusterDescription): void {
+    const { options, onEpoch } = this.#parts;
+    const chosen = positionIn(next, this.#cluster, this.#chosen);
+    const first = chosen ?? positionIn(next, this.#cluster, this.coordinator);
+    this.#chosen = chosen;
+    this.#cluster = next;
+    this.#lineage = undefined;
+    this.#proofs.enter(next);
+    this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
+    this.start();
+    // Load the new epoch's public keys while the links connect. An error is ignored here, because the
+    // verification of a proof meets the same error.
+    if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
+    tellEpoch(onEpoch, next);
+  }
+
+  async #close(): Promise<void> {
+    this.#closed.abort();
+    this.#stopFollowing?.();
+    void this.#reader?.close();
+    this.#session.close();
+    clearTimeout(this.#timer);
+    for (const link of this.#links.values()) link.close();
+    await Promise.all([this.#parts.release(), this.#proofs.close()]);
+  }
+
+  #port(): SessionPort {
+    return {
+      dial: (replica) => this.#dial(replica),
+      hangUp: this.#parts.sharesLinks ? undefined : (replica) => this.#hangUp(replica),
+      send: (replica, message) => this.#links.get(replica)?.send(message),
+      verify: (job) => void this.#verify(job),
+      settle: (ticket, settlement) => this.#settle(ticket, settlement),
+      wake: (at) => this.#wake(at),
+      report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
+    };
+  }
+
+  #dial(replica: ReplicaId): void {
+    const user = { client: this.id, hello: this.#hello, events: this.#events() };
+    const link = this.#pool.open(replica, user);
+    if (link !== null) this.#links.set(replica, link);
+  }
+
+  #hangUp(replica: ReplicaId): void {
+    this.#links.get(replica)?.close();
+    this.#links.delete(replica);
+  }
+
+  #events(): LinkEvents {
+    return {
+      up: (replica, coordinator) => {
+        this.#troubles.delete(replica);
+        this.#session.linkUp(replica, coordinator, now());
+        this.#checkReached();
+      },
+      notice: (replica, notice) => this.#session.notice(replica, notice, now()),
+      down: (replica, reason) => {
+        this.#troubles.set(replica, reason.message);
+        this.#session.linkDown(replica, now());
+        this.#checkListed();
+      },
+      message: (replica, reply) => this.#session.receive(replica, reply, now()),
+    };
+  }
+
+  /** Resolves {@link Client.reached} when enough links are up: a quorum for plain replies, otherwise one. */
+  #checkReached(): void {
+    const { replyScheme, faults } = this.#cluster;
+    const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
+    let up = 0;
+    for (const link of this.#links.values()) if (link.up) up += 1;
+    if (up >= needed) this.#onReached?.();
+  }
+
+  /**
+   * Rejects {@link Client.reached} when f + 1 replicas have refused the client's key. Refusals are recognised
+   * by their text, because a gateway's relay passes on only the text.
+   */
+  #checkListed(): void {
+    const unlisted = describeRefusal(RefusalCode.NotAdmitted);
+    const refusals = [...this.#troubles.values()].filter((reason) => reason === unlisted);
+    if (refusals.length >= this.#cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
+  }
+
+  #unreachable(): string {
+    const reasons = [...this.#troubles].map(([replica, reason]) => `replica ${replica}: ${reason}`);
+    const trouble = this.#pool.epochs?.trouble;
+    return ["the cluster could not be reached in time", ...reasons, ...(trouble ? [trouble] : [])].join("; ");
+  }
+
+  async #verify(job: ProofJob): Promise<void> {
+    const session = this.#session;
+    let aggregate: Uint8Array | null;
+    try {
+      aggregate = await this.#proofs.prove(job.reply, job.root, job.submission.since);
+    } catch {
+      // The verifier failed, for example because it was closed before this client.
+      return this.#session.verificationFailed(job);
+    }
+    // If the epoch has changed, the sender's id may now belong to another replica, which must not be blamed
+    // for the invalid proof.
+    if (aggregate === null && session !== this.#session) return this.#session.verificationFailed(job);
+    this.#session.verified(job, aggregate, now());
+  }
+
+  #settle(ticket: number, settlement: Settlement): void {
+    const pending = this.#pending.get(ticket);
+    if (pending === undefined) return;
+    this.#pending.delete(ticket);
+    pending.release();
+    if (!settlement.ok) return pending.reject(settlement.error);
+    const { reply } = settlement;
+    const epochs = this.#pool.epochs && reply.proof && lineageOf(this.#pool.epochs.chain);
+    pending.resolve(epochs ? { ...reply, epochs } : reply);
+  }
+
+  /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */
+  #wake(at: Micros): void {
+    if (this.#timerAt <= at) return;
+    clearTimeout(this.#timer);
+    this.#timerAt = at;
+    const millis = Math.max(0, Math.ceil((at - now()) / 1000));
+    this.#timer = setTimeout(() => {
+      this.#timerAt = Number.POSITIVE_INFINITY;
+      this.#session.tick(now());
+    }, millis);
+  }
+}
+
+/** The clock for deadlines and retries. It counts only the time in which this process runs. */
+function now(): Micros {
+  return runningMillis() * 1000;
+}

@@ -1,0 +1,125 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClusterDescription } from "../cluster-description.ts";
+import type { OnEpoch } from "../epochs/on-epoch.ts";
+import type { LinkPoolOptions, LinkSource } from "../links/link-pool.ts";
+import type { ProofVerifier } from "../proof-verifier.ts";
+
+/** Options of `openClient`. Times are in milliseconds. */
+export interface ConnectOptions {
+  readonly cluster: ClusterDescription;
+  /**
+   * Seed of the client's Ed25519 key, 32 bytes; without one, a new key is made, for clusters that admit anyone. One
+   * process at a time may use a key.
+   */
+  readonly seed?: Uint8Array;
+  /**
+   * The replica that proposes this client's commands: `"nearest"` by round-trip time, a replica id, or
+   * `"assigned"`, the replica that the cluster has assigned to this key. The default is `"nearest"`, or
+   * `"assigned"` if `links` is given. A client always leaves a coordinator that fails. Unless this option is
+   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. The option has no effect
+   * in protocols in which one replica proposes all commands.
+   */
+  readonly coordinator?: ReplicaId | "nearest" | "assigned";
+  /** The default of {@link SubmitOptions.deadlineMillis} for this client; 30,000 if absent. */
+  readonly deadlineMillis?: number;
+  /** How long to try to reach the cluster before `openClient` rejects; 10,000 by default. */
+  readonly connectMillis?: number;
+  /**
+   * Whether `openClient` waits until enough replicas are connected to get a reply; true by default. If false,
+   * `openClient` does not wait, and submissions wait for the replicas until their deadline.
+   */
+  readonly awaitReplicas?: boolean;
+  /** Maximum number of requests in flight: 8 by default, and never more than the cluster allows. */
+  readonly pipeline?: number;
+  /** Maximum number of submissions that wait for room in the pipeline; 1024 by default. */
+  readonly queueMax?: number;
+  /** Time to wait for a reply before the first retry; 1000 by default. */
+  readonly retryMillis?: number;
+  /** Longest time between two attempts; 8000 by default. */
+  readonly retryMaxMillis?: number;
+  /**
+   * A proof verifier that several clients share, and that the caller closes. If absent, the client opens its
+   * own verifier.
+   */
+  readonly proofs?: ProofVerifier;
+  /**
+   * Connections that several clients of this process share. If absent, the client opens its own connections.
+   */
+  readonly links?: LinkSource;
+  /** Options of the connections that the client opens itself. Ignored if `links` is given. */
+  readonly pool?: LinkPoolOptions;
+  /**
+   * Called with the content of a new `client.json` when the client has followed the cluster to a later epoch.
+   */
+  readonly onEpoch?: OnEpoch | undefined;
+  /** Called once with a warning if proof verification will be slow on this machine. */
+  readonly log?: (line: string) => void;
+}
+
+/** Options of one submission. */
+export interface SubmitOptions {
+  /** Time in milliseconds from now by which the promise resolves or rejects. */
+  readonly deadlineMillis?: number;
+  /** Cancels the submission: the promise rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
+}
+
+/** The options of {@link ConnectOptions} that have defaults, with the defaults filled in. */
+export interface FullOptions extends Required<Pick<ConnectOptions, keyof typeof DEFAULTS | "coordinator">> {
+  /** Whether the client leaves a working coordinator if another one is faster. */
+  readonly leavesSlow: boolean;
+}
+
+const DEFAULTS = {
+  deadlineMillis: 30_000,
+  connectMillis: 10_000,
+  pipeline: 8,
+  queueMax: 1024,
+  retryMillis: 1000,
+  retryMaxMillis: 8000,
+} as const;
+
+/** Maximum delay that `setTimeout` supports. */
+const MILLIS_MAX = 2 ** 31 - 1;
+
+/** Fills in the defaults. Throws `RangeError` for an option that is out of range. */
+export function withDefaults(options: ConnectOptions): FullOptions {
+  if (options.onEpoch !== undefined && typeof options.onEpoch !== "function")
+    throw new RangeError("onEpoch must be a function, which is given the content of the new client.json");
+  const pipeline = Math.min(whole(options, "pipeline"), options.cluster.pipeline);
+  const { coordinator = options.links === undefined ? "nearest" : "assigned" } = options;
+  return {
+    leavesSlow: options.coordinator !== "assigned",
+    coordinator: checkCoordinator(coordinator, options.cluster.replicas.length),
+    deadlineMillis: whole(options, "deadlineMillis"),
+    connectMillis: whole(options, "connectMillis"),
+    pipeline,
+    queueMax: whole(options, "queueMax"),
+    retryMillis: whole(options, "retryMillis"),
+    retryMaxMillis: whole(options, "retryMaxMillis"),
+  };
+}
+
+/** Returns `millis`. Throws `RangeError` unless the value is positive and within the range of a timer. */
+export function checkMillis(name: string, millis: number): number {
+  if (!(millis > 0 && millis <= MILLIS_MAX)) {
+    throw new RangeError(`${name} must be above 0 and at most ${MILLIS_MAX}, not ${millis}`);
+  }
+  return millis;
+}
+
+function checkCoordinator(
+  coordinator: FullOptions["coordinator"],
+  replicas: number,
+): FullOptions["coordinator"] {
+  if (coordinator === "nearest" || coordinator === "assigned") return coordinator;
+  if (Number.isInteger(coordinator) && coordinator >= 0 && coordinator < replicas) return coordinator;
+  const choice = `"nearest", "assigned", or the number of a replica, 0 to ${replicas - 1}`;
+  throw new RangeError(`coordinator must be ${choice}, not ${coordinator}`);
+}
+
+function whole(options: ConnectOptions, name: keyof typeof DEFAULTS): number {
+  const value = checkMillis(name, options[name] ?? DEFAULTS[name]);
+  if (!Number.isInteger(value)) throw new RangeError(`${name} must be a whole number, not ${value}`);
+  return value;
+}

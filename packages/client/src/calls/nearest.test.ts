@@ -1,0 +1,92 @@
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { encodeNotice } from "@destiny/core/wire/client-link";
+import { encodeFrame } from "@destiny/core/wire/frame-parser";
+import { toDigest } from "@destiny/core/wire/reader";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { FakeReplica } from "@destiny/testkit/client/fake-replica";
+import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
+import { afterEach, expect, test } from "vitest";
+import { openClient } from "./open-client.ts";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { chooseFrom, drawNearest, findNearer, seedFor } from "./nearest.ts";
+import { ProofVerifier } from "../proof-verifier.ts";
+
+const scripted = new ScriptedCluster(3);
+const open: { close(): Promise<void> }[] = [];
+
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((each) => each.close()));
+});
+
+/** Three replicas, each so far away, and those that say that they are crowded. */
+async function replicasAt(
+  millis: readonly number[],
+  crowded: readonly number[] = [],
+): Promise<ClusterDescription> {
+  const fakes = await Promise.all(millis.map((_, id) => FakeReplica.listen(id)));
+  open.push(...fakes);
+  for (const [id, fake] of fakes.entries()) {
+    fake.script = (message, send) => {
+      if (message.type !== "hello") return;
+      const { client } = message;
+      const coordinator = defaultCoordinatorOf(client, fakes.length);
+      const notice = { client, latest: 0, assigns: true, crowded: crowded.includes(id) };
+      send(encodeFrame(encodeNotice(notice)));
+      setTimeout(() => send({ type: "welcome", replica: id, coordinator }), millis[id]);
+    };
+  }
+  return scripted.description(fakes.map(({ address }) => address));
+}
+
+test("a new client has the nearest replica for its coordinator", async () => {
+  const cluster = await replicasAt([600, 600, 0]);
+  const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
+  const client = await openClient({ cluster, proofs });
+  open.push(client);
+  expect(client.coordinator).toBe(2);
+});
+
+test("or the one that its program names", async () => {
+  const cluster = await replicasAt([0, 0, 0]);
+  const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
+  for (const coordinator of [0, 1, 2]) {
+    const client = await openClient({ cluster, proofs, coordinator });
+    open.push(client);
+    expect(client.coordinator).toBe(coordinator);
+  }
+  for (const coordinator of [3, -1, 0.5, Number.NaN, "near" as "nearest"]) {
+    await expect(openClient({ cluster, proofs, coordinator })).rejects.toThrow(/"nearest", "assigned", or/);
+  }
+});
+
+test("clients in one place choose the same replica, but none that is crowded if there is another", () => {
+  const trips = new Map([2, 1, 0, 3].map((replica) => [replica, replica === 0 ? 50_000 : 1_000 * replica]));
+  const choices = (...crowded: number[]): Set<number | undefined> =>
+    new Set(Array.from({ length: 60 }, () => chooseFrom({ trips, crowded: new Set(crowded) })));
+  expect(choices()).toEqual(new Set([1]));
+  expect(choices(1)).toEqual(new Set([2]));
+  expect(choices(1, 2, 3)).toEqual(new Set([1, 2, 3]));
+});
+
+test("replicas say in time whether they are crowded", async () => {
+  const cluster = await replicasAt([0, 5, 600], [0]);
+  // A busy machine may delay any answer.
+  await expect.poll(() => drawNearest(cluster, AbortSignal.timeout(10_000)), { timeout: 20_000 }).toBe(1);
+});
+
+test("a client with a key of its own finds a replica that is clearly nearer, and no other", async () => {
+  const cluster = await replicasAt([300, 600, 0]);
+  const client = toDigest(openEd25519().publicKeyFromSeed(seedFor(0, 3)));
+  const { signal } = new AbortController();
+  expect(await findNearer(cluster, client, 0, signal)).toBe(2);
+  expect(await findNearer(cluster, client, 2, signal)).toBeUndefined();
+  expect(await findNearer(cluster, client, 2, AbortSignal.abort())).toBeUndefined();
+});
+
+test("if no replica answers, none is the nearest, and nobody waits for long", async () => {
+  const cluster = await replicasAt([0, 0, 0]);
+  await Promise.all(open.splice(0).map((each) => each.close()));
+  expect(await drawNearest(cluster, AbortSignal.timeout(60_000))).toBeUndefined();
+  const silent = await replicasAt([100_000, 100_000, 100_000]);
+  expect(await drawNearest(silent, AbortSignal.timeout(50))).toBeUndefined();
+});

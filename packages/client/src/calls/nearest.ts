@@ -1,0 +1,190 @@
+import { randomBytes, randomInt } from "node:crypto";
+import { DIGEST_BYTES, type Digest, type Micros, type ReplicaId } from "@destiny/core/kernel/ids";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import type { Notice } from "@destiny/core/wire/client-link";
+import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { toDigest } from "@destiny/core/wire/reader";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ClusterDescription } from "../cluster-description.ts";
+import type { FullOptions } from "./connect-options.ts";
+import { type Link, LinkPool } from "../links/link-pool.ts";
+
+const SEED_BYTES = 32;
+/** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
+const ASKED_MAX = 32;
+/**
+ * Round-trip times that differ by at most this much count as equal. Users do not notice such a difference,
+ * and a busy machine causes similar delays.
+ */
+const AS_NEAR: Micros = 20_000;
+/**
+ * Time to wait for other replicas after the first answer, because one client's handshakes share a processor.
+ */
+const GRACE_MILLIS = 50;
+/** Number of measurements in which a replica must be nearer than the coordinator. */
+const MEASUREMENTS = 3;
+const MEASUREMENT_MILLIS = 5_000;
+/** Delay after connecting before a client with a given seed first looks for the nearest replica. */
+const SEEK_MILLIS = 3_000;
+/**
+ * Interval between later searches. The nearest replica may have been down, or the client may have left that
+ * replica for another reason.
+ */
+const SEEK_AGAIN_MILLIS = 600_000;
+
+/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
+export async function drawSeed(
+  cluster: ClusterDescription,
+  { coordinator, connectMillis }: FullOptions,
+): Promise<Uint8Array> {
+  const wanted =
+    coordinator === "nearest"
+      ? await drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)))
+      : coordinator;
+  return typeof wanted === "number" ? seedFor(wanted, cluster.faults.n) : randomBytes(SEED_BYTES);
+}
+
+interface Seeker {
+  readonly id: Digest;
+  readonly cluster: ClusterDescription;
+  readonly coordinator: ReplicaId | null;
+}
+
+/**
+ * Calls `prefer` with the nearest replica shortly after the start, and later with any replica that is clearly
+ * nearer than the client's coordinator. Stops when the signal aborts.
+ */
+export function keepNearest(client: Seeker, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
+  const seek = async (isFirst: boolean): Promise<void> => {
+    const { id, cluster, coordinator } = client;
+    let found: ReplicaId | undefined;
+    if (isFirst) found = await drawNearest(cluster, signal);
+    else if (coordinator !== null) found = await findNearer(cluster, id, coordinator, signal);
+    if (signal.aborted) return;
+    if (found !== undefined && cluster === client.cluster) prefer(found);
+    timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
+  };
+  let timer = setTimeout(() => void seek(true), SEEK_MILLIS).unref();
+  signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
+}
+
+/**
+ * Draws random seeds until the key's default coordinator is this replica, so that the client needs no
+ * reassignment request.
+ */
+export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
+  const { publicKeyFromSeed } = openEd25519();
+  for (;;) {
+    const seed = Uint8Array.from(randomBytes(SEED_BYTES));
+    if (defaultCoordinatorOf(toDigest(publicKeyFromSeed(seed)), n) === coordinator) return seed;
+  }
+}
+
+/** Probes the replicas and chooses a coordinator with {@link chooseFrom}. Undefined if no replica answers. */
+export async function drawNearest(
+  cluster: ClusterDescription,
+  signal: AbortSignal,
+): Promise<ReplicaId | undefined> {
+  const client = toDigest(randomBytes(DIGEST_BYTES));
+  const replicas = someOf(cluster);
+  return chooseFrom(await ask({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }));
+}
+
+/**
+ * Chooses the lowest id among the nearest replicas that are not crowded, so that clients in one location
+ * share batches; fuller batches cost less per command. If all the nearest replicas are crowded, chooses one
+ * of them at random.
+ */
+export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
+  const least = Math.min(...trips.values());
+  const near = [...trips].flatMap(([replica, trip]) => (trip <= least + AS_NEAR ? [replica] : []));
+  const free = near.filter((replica) => !crowded.has(replica));
+  if (free.length > 0) return Math.min(...free);
+  return near.length === 0 ? undefined : near[randomInt(near.length)];
+}
+
+/**
+ * Returns the nearest replica if repeated measurements show that replica to be clearly nearer than the
+ * client's coordinator; otherwise undefined.
+ */
+export async function findNearer(
+  cluster: ClusterDescription,
+  client: Digest,
+  coordinator: ReplicaId,
+  signal: AbortSignal,
+): Promise<ReplicaId | undefined> {
+  const replicas = [...new Set([coordinator, ...someOf(cluster)])];
+  const least = new Map<ReplicaId, Micros>();
+  let nearest: ReplicaId | undefined;
+  for (let i = 0; i < MEASUREMENTS && !signal.aborted; i += 1) {
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(MEASUREMENT_MILLIS)]);
+    const { trips } = await ask({ cluster, client, replicas, signal: limit });
+    for (const [replica, trip] of trips) {
+      least.set(replica, Math.min(trip, least.get(replica) ?? trip));
+    }
+    const [first] = [...least].sort(([, a], [, b]) => a - b);
+    // If the coordinator does not answer, no replica is returned: the session handles failed coordinators.
+    if (first === undefined || first[1] + AS_NEAR >= (least.get(coordinator) ?? 0)) return undefined;
+    nearest = first[0];
+  }
+  return signal.aborted ? undefined : nearest;
+}
+
+function someOf({ replicas }: ClusterDescription): ReplicaId[] {
+  const asked = Math.min(replicas.length, ASKED_MAX);
+  const first = randomInt(Math.max(replicas.length, 1));
+  return Array.from({ length: asked }, (_, i) => {
+    return (first + Math.floor((i * replicas.length) / asked)) % replicas.length;
+  });
+}
+
+interface Survey {
+  readonly cluster: ClusterDescription;
+  readonly client: Digest;
+  readonly replicas: readonly ReplicaId[];
+  /** Ends the survey. */
+  readonly signal: AbortSignal;
+  /** Ends the survey this long after the first answer. */
+  readonly graceMillis?: number;
+}
+
+/** The replicas' answers to a hello. */
+export interface Answers {
+  /** The round-trip time of each replica that has answered the hello. */
+  readonly trips: ReadonlyMap<ReplicaId, Micros>;
+  /** The replicas that report high load. */
+  readonly crowded: ReadonlySet<ReplicaId>;
+}
+
+/** Sends a hello to each replica over a new connection, and measures the round-trip times. */
+async function ask(survey: Survey): Promise<Answers> {
+  const { cluster, client, replicas, signal, graceMillis } = survey;
+  const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
+  const pool = new LinkPool(cluster);
+  const trips = new Map<ReplicaId, Micros>();
+  const crowded = new Set<ReplicaId>();
+  let links: readonly (Link | null)[] = [];
+  let grace: NodeJS.Timeout | undefined;
+  await new Promise<void>((resolve) => {
+    const waiting = new Set(replicas);
+    const settle = (replica: ReplicaId): void => {
+      waiting.delete(replica);
+      if (waiting.size === 0) resolve();
+    };
+    const up = (replica: ReplicaId, _: ReplicaId, trip: Micros): void => {
+      if (waiting.has(replica)) trips.set(replica, trip);
+      if (graceMillis !== undefined) grace ??= setTimeout(resolve, graceMillis);
+      settle(replica);
+    };
+    signal.addEventListener("abort", () => resolve(), { once: true });
+    if (signal.aborted || waiting.size === 0) return resolve();
+    const notice = (replica: ReplicaId, it: Notice): void => {
+      if (it.crowded) crowded.add(replica);
+    };
+    const events = { up, down: settle, message: () => undefined, notice };
+    links = replicas.map((replica) => pool.open(replica, { client, hello, events }));
+  });
+  clearTimeout(grace);
+  for (const link of links) link?.close();
+  return { trips, crowded };
+}

@@ -1,0 +1,47 @@
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { runningMillis } from "@destiny/system/time/running-time";
+import { Client } from "./client.ts";
+import { type ConnectOptions, withDefaults } from "./connect-options.ts";
+import { LinkPool } from "../links/link-pool.ts";
+import { drawSeed } from "./nearest.ts";
+import { openProofVerifier } from "../proof-verifier.ts";
+
+const SEED_BYTES = 32;
+
+/**
+ * Connects to a cluster. Rejects with {@link ConnectError} if too few replicas answer in time, with
+ * `RangeError` for options out of range, and with `ConfigurationError` if the cluster's keys are invalid.
+ */
+export async function openClient(options: ConnectOptions): Promise<Client> {
+  const { cluster } = options;
+  const begun = runningMillis();
+  const full = withDefaults(options);
+  const seed = options.seed ?? (await drawSeed(cluster, full));
+  if (seed.length !== SEED_BYTES)
+    throw new RangeError(`a client's seed has ${SEED_BYTES} bytes, not ${seed.length}`);
+  const key = openEd25519().keyFromSeed(seed);
+  const opened =
+    options.proofs === undefined
+      ? await openProofVerifier(cluster, options.log)
+      : { proofs: options.proofs, close: async () => undefined };
+  const pool = options.links ?? new LinkPool(cluster, options.pool);
+  const shared = {
+    cluster,
+    pool,
+    onEpoch: options.onEpoch,
+    sharesLinks: options.links !== undefined,
+    proofs: opened.proofs,
+    release: opened.close,
+  };
+  const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
+  const client = new Client({ ...shared, options: { ...full, connectMillis }, key });
+  try {
+    client.start();
+    if (options.awaitReplicas !== false) await client.reached();
+    if (options.seed !== undefined) client.seekNearest();
+    return client;
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+}

@@ -1,0 +1,17 @@
+import { FOLLOWING_PROTOCOL } from "../epochs/epoch-notice.ts";
+
+/**
+ * ALPN name of the client protocol. It keeps a client from talking to another server or to the replicas'
+ * mesh.
+ */
+export const CLIENT_PROTOCOL = "destiny-client/1";
+/** The client protocol with heartbeats and notices (`core/wire/client-link`). Used if both ends offer it. */
+const NOTICE_PROTOCOL = "destiny-client/2";
+/** The client protocol that also has certified reads (`core/wire/client-reads`). */
+const READ_PROTOCOL = "destiny-client/3";
+/** The protocols that have certified reads. */
+export const READ_PROTOCOLS: readonly unknown[] = [FOLLOWING_PROTOCOL, READ_PROTOCOL];
+/** The protocols that have heartbeats and notices. */
+export const NOTICE_PROTOCOLS: readonly unknown[] = [...READ_PROTOCOLS, NOTICE_PROTOCOL];
+/** The ALPN protocols without epochs that clients and replicas offer, in order of preference. */
+export const CLIENT_PROTOCOLS: readonly string[] = [READ_PROTOCOL, NOTICE_PROTOCOL, CLIENT_PROTOCOL];

@@ -1,0 +1,40 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
+import { describeRefusal } from "../client-errors.ts";
+
+/** Maximum number of clients that share one connection. Every released replica accepts this many. */
+export const CLIENTS_PER_CONNECTION_MAX = 256;
+
+/** The limits at which a replica refuses a hello, with their numbers on the wire. */
+export const ConnectionLimit = {
+  Connections: 1,
+  Clients: 2,
+  ClientsPerConnection: 3,
+} as const;
+export type ConnectionLimit = (typeof ConnectionLimit)[keyof typeof ConnectionLimit];
+
+/**
+ * The refusal of a hello at a limit. A hello has no timestamp and no coordinator, so these two fields carry the value and the
+ * number of the limit. Clients before version 0.3.0 ignore both fields and read the refusal as `Busy`.
+ */
+export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: number): Refusal {
+  return { type: "refusal", client, code: RefusalCode.Busy, timestamp: value, coordinator: limit };
+}
+
+/** Says why a replica refused a hello. */
+export function describeRefusedHello({ code, timestamp: value, coordinator: limit }: Refusal): string {
+  if (code !== RefusalCode.Busy) return describeRefusal(code);
+  switch (limit) {
+    case ConnectionLimit.Connections:
+      return (
+        `the replica has reached its limit of ${value} client connections ` +
+        "(limits.clientConnectionsMax in replica.json, or the open-file limit of its process)"
+      );
+    case ConnectionLimit.Clients:
+      return `the replica has reached its limit of ${value} connected clients`;
+    case ConnectionLimit.ClientsPerConnection:
+      return `the connection has reached its limit of ${value} clients`;
+    default:
+      return "the replica has reached its limit of client connections (limits.clientConnectionsMax in replica.json)";
+  }
+}

@@ -1,0 +1,170 @@
+import type { OpenSocket } from "./open-socket.ts";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClusterDescription, ReplicaAddress } from "../cluster-description.ts";
+import { EpochFollower, type PageSource } from "../epochs/epoch-follower.ts";
+import type { EpochNotice } from "../epochs/epoch-notice.ts";
+import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
+import { fetchEpochPage } from "../epochs/fetch-epochs.ts";
+import { clientContext } from "./open-tls.ts";
+import { type LinkUser, ReplicaLink } from "./replica-link.ts";
+
+/** For this long after a change of the epoch, links redial without backoff. */
+const HURRY_MILLIS = 3_000;
+/** Minimum time between two requests for handovers to an address that shows an unexpected certificate. */
+const STRANGER_MILLIS = 500;
+/** While no link is up, one more address is asked for handovers after each such period. */
+const SILENCE_MILLIS = 3_000;
+
+/** One client's handle on a connection to a replica. Other clients may share the connection. */
+export interface Link {
+  /** Whether the replica has welcomed the client. */
+  readonly up: boolean;
+  send(message: Uint8Array): void;
+  close(): void;
+}
+
+/** Opens a client's links to replicas: directly (`LinkPool`), or in a browser through gateways. */
+export interface LinkSource {
+  /**
+   * Attaches a client to a connection to the replica that has this id in the newest epoch. Returns null if
+   * there is no such replica.
+   */
+  open(replica: ReplicaId, user: LinkUser): Link | null;
+  /**
+   * Notifies clients of each later epoch, in which replica ids may differ. If absent, the clients stay in
+   * their first epoch.
+   */
+  readonly epochs?: EpochFollower | undefined;
+  /**
+   * Returns one function for each machine that can be asked for handovers, the proofs that epochs have ended.
+   */
+  pageSources?(): readonly PageSource[];
+}
+
+/** Options of a {@link LinkPool}. Several pools of one process may share them. */
+export interface LinkPoolOptions {
+  readonly epochs?: EpochFollower | undefined;
+  /** Gives the address at which this process reaches a replica, if that is not the one in the description. */
+  readonly locate?: ((address: ReplicaAddress) => ReplicaAddress) | undefined;
+  /** Opens the pool's TCP connections; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
+}
+
+/**
+ * The connections of one process to a cluster, one per replica for every 256 clients. Without sharing, every
+ * client would cost both ends a handshake, and every command a separate write and read.
+ */
+export class LinkPool implements LinkSource {
+  readonly epochs: EpochFollower;
+  readonly #locate: (address: ReplicaAddress) => ReplicaAddress;
+  readonly #openSocket: OpenSocket | undefined;
+  #links = new Map<ReplicaId, Set<ReplicaLink>>();
+  /** The epoch to which the replica ids in `#links` refer. */
+  #epoch: number;
+  /** Until this value of `performance.now()`, links redial without backoff. */
+  #hurriesUntil: number;
+  /** For each replica with an unexpected certificate, the earliest time of the next request for handovers. */
+  readonly #strangers = new Map<ReplicaId, number>();
+  #silentSince: number | undefined;
+  #asked = 0;
+
+  constructor(cluster: ClusterDescription, { epochs, locate, openSocket }: LinkPoolOptions = {}) {
+    this.epochs = epochs ?? new EpochFollower(cluster);
+    this.#locate = locate ?? ((address) => address);
+    this.#openSocket = openSocket;
+    this.#epoch = this.epochs.epoch;
+    this.#hurriesUntil = this.#epoch > (cluster.epoch ?? 0) ? performance.now() + HURRY_MILLIS : 0;
+  }
+
+  open(replica: ReplicaId, user: LinkUser): Link | null {
+    if (this.#epoch !== this.epochs.epoch) this.#enter();
+    const address = this.epochs.cluster.replicas[replica];
+    if (address === undefined) return null;
+    const links = this.#links.get(replica) ?? new Set();
+    const link =
+      [...links].find((each) => each.knows(user.client)) ??
+      [...links].find((each) => each.hasRoom) ??
+      this.#linkTo(this.#locate(address));
+    this.#links.set(replica, links.add(link));
+    link.attach(user);
+    return {
+      get up() {
+        return link.isUp(user.client);
+      },
+      send: (message) => link.send(user.client, message),
+      close: () => detach(links, link, user.client),
+    };
+  }
+
+  pageSources(): readonly PageSource[] {
+    return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address), this.#openSocket));
+  }
+
+  #enter(): void {
+    this.#epoch = this.epochs.epoch;
+    this.#links = new Map();
+    this.#strangers.clear();
+    this.#hurriesUntil = performance.now() + HURRY_MILLIS;
+  }
+
+  #linkTo(address: ReplicaAddress): ReplicaLink {
+    const onDown = (reason: Error): void => this.#onDown(address, reason);
+    return new ReplicaLink({
+      address,
+      context: clientContext(),
+      openSocket: this.#openSocket,
+      epoch: this.#epoch,
+      hurriesUntil: this.#hurriesUntil,
+      onDown,
+    });
+  }
+
+  /** Called when a connection ends or fails. Asks for handovers if a later epoch may be the cause. */
+  #onDown(address: ReplicaAddress, reason: Error): void {
+    if (!this.epochs.isHeeded) return;
+    const now = performance.now();
+    if (reason instanceof LaterEpochError) return void this.#follow(address, reason.notice);
+    if (reason instanceof OtherCertificateError && now >= (this.#strangers.get(address.id) ?? 0)) {
+      this.#strangers.set(address.id, now + STRANGER_MILLIS);
+      this.#look(address);
+    }
+    this.#lookIfSilent(now);
+  }
+
+  async #follow(address: ReplicaAddress, { epoch, handover }: EpochNotice): Promise<void> {
+    if (handover.length > 0) await this.epochs.offer(handover);
+    if (this.epochs.isHeeded && this.epochs.epoch < epoch) this.#look(address);
+  }
+
+  /**
+   * While no link is up, periodically asks a replica without a link for handovers. An idle client has only
+   * one link, and would otherwise never learn of a later epoch once that replica is gone.
+   */
+  #lookIfSilent(now: number): void {
+    const isHeard = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
+    this.#silentSince = isHeard ? undefined : (this.#silentSince ?? now);
+    if (this.#silentSince === undefined || now < this.#silentSince + SILENCE_MILLIS) return;
+    this.#silentSince = now;
+    const undialled = this.epochs.cluster.replicas.filter(({ id }) => !this.#links.get(id)?.size);
+    this.#asked += 1;
+    const address = undialled[this.#asked % undialled.length];
+    if (address !== undefined) this.#look(this.#locate(address));
+  }
+
+  #look(address: ReplicaAddress): void {
+    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address, this.#openSocket));
+  }
+}
+
+/**
+ * Returns the function that asks this address for handovers. The TLS certificate is not checked, because
+ * handovers carry their own proof and the rest of the answer is not used.
+ */
+function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress, openSocket?: OpenSocket): PageSource {
+  return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket });
+}
+
+function detach(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {
+  link.detach(client);
+  if (link.idle) links.delete(link);
+}

@@ -1,0 +1,393 @@
+import { CLIENT_PROTOCOLS, NOTICE_PROTOCOLS, READ_PROTOCOLS } from "./client-protocols.ts";
+import type { OpenSocket } from "./open-socket.ts";
+import { isIP } from "node:net";
+import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
+import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { decodeNotice, HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/client-link";
+import {
+  decodeReplicaMessage,
+  REPLY_BYTES_MAX,
+  type ReplicaMessage,
+} from "@destiny/core/wire/client-protocol";
+import {
+  decodeReadMessage,
+  decodeReadReply,
+  isReadMessage,
+  ReadRefusal,
+  type ReadReply,
+} from "@destiny/core/wire/client-reads";
+import { FrameParser } from "@destiny/core/wire/frame-parser";
+import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
+import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import { Countdown } from "@destiny/system/time/running-time";
+import type { ReplicaAddress } from "../cluster-description.ts";
+import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
+import { decodeEpochNotice, FOLLOWING_PROTOCOL } from "../epochs/epoch-notice.ts";
+import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
+import { handshakeQueueOf } from "./handshake-queue.ts";
+import { fingerprintOf, openTls } from "./open-tls.ts";
+import { RequestWriter } from "./request-writer.ts";
+
+/** Timeout from the start of a connection attempt to the replica's welcome. */
+const GREETING_MILLIS = 5000;
+/**
+ * Interval between the heartbeats of a connection that sends nothing else. The replica echoes each heartbeat.
+ */
+const HEARTBEAT_MILLIS = 2000;
+/** Number of heartbeat intervals without data from the replica after which the connection is closed. */
+const SILENT_HEARTBEATS_MAX = 5;
+const REDIAL_MIN_MILLIS = 50;
+const REDIAL_MAX_MILLIS = 5000;
+
+/** The events that a link reports to each of its clients. */
+export interface LinkEvents {
+  /**
+   * The replica proved its identity, welcomed this client and named the client's coordinator. `roundTrip` is
+   * the time from the hello to the welcome.
+   */
+  up(replica: ReplicaId, coordinator: ReplicaId, roundTrip: Micros): void;
+  /** The link broke, or could not be opened. The link redials by itself. */
+  down(replica: ReplicaId, reason: Error): void;
+  /** The replica sent a reply to a request, or a refusal. */
+  message(replica: ReplicaId, reply: Reply): void;
+  /** The replica reported its load and this client's latest timestamp. */
+  notice(replica: ReplicaId, notice: Notice): void;
+  /** The replica answered a certified read. Only clients that make such reads need this method. */
+  read?(replica: ReplicaId, reply: ReadReply): void;
+}
+
+/** A client that uses a link. */
+export interface LinkUser {
+  readonly client: Digest;
+  /** The client's encoded hello, the first message that the client sends on each connection. */
+  readonly hello: Uint8Array;
+  readonly events: LinkEvents;
+}
+
+export interface LinkOptions {
+  readonly address: ReplicaAddress;
+  readonly context: SecureContext;
+  /** Opens the TCP connection; a direct one by default. */
+  readonly openSocket?: OpenSocket | undefined;
+  readonly heartbeatMillis?: number | undefined;
+  /** The epoch in which the replica has the id `address.id`; 0 by default. */
+  readonly epoch?: number;
+  /** Until this value of `performance.now()`, the link redials without backing off, because the replica is entering the epoch. */
+  readonly hurriesUntil?: number;
+  /**
+   * Called with the reason when a connection or an attempt has ended, before the clients get their `down`
+   * event.
+   */
+  readonly onDown?: (reason: Error) => void;
+}
+
+interface Attachment {
+  readonly user: LinkUser;
+  welcomed: boolean;
+  /** The time in milliseconds at which the client's hello was written. */
+  greetedAt: number;
+}
+
+/**
+ * A connection to one replica, shared by one or more clients. The link reconnects while any client is
+ * attached. The replica is authenticated by its certificate's fingerprint.
+ */
+export class ReplicaLink {
+  readonly #options: LinkOptions;
+  readonly #users = new Map<Digest, Attachment>();
+  /** The clients whose hellos are unanswered, oldest first. The replica answers hellos in order. */
+  #greeting: Attachment[] = [];
+  /**
+   * The clients that count against the connection's limit: the attached ones, and detached ones that said
+   * hello on this connection, because the replica counts a client until the connection ends. The value is
+   * true if the replica has welcomed the client on this connection.
+   */
+  #known = new Map<Digest, boolean>();
+  /**
+   * Writes to the connection. Defined from the check of the replica's certificate until the connection ends.
+   */
+  #writer: RequestWriter | undefined;
+  /** Frees this link's place in the queue of handshakes. */
+  #leaveQueue: (() => void) | undefined;
+  /** The timer for the next connection attempt, or for repeating the refused hellos. */
+  #timer: NodeJS.Timeout | undefined;
+  #greetingEnd: Countdown | undefined;
+  #heartbeat: NodeJS.Timeout | undefined;
+  /** Ends the connection, or the attempt to open one; undefined if there is neither. */
+  #end: ((reason: Error) => void) | undefined;
+  #takesReads = false;
+  /**
+   * Whether the replica is still in an earlier epoch than this link. The replica's messages are ignored while
+   * this holds.
+   */
+  #isBehind = false;
+  /** Whether a message was sent since the last heartbeat interval began. */
+  #hasSpoken = false;
+  #silentHeartbeats = 0;
+  #welcomedAt = Number.POSITIVE_INFINITY;
+  #failures = 0;
+
+  constructor(options: LinkOptions) {
+    this.#options = options;
+  }
+
+  /** Attaches a client. The link dials when the first client attaches. */
+  attach(user: LinkUser): void {
+    const attachment = { user, welcomed: false, greetedAt: 0 };
+    this.#users.set(user.client, attachment);
+    if (!this.knows(user.client)) this.#known.set(user.client, false);
+    if (this.#writer !== undefined) this.#hello(attachment);
+    else if (this.#users.size === 1 && this.#end === undefined) this.dial();
+  }
+
+  /** Detaches a client. The connection is closed when the last client detaches. */
+  detach(client: Digest): void {
+    this.#users.delete(client);
+    if (this.#writer === undefined) this.#known.delete(client);
+    if (this.#users.size > 0) return;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#end?.(new Error("nobody uses the link any more"));
+  }
+
+  /** Whether no client is attached. */
+  get idle(): boolean {
+    return this.#users.size === 0;
+  }
+
+  /** Whether the replica has welcomed a client on the present connection. */
+  get isWelcomed(): boolean {
+    return this.#welcomedAt !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the connection can take one more client. */
+  get hasRoom(): boolean {
+    return this.#known.size < CLIENTS_PER_CONNECTION_MAX;
+  }
+
+  /** Whether this client already counts against the connection's limit of clients. */
+  knows(client: Digest): boolean {
+    return this.#known.has(client);
+  }
+
+  /** Whether the replica has welcomed this client. */
+  isUp(client: Digest): boolean {
+    return this.#users.get(client)?.welcomed === true;
+  }
+
+  /** Starts a connection attempt. After a failure the link redials automatically. */
+  dial(): void {
+    const { clientHost, clientPort } = this.#options.address;
+    this.#end = (reason) => this.#onClose(reason);
+    this.#leaveQueue = handshakeQueueOf(clientHost, clientPort).enter(() => this.#open());
+  }
+
+  #open(): void {
+    const { address, context, openSocket } = this.#options;
+    const options: ConnectionOptions = {
+      secureContext: context,
+      ALPNProtocols: [FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS],
+      // The certificate is self-signed. `#greet` authenticates the replica by the certificate's fingerprint.
+      rejectUnauthorized: false,
+    };
+    if (isIP(address.clientHost) === 0) options.servername = address.clientHost;
+    const attempt = new AbortController();
+    this.#end = (reason) => attempt.abort(reason);
+    const late = new Error(`no welcome within ${GREETING_MILLIS} ms`);
+    this.#greetingEnd = new Countdown(GREETING_MILLIS, () => this.#end?.(late));
+    const target = { host: address.clientHost, port: address.clientPort };
+    openTls(target, options, { signal: attempt.signal, openSocket }, {
+      failed: (error) => this.#onClose(error),
+      secured: (socket) => this.#onSecure(socket),
+    });
+  }
+
+  #onSecure(socket: TLSSocket): void {
+    let reason: Error | undefined;
+    const fail = (error: Error): void => {
+      reason ??= error;
+      socket.destroy();
+    };
+    this.#end = fail;
+    socket.setNoDelay(true);
+    socket.on("error", fail);
+    socket.once("end", () => fail(new Error("the replica closed the connection")));
+    socket.once("close", () => this.#onClose(reason ?? new Error("the connection broke")));
+    this.#greet(socket, fail);
+  }
+
+  /**
+   * Sends a client's message. The message is dropped if the replica has not welcomed the client or is not
+   * reading.
+   */
+  send(client: Digest, message: Uint8Array): void {
+    if (!this.isUp(client)) return;
+    if (!this.#takesReads && isReadMessage(message)) return this.#refuseRead(message);
+    this.#hasSpoken = true;
+    this.#writer?.offer(message);
+  }
+
+  /**
+   * Refuses a certified read locally, because the replica runs an earlier version and would close the
+   * connection on receiving the read.
+   */
+  #refuseRead(frame: Uint8Array): void {
+    const message = unlessMalformed(() => decodeReadMessage(frame));
+    if (message?.type !== "read") return;
+    const { client, id } = message;
+    queueMicrotask(() => this.#onRead({ client, id, outcome: ReadRefusal.Unsupported }));
+  }
+
+  #onRead(reply: ReadReply): void {
+    this.#users.get(reply.client)?.user.events.read?.(this.#options.address.id, reply);
+  }
+
+  #hello(attachment: Attachment): void {
+    this.#greeting.push(attachment);
+    attachment.greetedAt = performance.now();
+    this.#hasSpoken = true;
+    this.#writer?.write(attachment.user.hello);
+  }
+
+  #greet(socket: TLSSocket, fail: (error: Error) => void): void {
+    if (fingerprintOf(socket) !== this.#options.address.fingerprint) return fail(new OtherCertificateError());
+    this.#isBehind = false;
+    const parser = new FrameParser(REPLY_BYTES_MAX, (frame) => {
+      try {
+        this.#onFrame(frame, fail);
+      } catch (error) {
+        if (!(error instanceof DecodeError || error instanceof LaterEpochError)) throw error;
+        parser.stop();
+        fail(error);
+      }
+    });
+    socket.on("data", (chunk: Buffer) => {
+      this.#silentHeartbeats = 0;
+      // Convert to a plain Uint8Array, because `Buffer.slice` returns a view where a copy is needed.
+      const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+      if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
+    });
+    this.#writer = new RequestWriter(socket);
+    this.#takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
+    if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol)) {
+      const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;
+      this.#heartbeat = setInterval(() => this.#beat(fail), heartbeatMillis);
+    }
+    for (const attachment of this.#users.values()) this.#hello(attachment);
+  }
+
+  /**
+   * Sends a heartbeat if needed, and closes a silent connection. Silence is counted in heartbeats rather than
+   * by the clock, so that a pause of this process does not count against the replica.
+   */
+  #beat(fail: (error: Error) => void): void {
+    this.#silentHeartbeats += 1;
+    if (this.#silentHeartbeats > SILENT_HEARTBEATS_MAX) return fail(new Error("the replica is silent"));
+    if (!this.#hasSpoken) this.#writer?.write(HEARTBEAT);
+    this.#hasSpoken = false;
+  }
+
+  #onFrame(frame: Uint8Array, fail: (error: Error) => void): void {
+    if (isHeartbeat(frame) || !this.#isOfEpoch(frame)) return;
+    const { address } = this.#options;
+    const notice = decodeNotice(frame);
+    if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
+    const read = decodeReadReply(frame);
+    if (read !== null) return this.#onRead(read);
+    const message = decodeReplicaMessage(frame);
+    if (message.type === "welcome") return this.#onWelcome(message);
+    if (message.type === "refusal" && message.code === RefusalCode.Busy) this.#writer?.allowRepeats();
+    const attachment = this.#users.get(message.client);
+    if (attachment?.welcomed === true) return attachment.user.events.message(address.id, message);
+    if (message.type === "refusal") return this.#onRefusal(message, fail);
+    // A reply to a detached client is ignored. Only a reply before the first welcome is a protocol error.
+    if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
+  }
+
+  /**
+   * Returns whether to process the frame. Returns false for an epoch notice, which is handled here, and for
+   * all frames of a replica that is in an earlier epoch. Throws `LaterEpochError` if the replica is in a
+   * later epoch.
+   */
+  #isOfEpoch(frame: Uint8Array): boolean {
+    const named = decodeEpochNotice(frame);
+    if (named === null) return !this.#isBehind;
+    const { epoch = 0 } = this.#options;
+    if (named.epoch > epoch) throw new LaterEpochError(named);
+    this.#isBehind = named.epoch < epoch;
+    return false;
+  }
+
+  /**
+   * Handles a refusal for a client that the replica has not welcomed. Such a refusal answers either the
+   * client's hello, or a request of a client that has detached.
+   */
+  #onRefusal(refusal: Refusal, fail: (error: Error) => void): void {
+    const { client } = refusal;
+    const reason = new Error(describeRefusedHello(refusal));
+    const attachment = this.#users.get(client);
+    if (this.#welcomedAt === Number.POSITIVE_INFINITY) {
+      // The replica closes a connection whose first hello it refuses. Another client goes first on the next connection.
+      if (attachment !== undefined && this.#users.delete(client)) this.#users.set(client, attachment);
+      return fail(reason);
+    }
+    if (this.#known.get(client) === true || this.#greeting[0]?.user.client !== client) return;
+    this.#greeting.shift();
+    this.#timer ??= setTimeout(() => this.#repeatHellos(), REDIAL_MAX_MILLIS * (0.5 + Math.random() / 2));
+    attachment?.user.events.down(this.#options.address.id, reason);
+  }
+
+  #repeatHellos(): void {
+    this.#timer = undefined;
+    for (const attachment of this.#users.values()) {
+      if (!attachment.welcomed && !this.#greeting.includes(attachment)) this.#hello(attachment);
+    }
+  }
+
+  #onWelcome({ replica, coordinator }: ReplicaMessage & { type: "welcome" }): void {
+    const { address } = this.#options;
+    if (replica !== address.id) throw new DecodeError(`it says that it is replica ${replica}`);
+    this.#greetingEnd?.stop();
+    this.#leaveQueue?.();
+    this.#welcomedAt = Math.min(this.#welcomedAt, performance.now());
+    const greeted = this.#greeting.shift();
+    if (greeted !== undefined) {
+      greeted.welcomed = true;
+      this.#known.set(greeted.user.client, true);
+      const roundTrip = (performance.now() - greeted.greetedAt) * 1000;
+      return greeted.user.events.up(address.id, coordinator, roundTrip);
+    }
+    // An unsolicited welcome is a new coordinator hint. It names no client, so it is used only if exactly one
+    // client is attached.
+    const [only] = this.#users.values();
+    if (this.#users.size === 1) only?.user.events.up(address.id, coordinator, 0);
+  }
+
+  #onClose(reason: Error): void {
+    this.#greetingEnd?.stop();
+    if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failures = 0;
+    this.#welcomedAt = Number.POSITIVE_INFINITY;
+    clearInterval(this.#heartbeat);
+    clearTimeout(this.#timer);
+    this.#leaveQueue?.();
+    this.#writer = undefined;
+    this.#end = undefined;
+    this.#silentHeartbeats = 0;
+    this.#known = new Map([...this.#users.keys()].map((client) => [client, false]));
+    this.#greeting = [];
+    if (this.#users.size === 0) return;
+    const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
+    if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failures += 1;
+    // The delay is random, from half to all of the span, so that clients do not reconnect simultaneously.
+    const redial = (): void => {
+      this.#timer = undefined;
+      this.dial();
+    };
+    this.#timer = setTimeout(redial, span * (0.5 + Math.random() / 2));
+    this.#options.onDown?.(reason);
+    for (const attachment of [...this.#users.values()]) {
+      attachment.welcomed = false;
+      attachment.user.events.down(this.#options.address.id, reason);
+    }
+  }
+}

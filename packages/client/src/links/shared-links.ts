@@ -1,0 +1,93 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { EpochFollower } from "../epochs/epoch-follower.ts";
+import type { Link, LinkSource } from "./link-pool.ts";
+import type { LinkEvents, LinkUser } from "./replica-link.ts";
+
+interface Shared {
+  readonly link: Link;
+  readonly users: Set<LinkEvents>;
+}
+
+/**
+ * The latest notice and the latest `up` or `down` event of a link. Both are replayed to a user that attaches
+ * later.
+ */
+interface Past {
+  notice?: ((events: LinkEvents) => void) | undefined;
+  state?: (events: LinkEvents) => void;
+}
+
+/**
+ * Lets a client's session and its certified reader share links, because a pool has only one link for each key
+ * and replica. A link closes when its last user has closed its handle.
+ */
+export class SharedLinks {
+  readonly epochs: EpochFollower | undefined;
+  readonly #pool: LinkSource;
+  readonly #links = new Map<ReplicaId, Shared & { readonly past: Past }>();
+
+  constructor(pool: LinkSource) {
+    this.epochs = pool.epochs;
+    this.#pool = pool;
+  }
+
+  /**
+   * Attaches a user to the link to a replica, and opens that link if necessary. Returns null if there is no
+   * such replica. All users must have the same key.
+   */
+  open(replica: ReplicaId, user: LinkUser): Link | null {
+    const { events } = user;
+    const known = this.#links.get(replica);
+    const shared = known ?? this.#dial(replica, user);
+    if (shared === null) return null;
+    const { link, users } = shared;
+    users.add(events);
+    if (known !== undefined) {
+      // The user must get no event before this call returns.
+      queueMicrotask(() => {
+        if (users.has(events)) for (const tell of [known.past.notice, known.past.state]) tell?.(events);
+      });
+    }
+    return {
+      get up() {
+        return link.up;
+      },
+      send: (message) => link.send(message),
+      close: () => {
+        if (!users.delete(events) || users.size > 0) return;
+        this.#links.delete(replica);
+        link.close();
+      },
+    };
+  }
+
+  #dial(replica: ReplicaId, user: LinkUser): Shared | null {
+    const users = new Set<LinkEvents>();
+    const past: Past = {};
+    const tell = (event: (events: LinkEvents) => void): typeof event => {
+      for (const events of users) event(events);
+      return event;
+    };
+    const events: LinkEvents = {
+      up: (from, coordinator, roundTrip) => {
+        past.state = tell((each) => each.up(from, coordinator, roundTrip));
+      },
+      down: (from, reason) => {
+        past.notice = undefined;
+        past.state = tell((each) => each.down(from, reason));
+      },
+      notice: (from, notice) => {
+        tell((each) => each.notice(from, notice));
+        past.notice = (each) => each.notice(from, { ...notice, crowded: false });
+      },
+      message: (from, reply) => {
+        for (const each of users) each.message(from, reply);
+      },
+      read: (from, reply) => void tell((each) => each.read?.(from, reply)),
+    };
+    const link = this.#pool.open(replica, { ...user, events });
+    if (link === null) return null;
+    this.#links.set(replica, { link, users, past });
+    return { link, users };
+  }
+}

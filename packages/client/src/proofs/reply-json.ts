@@ -1,0 +1,74 @@
+import { COUNTER_MAX, DIGEST_BYTES } from "@destiny/core/kernel/ids";
+import { Shape } from "@destiny/core/kernel/json-shape";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { PATH_MAX } from "@destiny/core/wire/merkle";
+import { toDigest } from "@destiny/core/wire/reader";
+import {
+  decodeOutcome,
+  encodeOutcome,
+  OUTCOME_BYTES_MAX,
+  type Outcome,
+  type ProvenReply,
+} from "@destiny/core/wire/reply";
+import { readLineage } from "../epochs/lineage.ts";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
+
+const ENTRY_MAX = 0xffff;
+
+/** The reply as a JSON value: digests and bytes in hexadecimal. */
+export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
+  const { client, timestamp, seq, entry, outcomes, proof, epochs } = reply;
+  return {
+    client: toHex(client),
+    timestamp,
+    seq,
+    entry,
+    results: outcomes.map((outcome) => toHex(encodeOutcome(outcome))),
+    proof: proof && {
+      root: toHex(proof.root),
+      aggregate: toHex(proof.aggregate),
+      index: proof.index,
+      count: proof.count,
+      path: proof.path.map(toHex),
+    },
+    ...(epochs !== undefined && { epochs }),
+  };
+}
+
+/** Reads an unverified reply from parsed JSON; `verifyReply` verifies it. Throws `ShapeError`. */
+export function replyFromJson(json: unknown): VerifiedReply {
+  const shape = new Shape("the reply", json);
+  const proof = shape.field("proof");
+  return {
+    client: toDigest(fromHex(shape.hex("client", DIGEST_BYTES))),
+    timestamp: shape.integer("timestamp", 0, COUNTER_MAX),
+    seq: shape.integer("seq", 0, COUNTER_MAX),
+    entry: shape.integer("entry", 0, ENTRY_MAX),
+    outcomes: readOutcomes(shape),
+    proof: {
+      root: toDigest(fromHex(proof.hex("root", DIGEST_BYTES))),
+      aggregate: fromHex(proof.hexUpTo("aggregate", LIMITS.certificateBytesMax)),
+      index: proof.integer("index", 0, LIMITS.batchBytesMax),
+      count: proof.integer("count", 1, LIMITS.batchBytesMax),
+      path: proof.hexes("path", DIGEST_BYTES, PATH_MAX).map((digest) => toDigest(fromHex(digest))),
+    },
+    ...(shape.has("epochs") && { epochs: readLineage(Object(json).epochs) }),
+  };
+}
+
+function readOutcomes(shape: Shape): Outcome[] {
+  const results = shape.hexesUpTo("results", OUTCOME_BYTES_MAX, LIMITS.requestCommandsMax);
+  return results.map((result) => decodeOutcome(fromHex(result)));
+}
+
+/**
+ * Rebuilds the replica's message from a reply and its proof. Fields are copied by name, so extra properties
+ * of an untrusted proof cannot override the reply's own fields.
+ */
+export function claimOf(reply: VerifiedReply, proof: ReplyProof): ProvenReply {
+  const { client, timestamp, seq, entry, outcomes } = reply;
+  const { aggregate, index, count, path } = proof;
+  const results = outcomes.map(encodeOutcome);
+  return { type: "proven", client, timestamp, seq, entry, index, count, path, aggregate, results };
+}

@@ -1,0 +1,53 @@
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import { decodeOutcome, type Outcome, type PlainReply, type ProvenReply } from "@destiny/core/wire/reply";
+import type { Lineage } from "../epochs/lineage.ts";
+
+/**
+ * The proof with which a reply can be verified offline: a Merkle path from the results to a root, and a
+ * certificate over that root.
+ */
+export interface ReplyProof {
+  /** Root over the results of all requests of the entry. */
+  readonly root: Digest;
+  /** The certificate over (seq, entry, root). */
+  readonly aggregate: Uint8Array;
+  /** Index of this request among the `count` answered requests of the entry. */
+  readonly index: number;
+  readonly count: number;
+  readonly path: readonly Digest[];
+}
+
+/** The outcome of a request that was executed once, at position (`seq`, `entry`) of the global order. */
+export interface VerifiedReply {
+  readonly client: Digest;
+  readonly timestamp: number;
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+  /** One outcome for each operation of the request, in order. */
+  readonly outcomes: readonly Outcome[];
+  /** Null if the reply was accepted because of f + 1 matching replies instead of a certificate. */
+  readonly proof: ReplyProof | null;
+  /**
+   * The proofs of the changes of epoch that lead to the keys of `proof`. Absent if the keys have not changed.
+   */
+  readonly epochs?: Lineage | undefined;
+}
+
+/**
+ * The reply to the request that contained an operation, and the index of that operation's outcome in the
+ * reply.
+ */
+export interface Executed {
+  readonly reply: VerifiedReply;
+  readonly position: number;
+}
+
+/**
+ * Converts a replica's message to the form that callers get. The results are copied, because they are views
+ * that would keep the whole frame in memory.
+ */
+export function toVerifiedReply(reply: ProvenReply | PlainReply, proof: ReplyProof | null): VerifiedReply {
+  const { client, timestamp, seq, entry } = reply;
+  const outcomes = reply.results.map((result) => decodeOutcome(Uint8Array.from(result)));
+  return { client, timestamp, seq, entry, outcomes, proof };
+}

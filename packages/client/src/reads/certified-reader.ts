@@ -1,0 +1,240 @@
+import { randomBytes, randomInt } from "node:crypto";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
+import { QUESTION_BYTES_MAX } from "@destiny/core/wire/read-messages";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { runningMillis } from "@destiny/system/time/running-time";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { EpochProofs } from "../epochs/epoch-proofs.ts";
+import { descend, findVoucher, type Lineage } from "../epochs/lineage.ts";
+import { type OnEpoch, tellEpoch } from "../epochs/on-epoch.ts";
+import { ClosedError, ReadRefusedError } from "../client-errors.ts";
+import { LinkPool, type LinkSource } from "../links/link-pool.ts";
+import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
+import { ReadLinks } from "./read-links.ts";
+import { RunningRead } from "./running-read.ts";
+
+/**
+ * After this time a reader asks the next replica first. A faulty replica could otherwise slow the reader down
+ * with answers that are valid but short or old.
+ */
+const STAY_MILLIS = 10_000;
+
+export interface CertifiedReaderOptions {
+  readonly cluster: ClusterDescription;
+  /** Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that admit anyone. */
+  readonly seed?: Uint8Array | undefined;
+  readonly key?: Ed25519Key | undefined;
+  /**
+   * Opens the links to the replicas. A pool has only one link for each key and replica, so a program that has
+   * a `Client` with the same key must use that client's `reader`.
+   */
+  readonly links?: LinkSource | undefined;
+  /** A verifier for certificates, which the caller closes. If absent, the reader opens its own verifier. */
+  readonly proofs?: ProofVerifier | undefined;
+  /** Whether `links` lead through gateways. */
+  readonly isRelayed?: boolean | undefined;
+  /** The replica that is asked first; a random one by default. */
+  readonly first?: ReplicaId | undefined;
+  /**
+   * Called with the content of a new `client.json` when the reader has followed the cluster to a later epoch.
+   */
+  readonly onEpoch?: OnEpoch | undefined;
+}
+
+export interface ReadOptions {
+  /** Cancels the read: the promise rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Returns whether the question that a replica has answered fits the caller's request. A replica turns each
+   * request, such as "the events after 7", into an exact question, such as "the events 8 to 12". The
+   * certificate proves only the answer to that question, and a faulty replica may choose any question. A
+   * `DecodeError` counts as false.
+   */
+  readonly accepts: (question: Uint8Array) => boolean;
+  /** The replica that is asked first; by default the one that has answered last. */
+  readonly first?: ReplicaId | undefined;
+  /** Called with each `ReadRefusal` of a replica. A single refusal has no proof, so the read continues. */
+  readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
+}
+
+/**
+ * A read that has not settled. The read restarts in each epoch, so its answer is verified only with the keys
+ * of the newest known epoch.
+ */
+interface Reading {
+  readonly start: (first: ReplicaId) => void;
+  readonly stop: () => void;
+  readonly fail: (error: unknown) => void;
+}
+
+/**
+ * Makes certified reads: any one replica sends an answer with a certificate of f + 1 replicas, and nothing is
+ * ordered. The reader asks other replicas if one fails or is slow.
+ */
+export class CertifiedReader {
+  readonly isRelayed: boolean;
+  readonly #links: ReadLinks;
+  readonly #closeListeners = new Set<() => void>();
+  readonly #running = new Set<Reading>();
+  readonly #proofs: EpochProofs;
+  readonly #stopFollowing: (() => void) | undefined;
+  #cluster: ClusterDescription;
+  #replica: ReplicaId;
+  #leaveAt = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  constructor({
+    cluster,
+    seed,
+    key,
+    links,
+    proofs,
+    first,
+    onEpoch,
+    isRelayed = false,
+  }: CertifiedReaderOptions) {
+    this.isRelayed = isRelayed;
+    const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
+    const pool: LinkSource = links ?? new LinkPool(cluster);
+    this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
+    this.#links = new ReadLinks(cluster, signer, pool);
+    this.#proofs = new EpochProofs(cluster, proofs);
+    this.#proofs.enter(this.#cluster);
+    this.#replica = first ?? randomInt(this.#cluster.faults.n);
+    this.#stopFollowing = pool.epochs?.listen({
+      leave: () => {
+        for (const { stop } of this.#running) stop();
+        this.#links.close();
+      },
+      enter: (next) => {
+        this.#cluster = next;
+        this.#proofs.enter(next);
+        this.#replica %= next.faults.n;
+        for (const { start } of this.#running) start(this.#replica);
+        tellEpoch(onEpoch, next);
+      },
+    });
+  }
+
+  /** The description of the newest epoch that the reader knows. */
+  get cluster(): ClusterDescription {
+    return this.#cluster;
+  }
+
+  /** The replicas that cannot be reached at present, each with the reason. */
+  get troubles(): ReadonlyMap<ReplicaId, string> {
+    return this.#links.troubles;
+  }
+
+  /**
+   * Resolves with a verified answer as soon as a replica has one, however long that takes. Rejects with `ReadRefusedError` if f + 1
+   * replicas refuse the request, with `ClosedError`, or with the signal's reason.
+   */
+  read(
+    topic: number,
+    request: Uint8Array,
+    { signal, accepts, first, onRefusal }: ReadOptions,
+  ): Promise<CertifiedRead> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      this.#check(request);
+      let running: RunningRead | undefined;
+      const end = (): void => {
+        running?.stop();
+        signal?.removeEventListener("abort", abort);
+        this.#running.delete(reading);
+      };
+      const fail = (error: unknown): void => {
+        end();
+        reject(error);
+      };
+      const abort = (): void => fail(signal?.reason);
+      const start = (position: ReplicaId): void => {
+        running = new RunningRead({
+          faults: this.cluster.faults,
+          first: position,
+          onRefusal,
+          poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
+          holds: async (read) =>
+            unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
+          resolve: (read, replica) => {
+            end();
+            this.#replica = replica;
+            resolve(read);
+          },
+          reject: fail,
+        });
+      };
+      const reading = { start, stop: () => running?.stop(), fail };
+      start(first ?? this.#choose());
+      signal?.addEventListener("abort", abort);
+      this.#running.add(reading);
+    });
+  }
+
+  /**
+   * Registers a function that is called when the reader closes. Returns the function that removes the
+   * listener.
+   */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.add(listener);
+    return () => void this.#closeListeners.delete(listener);
+  }
+
+  /** Rejects all reads with `ClosedError`, and closes the links. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const listener of this.#closeListeners) listener();
+    for (const { fail } of this.#running) fail(new ClosedError("the connection was closed"));
+    this.#links.close();
+    this.#stopFollowing?.();
+    await this.#proofs.close();
+  }
+
+  #check(request: Uint8Array): void {
+    if (this.#isClosed) throw new ClosedError("the connection was closed");
+    if (this.cluster.replyScheme.kind === "plain") throw new ReadRefusedError(ReadRefusal.Unsupported);
+    if (request.length > QUESTION_BYTES_MAX) throw new ReadRefusedError(ReadRefusal.Malformed);
+  }
+
+  #choose(): ReplicaId {
+    const now = runningMillis();
+    if (now >= this.#leaveAt) this.#replica = (this.#replica + 1) % this.cluster.faults.n;
+    if (now >= this.#leaveAt || !Number.isFinite(this.#leaveAt)) this.#leaveAt = now + STAY_MILLIS;
+    return this.#replica;
+  }
+
+  async #verify(topic: number, read: CertifiedRead): Promise<boolean> {
+    const proofs = await this.#proofs.of(this.#cluster.epoch ?? 0);
+    return (await proofs?.isRead(topic, read)) === true;
+  }
+}
+
+/** A certified read that has been saved. */
+interface SavedRead extends CertifiedRead {
+  readonly topic: number;
+  /**
+   * The last slot that the answer is about, which the caller must know from the question or the answer. The keys of an ended epoch count
+   * only if this slot is given, and is not after that epoch's end.
+   */
+  readonly slot?: number | undefined;
+  /** The answer to `GET /epochs`, if the read is of a later epoch than the description. */
+  readonly epochs?: Lineage | undefined;
+}
+
+/**
+ * Verifies offline that f + 1 replicas of the cluster have certified this answer to this question. Passing
+ * `proofs` avoids opening a new verifier.
+ */
+export async function verifyRead(
+  cluster: ClusterDescription,
+  read: SavedRead,
+  proofs?: ProofVerifier,
+): Promise<boolean> {
+  const { topic, slot = Number.POSITIVE_INFINITY, epochs } = read;
+  const holds = (keys: ClusterDescription): Promise<boolean | null> =>
+    withProofs(keys, verifierFor(keys, cluster, proofs), (verifier) => verifier.isRead(topic, read));
+  return (await findVoucher(await descend(cluster, epochs), () => slot, holds)) !== null;
+}

@@ -1,0 +1,139 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { encodeReadMessage, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
+import { subjectOf } from "@destiny/core/wire/read-messages";
+import { toDigest } from "@destiny/core/wire/reader";
+import { RefusalCode } from "@destiny/core/wire/reply";
+import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import { describeRefusal } from "../client-errors.ts";
+import type { Link, LinkSource } from "../links/link-pool.ts";
+import type { LinkEvents } from "../links/replica-link.ts";
+
+/** How long the links stay open after the last read. */
+const IDLE_MILLIS = 2_000;
+const IDS = 2 ** 32;
+
+/** One request to one replica. */
+export interface Poll {
+  readonly replica: ReplicaId;
+  readonly topic: number;
+  readonly request: Uint8Array;
+  /**
+   * Called once and asynchronously with the outcome, unless the poll is cancelled. The outcome is
+   * `Unavailable` if the link is down.
+   */
+  readonly done: (outcome: ReadReply["outcome"]) => void;
+}
+
+/**
+ * Signs one client's read requests, sends them to replicas, and matches the replies to the requests. Opens
+ * links when they are needed.
+ */
+export class ReadLinks {
+  readonly #preamble: Preamble;
+  readonly #key: Ed25519Key;
+  readonly #client: string;
+  readonly #pool: LinkSource;
+  readonly #links = new Map<ReplicaId, Link>();
+  /** For each replica whose link is down, the reason. */
+  readonly #troubles = new Map<ReplicaId, string>();
+  readonly #polls = new Map<number, Poll>();
+  readonly #unsent = new Set<number>();
+  #nextId = 0;
+  #idle: NodeJS.Timeout | undefined;
+
+  constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource) {
+    this.#preamble = preamble;
+    this.#key = key;
+    this.#client = toDigest(key.publicKey);
+    this.#pool = pool;
+  }
+
+  get troubles(): ReadonlyMap<ReplicaId, string> {
+    return this.#troubles;
+  }
+
+  /** Starts a poll, and returns the function that cancels it. */
+  start(poll: Poll): () => void {
+    const { replica } = poll;
+    const id = this.#nextId;
+    this.#nextId = (id + 1) % IDS;
+    this.#polls.set(id, poll);
+    this.#unsent.add(id);
+    const link = this.#links.get(replica) ?? this.#dial(replica);
+    const trouble = this.#troubles.get(replica);
+    if (link?.up === true) this.#send(id, poll);
+    else if (trouble !== undefined) queueMicrotask(() => this.#end(id, refusalFor(trouble)));
+    return () => {
+      const isWaiting = this.#polls.has(id) && !this.#unsent.has(id);
+      this.#forget(id);
+      if (isWaiting) link?.send(encodeReadMessage({ type: "cancel", client: this.#client, id }));
+    };
+  }
+
+  /** Closes all links. A later poll opens them again. */
+  close(): void {
+    clearTimeout(this.#idle);
+    for (const link of this.#links.values()) link.close();
+    this.#links.clear();
+    this.#troubles.clear();
+  }
+
+  #dial(replica: ReplicaId): Link | null {
+    const client = this.#client;
+    const hello = encodeClientMessage({ type: "hello", cluster: this.#preamble.cluster, client });
+    const link = this.#pool.open(replica, { client, hello, events: this.#events() });
+    if (link !== null) this.#links.set(replica, link);
+    return link;
+  }
+
+  #events(): LinkEvents {
+    const pollsOf = (replica: ReplicaId) => [...this.#polls].filter(([, poll]) => poll.replica === replica);
+    return {
+      up: (replica) => {
+        this.#troubles.delete(replica);
+        for (const [id, poll] of pollsOf(replica)) if (this.#unsent.has(id)) this.#send(id, poll);
+      },
+      down: (replica, { message }) => {
+        this.#troubles.set(replica, message);
+        for (const [id] of pollsOf(replica)) this.#end(id, refusalFor(message));
+      },
+      read: (replica, { id, outcome }) => {
+        if (this.#polls.get(id)?.replica === replica) this.#end(id, outcome);
+      },
+      message: () => undefined,
+      notice: () => undefined,
+    };
+  }
+
+  #send(id: number, { replica, topic, request }: Poll): void {
+    this.#unsent.delete(id);
+    const statement = readRequestStatement(this.#preamble, replica, subjectOf(topic, request, digestOf));
+    const fields = { client: this.#client, id, topic, request, signature: this.#key.sign(statement) };
+    this.#links.get(replica)?.send(encodeReadMessage({ type: "read", ...fields }));
+  }
+
+  #end(id: number, outcome: ReadReply["outcome"]): void {
+    const poll = this.#polls.get(id);
+    this.#forget(id);
+    poll?.done(outcome);
+  }
+
+  #forget(id: number): void {
+    this.#unsent.delete(id);
+    if (!this.#polls.delete(id) || this.#polls.size > 0) return;
+    clearTimeout(this.#idle);
+    this.#idle = setTimeout(() => this.#polls.size === 0 && this.close(), IDLE_MILLIS).unref();
+  }
+}
+
+/**
+ * Converts the reason why a link is down to the outcome of a read. A key that the genesis does not list is
+ * recognised by the text of the refusal, because a gateway's relay passes on only the text.
+ */
+function refusalFor(trouble: string): ReadRefusal {
+  const isUnlisted = trouble === describeRefusal(RefusalCode.NotAdmitted);
+  return isUnlisted ? ReadRefusal.Forbidden : ReadRefusal.Unavailable;
+}

@@ -1,0 +1,116 @@
+import type { FaultModel } from "@destiny/core/kernel/fault-model";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { type CertifiedRead, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
+import { ReadRefusedError } from "../client-errors.ts";
+
+/** After each such period without an answer, one more replica is asked. No replica is asked twice in one period. */
+const WIDEN_MILLIS = 500;
+/**
+ * A request is cancelled after this many periods without an answer. That is twice the time for which a
+ * correct replica keeps a read waiting.
+ */
+const SILENT_PERIODS = 20;
+/** The refusals that repeating the request cannot change. */
+const LASTING: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];
+
+export interface RunningReadOptions {
+  readonly faults: FaultModel;
+  readonly first: ReplicaId;
+  /** Asks one replica, and returns the function that cancels the request. */
+  readonly poll: (replica: ReplicaId, done: (outcome: ReadReply["outcome"]) => void) => () => void;
+  /** Whether the answer is certified and is the one that the caller needs. */
+  readonly holds: (read: CertifiedRead) => Promise<boolean>;
+  readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
+  readonly resolve: (read: CertifiedRead, replica: ReplicaId) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Asked {
+  readonly cancel: () => void;
+  periods: number;
+}
+
+/**
+ * Runs one certified read until a replica has given a valid answer. A client cannot tell a replica that has
+ * no news from a replica that withholds an answer, so a waiting read is soon sent to f + 1 replicas. A
+ * replica that refuses, stays silent or sends an invalid answer is replaced by the next replica.
+ */
+export class RunningRead {
+  readonly #options: RunningReadOptions;
+  readonly #asked = new Map<ReplicaId, Asked>();
+  readonly #askedInPeriod = new Set<ReplicaId>();
+  /** The replicas whose latest reply was a permanent refusal, each with that refusal. */
+  readonly #refusals = new Map<ReplicaId, number>();
+  readonly #timer: NodeJS.Timeout;
+  #next: ReplicaId;
+  /** The number of replicas to ask at the same time. Grows by one in each period, up to f + 1. */
+  #width = 1;
+  #isStopped = false;
+
+  constructor(options: RunningReadOptions) {
+    this.#options = options;
+    this.#next = options.first;
+    this.#timer = setInterval(() => this.#onPeriod(), WIDEN_MILLIS);
+    this.#ask();
+  }
+
+  /** Ends the read without a call of `resolve` or `reject`. */
+  stop(): void {
+    this.#isStopped = true;
+    clearInterval(this.#timer);
+    for (const { cancel } of this.#asked.values()) cancel();
+    this.#asked.clear();
+  }
+
+  #onPeriod(): void {
+    this.#askedInPeriod.clear();
+    this.#width = Math.min(this.#width + 1, this.#options.faults.oneCorrect);
+    for (const [replica, asked] of this.#asked) {
+      asked.periods += 1;
+      if (asked.periods < SILENT_PERIODS) continue;
+      asked.cancel();
+      this.#asked.delete(replica);
+    }
+    this.#ask();
+  }
+
+  #ask(): void {
+    const { faults, poll } = this.#options;
+    const first = this.#next;
+    for (let step = 0; step < faults.n && this.#asked.size < this.#width; step += 1) {
+      const replica = (first + step) % faults.n;
+      if (this.#asked.has(replica) || this.#askedInPeriod.has(replica)) continue;
+      this.#next = (replica + 1) % faults.n;
+      this.#askedInPeriod.add(replica);
+      const cancel = poll(replica, (outcome) => void this.#onOutcome(replica, outcome));
+      this.#asked.set(replica, { cancel, periods: 0 });
+    }
+  }
+
+  async #onOutcome(replica: ReplicaId, outcome: ReadReply["outcome"]): Promise<void> {
+    const { holds, resolve, reject } = this.#options;
+    const asked = this.#asked.get(replica);
+    try {
+      this.#countRefusal(replica, outcome);
+      if (typeof outcome === "number") this.#options.onRefusal?.(replica, outcome);
+      const isValid = typeof outcome !== "number" && (await holds(outcome));
+      if (this.#isStopped) return;
+      if (isValid) return resolve(outcome, replica);
+    } catch (error) {
+      return this.#isStopped ? undefined : reject(error);
+    }
+    if (this.#asked.get(replica) === asked) this.#asked.delete(replica);
+    this.#ask();
+  }
+
+  /**
+   * Records a replica's permanent refusal. Throws `ReadRefusedError` once f + 1 replicas have given the same
+   * one, because at least one of them is correct.
+   */
+  #countRefusal(replica: ReplicaId, outcome: ReadReply["outcome"]): void {
+    if (typeof outcome !== "number" || !LASTING.includes(outcome)) return void this.#refusals.delete(replica);
+    this.#refusals.set(replica, outcome);
+    const alike = [...this.#refusals.values()].filter((refusal) => refusal === outcome);
+    if (alike.length >= this.#options.faults.oneCorrect) throw new ReadRefusedError(outcome as ReadRefusal);
+  }
+}

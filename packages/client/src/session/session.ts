@@ -1,0 +1,394 @@
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import type { Notice } from "@destiny/core/wire/client-link";
+import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
+import {
+  isStamped,
+  type PlainReply,
+  type ProvenReply,
+  type Refusal,
+  RefusalCode,
+  type Reply,
+  rootOfReply,
+} from "@destiny/core/wire/reply";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Coordination } from "./coordination.ts";
+import { Comparison, CoordinatorChoice } from "./coordinator-choice.ts";
+import { ClosedError, SupersededError } from "../client-errors.ts";
+import { Links } from "./links.ts";
+import { PastTimestamps } from "./past-timestamps.ts";
+import { errorOfRefusal } from "./refusal-error.ts";
+import { RequestSender } from "./request-sender.ts";
+import type { RequestSigner } from "./request-signer.ts";
+import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
+import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
+import type { Submission } from "./submission.ts";
+import { Submissions } from "./submissions.ts";
+import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
+
+const KEY_USED_UP = "this key has used up its timestamps: take another key";
+
+/**
+ * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
+ * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
+ * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries
+ * according to the {@link RetrySchedule}. `receive` passes a reply with a certificate to the port for
+ * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate
+ * or from f + 1 replicas that agree.
+ */
+export class Session {
+  readonly #options: SessionOptions;
+  readonly #port: SessionPort;
+  readonly #signer: RequestSigner;
+  readonly #links: Links;
+  readonly #submissions: Submissions;
+  readonly #coordination: Coordination;
+  readonly #sender: RequestSender;
+  readonly #schedule: RetrySchedule;
+  readonly #pause: BusyPause;
+  readonly #past: PastTimestamps;
+  readonly #choice: CoordinatorChoice;
+  /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
+  #greetedBy: Micros = Number.POSITIVE_INFINITY;
+  #closed = false;
+
+  constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, carried?: Submissions) {
+    this.#options = options;
+    this.#port = port;
+    this.#signer = signer;
+    this.#links = new Links(options.faults.n, port);
+    this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
+    this.#coordination = new Coordination(options.faults);
+    this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
+    this.#schedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
+    this.#pause = new BusyPause(signer.client.charCodeAt(0));
+    this.#past = new PastTimestamps(options.faults);
+    const comparison = options.leavesSlow ? new Comparison(signer.client.charCodeAt(1)) : null;
+    this.#choice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
+  }
+
+  /** The replica that this client believes to be its coordinator; null until a replica has named one. */
+  get coordinator(): ReplicaId | null {
+    return this.#coordination.coordinator;
+  }
+
+  /** Opens the first links. Call it once. */
+  start(now: Micros): void {
+    // Requests that were signed in an earlier epoch are broadcast, because any replica can answer a request
+    // that has already executed.
+    this.#goAround(now);
+    if (this.#options.plainReplies) this.#links.dialAll();
+    else this.#links.dial(this.#options.firstReplica);
+    this.#greetedBy = now + this.#options.retryMicros;
+    this.#advance(now);
+  }
+
+  /**
+   * Ends this session and returns one for a later epoch. Only the submissions carry over, because replica ids
+   * may change. The driver closes the old links, then starts the new session.
+   */
+  follow(options: SessionOptions): Session {
+    this.#closed = true;
+    return new Session(options, this.#signer, this.#port, this.#submissions);
+  }
+
+  /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
+  prefer(replica: ReplicaId, now: Micros): void {
+    if (this.#closed) return;
+    this.#choice.prefer(replica);
+    this.#advance(now);
+  }
+
+  /** Queues a submission. {@link SessionPort.settle} reports the outcome, possibly during this call. */
+  submit(submission: Submission, now: Micros): void {
+    if (this.#closed) return this.#submissions.refuse(submission, new ClosedError("the client is closed"));
+    this.#submissions.enqueue(submission);
+    this.#advance(now);
+  }
+
+  /** Rejects a submission with `reason`. Does nothing if the submission has already settled. */
+  cancel(ticket: number, reason: unknown, now: Micros): void {
+    const submission = this.#submissions.byTicket(ticket);
+    if (submission === undefined) return;
+    this.#submissions.settle(submission, { ok: false, error: reason });
+    this.#advance(now);
+  }
+
+  /** Rejects all pending submissions with {@link ClosedError}. */
+  close(): void {
+    this.#closed = true;
+    this.#submissions.rejectAll(() => new ClosedError("the client was closed"));
+  }
+
+  /** Called when a replica has proved its identity and has named this client's coordinator. */
+  linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros): void {
+    if (this.#closed) return;
+    this.#links.set(replica, "up");
+    this.#greetedBy = Number.POSITIVE_INFINITY;
+    const moved = this.#onHint(replica, coordinator, now);
+    const serves = replica === this.coordinator && !moved;
+    if (serves || this.#schedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
+    this.#advance(now);
+  }
+
+  /**
+   * Handles a replica's notice, which includes this client's latest used timestamp. If fewer than f + 1
+   * replicas have reported and one says that our next timestamp is used, the other replicas are asked too.
+   */
+  notice(replica: ReplicaId, { latest, assigns, crowded }: Notice, now: Micros): void {
+    if (this.#closed) return;
+    this.#coordination.hintChoice(replica, assigns);
+    if (crowded && replica === this.coordinator) this.#choice.crowded();
+    this.#past.hear(replica, latest);
+    this.#signer.timestamps.pass(this.#past.sure);
+    if (this.#past.doubts(this.#signer.timestamps.upcoming)) this.#links.dialAll();
+    this.#advance(now);
+  }
+
+  /** Called when the link to a replica broke, or an attempt to open the link failed. */
+  linkDown(replica: ReplicaId, now: Micros): void {
+    if (this.#closed) return;
+    this.#links.set(replica, "down");
+    if (this.coordinator === null) this.#links.dialAll();
+    else if (replica === this.coordinator) this.#goAround(now);
+    this.#advance(now);
+  }
+
+  /** Handles a reply or a refusal from a replica. */
+  receive(replica: ReplicaId, reply: Reply, now: Micros): void {
+    if (this.#closed) return;
+    const submission = this.#submissions.byTimestamp(reply.timestamp);
+    if (reply.client !== this.#signer.client) this.#port.report(replica, Misbehaviour.NotForUs);
+    // A reply to a settled submission is not misbehaviour, because several replicas may answer.
+    else if (submission !== undefined) this.#onReply(replica, reply, submission, now);
+    this.#advance(now);
+  }
+
+  /** Handles the result of {@link SessionPort.verify}: a certificate that proves the root, or null. */
+  verified(job: ProofJob, aggregate: Uint8Array | null, now: Micros): void {
+    if (this.#closed) return;
+    job.submission.proofsUnderWay -= 1;
+    if (aggregate === null) return this.#port.report(job.from, Misbehaviour.BadCertificate);
+    const { reply, root, submission } = job;
+    if (this.#submissions.byTimestamp(reply.timestamp) !== submission) return;
+    const { index, count, path } = reply;
+    this.#accept(submission, reply, { root, aggregate, index, count, path }, now);
+    this.#advance(now);
+  }
+
+  /**
+   * Called when {@link SessionPort.verify} ended without a verdict. The replica is not blamed, and may send
+   * its proof again.
+   */
+  verificationFailed({ submission, from }: ProofJob): void {
+    submission.forgetProof(from);
+  }
+
+  /** Handles the timer requested by {@link SessionPort.wake}. Early or extra calls are harmless. */
+  tick(now: Micros): void {
+    if (this.#closed) return;
+    this.#submissions.expire(now, this.#links.up(), this.coordinator);
+    if (now >= this.#greetedBy) {
+      this.#greetedBy = Number.POSITIVE_INFINITY;
+      this.#links.dialAll();
+    }
+    if (now >= this.#pause.until) {
+      this.#pause.end();
+      if (this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
+    }
+    if (now >= this.#schedule.at && this.#submissions.underWay) this.#retry(now);
+    this.#advance(now);
+  }
+
+  #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
+    if (reply.type === "refusal") return this.#onRefusal(replica, reply, submission, now);
+    if (reply.results.length !== submission.operations.length) {
+      return this.#port.report(replica, Misbehaviour.WrongResult);
+    }
+    if (reply.type === "proven") this.#onProven(replica, reply, submission);
+    else this.#onPlain(replica, reply, submission, now);
+  }
+
+  #onProven(from: ReplicaId, reply: ProvenReply, submission: Submission): void {
+    if (!submission.admitProof(from)) return;
+    const root = rootOfReply(reply, digestOf);
+    if (root === null) return this.#port.report(from, Misbehaviour.BadCertificate);
+    submission.proofsUnderWay += 1;
+    this.#port.verify({ submission, from, reply, root });
+  }
+
+  #onPlain(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
+    // A receipt needs a certificate. The replicas make one when the request is repeated.
+    if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
+    const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
+    if (equal >= this.#options.faults.oneCorrect) this.#accept(submission, reply, null, now);
+  }
+
+  #onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
+    const { code } = refusal;
+    if (code === RefusalCode.NotCoordinator) return void this.#onHint(from, refusal.coordinator, now);
+    if (code === RefusalCode.NoHome) return this.#onNoHome(from, refusal.away ?? [], now);
+    const agreeing = submission.refuse(from, code);
+    if (code === RefusalCode.Busy) return this.#onBusy(from, now);
+    // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
+    if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
+    // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
+    // signature says nothing about the genuine request.
+    if (code === RefusalCode.BadSignature) return this.#goAround(now);
+    if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
+    if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
+    this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
+  }
+
+  /**
+   * Whether a reply may still be accepted. A large reply can be in transit from the coordinator, or being
+   * verified, after other replicas have discarded their copies.
+   */
+  #mayStillBeAnswered({ proofsUnderWay, refusals }: Submission): boolean {
+    const { coordinator } = this;
+    if (proofsUnderWay > 0) return true;
+    return coordinator !== null && this.#links.isUp(coordinator) && !refusals.has(coordinator);
+  }
+
+  /**
+   * Whether a correct replica's refusal proves that a request has not executed and never will, so that
+   * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
+   * only for the last request that we signed: if that request had executed, it would be the client's latest,
+   * for which replicas send the reply or `Expired`.
+   */
+  #neverExecutes(submission: Submission, code: RefusalCode): boolean {
+    if (code === RefusalCode.Superseded) return true;
+    return code === RefusalCode.TimestampUsed && this.#submissions.isYoungest(submission);
+  }
+
+  #signAgain(submission: Submission): void {
+    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
+    if (this.#past.sure < submission.timestamp) this.#signer.timestamps.leap();
+    this.#submissions.sign(submission, this.#signer);
+    this.#dispatch(submission);
+  }
+
+  #onBusy(from: ReplicaId, now: Micros): void {
+    if (from === this.coordinator && this.#pause.begin(now)) this.#schedule.again(now);
+  }
+
+  /**
+   * Reassigns the client at once if f + 1 replicas report that its coordinator is away and another
+   * coordinator is available (dqbft.md H25). Otherwise broadcasts the requests.
+   */
+  #onNoHome(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
+    this.#coordination.hintAway(from, away);
+    if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#goAround(now);
+    this.#schedule.advance(now, RetryStep.Reassign);
+    this.#reassign();
+  }
+
+  /**
+   * Handles a replica's hint that `named` is our coordinator. Returns true if the coordinator changed; the
+   * requests in flight are then sent to the new coordinator if its link is up.
+   */
+  #onHint(from: ReplicaId, named: ReplicaId, now: Micros): boolean {
+    if (named >= this.#options.faults.n) {
+      this.#port.report(from, Misbehaviour.BadFrame);
+      return false;
+    }
+    if (!this.#coordination.hint(from, named)) return false;
+    this.#links.dial(named);
+    this.#sender.sendAllTo(named);
+    this.#schedule.again(now);
+    return true;
+  }
+
+  #accept(
+    submission: Submission,
+    reply: ProvenReply | PlainReply,
+    proof: ReplyProof | null,
+    now: Micros,
+  ): void {
+    if (this.#submissions.isOldest(submission)) {
+      this.#schedule.reset(now);
+      this.#coordination.served(submission.timestamp);
+    }
+    this.#choice.answered(submission.sentAt, now);
+    this.#pause.reset();
+    this.#signer.timestamps.accepted();
+    this.#submissions.settle(submission, { ok: true, reply: toVerifiedReply(reply, proof) });
+  }
+
+  /** Moves from a working coordinator to a preferred one. Requests in flight are still answered. */
+  #moveTo(next: ReplicaId): void {
+    const assign = this.#signer.assign(next);
+    this.#coordination.moveBy(assign);
+    this.#sender.announce(assign);
+  }
+
+  #retry(now: Micros): void {
+    const step = this.#schedule.advance(now);
+    if (step === RetryStep.Resend && this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
+    else if (step <= RetryStep.Broadcast) this.#sender.broadcast();
+    else this.#reassign();
+  }
+
+  /** Skips ahead to the broadcast step, because the coordinator is unreachable or a request was refused. */
+  #goAround(now: Micros): void {
+    if (this.#schedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
+    this.#schedule.advance(now, RetryStep.Broadcast);
+    this.#sender.broadcast();
+  }
+
+  /** Requests assignment to the next reachable coordinator, and broadcasts the requests in flight. */
+  #reassign(): void {
+    const next = this.#coordination.successor((replica) => this.#links.isUp(replica));
+    if (next !== undefined) {
+      // Nonces come from the clock, which may have been set back since the last assignment request that the
+      // cluster executed.
+      if (this.#coordination.askedAllInVain) this.#signer.timestamps.leap();
+      this.#coordination.requestReassignment(this.#signer.assign(next));
+    }
+    this.#sender.broadcast();
+  }
+
+  #dispatch(submission: Submission): void {
+    const everybody = this.#schedule.step >= RetryStep.Broadcast;
+    this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
+  }
+
+  /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
+  #advance(now: Micros): void {
+    if (this.#signer.timestamps.exhausted)
+      this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP));
+    const signs = this.#mayNotSignUntil(now);
+    const preferred = signs <= now && !this.#signer.timestamps.exhausted ? this.#choice.take() : null;
+    if (preferred !== null) this.#moveTo(preferred);
+    if (!this.#pause.active && signs <= now) {
+      for (const submission of this.#submissions.admit(this.#signer)) {
+        submission.sentAt = now;
+        this.#dispatch(submission);
+      }
+    }
+    this.#schedule.run(this.#submissions.underWay, now);
+    if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#goAround(now);
+    const { deadline } = this.#submissions;
+    const trimAt = this.#links.trim(this.#onlyLink(now), now);
+    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#greetedBy, trimAt);
+    const next = signs > now ? Math.min(at, signs) : at;
+    if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
+  }
+
+  /** Returns the coordinator if no link to another replica is needed now; otherwise null. */
+  #onlyLink(now: Micros): ReplicaId | null {
+    const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
+    if (this.#options.plainReplies || this.#choice.isChoosing(now)) return null;
+    return asksAll && this.#submissions.underWay ? null : this.coordinator;
+  }
+
+  /**
+   * Returns the time until which signing is suspended. The session waits briefly while it is unknown whether
+   * our clock is behind: a reused timestamp would be refused, or would match an identical old request, whose
+   * reply would be mistaken for the new reply.
+   */
+  #mayNotSignUntil(now: Micros): Micros {
+    const open = this.#past.doubts(this.#signer.timestamps.upcoming);
+    return open ? this.#past.patience(now, this.#options.retryMicros) : now;
+  }
+}

@@ -1,0 +1,183 @@
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { RefusalCode } from "@destiny/core/wire/reply";
+import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
+import type { RequestSigner } from "./request-signer.ts";
+import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
+import type { Submission } from "./submission.ts";
+
+/** Bytes of a request besides its operations: client, timestamp, count and signature. */
+const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
+
+type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch">;
+
+/**
+ * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
+ * wait for room in the pipeline.
+ */
+export class Submissions {
+  #options: Options;
+  readonly #port: Pick<SessionPort, "settle">;
+  /** The submissions in flight by timestamp, in ascending order. */
+  readonly #signed = new Map<number, Submission>();
+  /** The queued submissions by ticket, in order of arrival. */
+  readonly #queued = new Map<number, Submission>();
+  #signedCount = 0;
+  #answered = false;
+  #deadline: Micros = Number.POSITIVE_INFINITY;
+
+  constructor(options: Options, port: Pick<SessionPort, "settle">) {
+    this.#options = options;
+    this.#port = port;
+  }
+
+  /** Enters a later epoch. The signed requests stay as they are, so that each executes at most once. */
+  enter(options: Options): this {
+    this.#options = options;
+    for (const submission of this.#signed.values()) submission.forgetResponses();
+    return this;
+  }
+
+  /** Whether any signed request has no reply yet. */
+  get underWay(): boolean {
+    return this.#signed.size > 0;
+  }
+
+  /** A lower bound on the deadlines of all submissions. */
+  get deadline(): Micros {
+    return this.#deadline;
+  }
+
+  /** The submissions in flight, oldest first. */
+  signed(): Iterable<Submission> {
+    return this.#signed.values();
+  }
+
+  all(): Submission[] {
+    return [...this.#signed.values(), ...this.#queued.values()];
+  }
+
+  byTimestamp(timestamp: number): Submission | undefined {
+    return this.#signed.get(timestamp);
+  }
+
+  byTicket(ticket: number): Submission | undefined {
+    return this.#queued.get(ticket) ?? [...this.#signed.values()].find((each) => each.ticket === ticket);
+  }
+
+  isOldest(submission: Submission): boolean {
+    const [oldest] = this.#signed.values();
+    return oldest === submission;
+  }
+
+  /** Whether this submission is the last one that was signed. */
+  isYoungest(submission: Submission): boolean {
+    return submission.place === this.#signedCount - 1;
+  }
+
+  /** Queues a submission. Rejects the submission at once if it is malformed or the queue is full. */
+  enqueue(submission: Submission): void {
+    const flaw = flawOf(submission.operations);
+    if (flaw !== null) return this.refuse(submission, new RefusedError(RefusalCode.Malformed, [], flaw));
+    const { queueMax } = this.#options;
+    if (this.#queued.size >= queueMax) {
+      return this.refuse(submission, new OverloadedError(`${queueMax} submissions are waiting already`));
+    }
+    this.#queued.set(submission.ticket, submission);
+    this.#deadline = Math.min(this.#deadline, submission.deadline);
+  }
+
+  /** Rejects a submission that was never queued. */
+  refuse(submission: Submission, error: Error): void {
+    this.#port.settle(submission.ticket, { ok: false, error });
+  }
+
+  /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
+  admit(signer: RequestSigner): Submission[] {
+    const admitted: Submission[] = [];
+    for (const submission of this.#queued.values()) {
+      if (!this.#hasRoom()) break;
+      this.#queued.delete(submission.ticket);
+      this.sign(submission, signer);
+      admitted.push(submission);
+    }
+    return admitted;
+  }
+
+  /**
+   * Signs a submission with a new timestamp, higher than all earlier ones. A submission may be signed again
+   * after a refusal.
+   */
+  sign(submission: Submission, signer: RequestSigner): void {
+    this.#signed.delete(submission.timestamp);
+    submission.sign(signer.request(submission.operations), this.#signedCount);
+    submission.since = this.#options.epoch ?? 0;
+    this.#signedCount += 1;
+    this.#signed.set(submission.timestamp, submission);
+  }
+
+  /** Removes a queued or signed submission and reports its outcome. */
+  settle(submission: Submission, settlement: Settlement): void {
+    this.#signed.delete(submission.timestamp);
+    this.#queued.delete(submission.ticket);
+    this.#answered ||= settlement.ok;
+    this.#port.settle(submission.ticket, settlement);
+  }
+
+  rejectAll(error: () => Error): void {
+    for (const submission of this.all()) this.settle(submission, { ok: false, error: error() });
+  }
+
+  /** Rejects submissions whose deadline has passed. `links` and `coordinator` go into the error message. */
+  expire(now: Micros, links: readonly ReplicaId[], coordinator: ReplicaId | null): void {
+    if (now < this.#deadline) return;
+    this.#deadline = Number.POSITIVE_INFINITY;
+    for (const submission of this.all()) {
+      if (submission.deadline > now) this.#deadline = Math.min(this.#deadline, submission.deadline);
+      else this.settle(submission, { ok: false, error: deadlineError(submission, links, coordinator) });
+    }
+  }
+
+  /**
+   * Whether another request may be signed. The pipeline is counted from the oldest unanswered request and
+   * includes answered ones, because replicas keep only that many of a client's latest replies. Until the
+   * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
+   * ahead of our clock.
+   */
+  #hasRoom(): boolean {
+    const [oldest] = this.#signed.values();
+    if (oldest === undefined) return true;
+    return this.#answered && this.#signedCount - oldest.place < this.#options.pipeline;
+  }
+}
+
+function deadlineError(
+  submission: Submission,
+  links: readonly ReplicaId[],
+  coordinator: ReplicaId | null,
+): DeadlineError {
+  const sent = submission.message !== null;
+  const said = [...submission.refusals].map(
+    ([replica, code]) => `replica ${replica}: ${describeRefusal(code)}`,
+  );
+  const whom = coordinator === null ? "coordinator unknown" : `coordinator ${coordinator}`;
+  const where = links.length === 0 ? "no replica is reachable" : `linked to ${links.join(", ")}`;
+  const what = sent
+    ? "no reply that could be verified came in time"
+    : "the deadline passed before its turn came";
+  return new DeadlineError([what, whom, where, ...said].join("; "), sent);
+}
+
+/** Returns the reason why these operations cannot form a request, or null if they can. */
+function flawOf(operations: readonly Uint8Array[]): string | null {
+  if (operations.length === 0) return "a request without operations";
+  const { requestCommandsMax, operationBytesMax, requestBytesMax } = LIMITS;
+  if (operations.length > requestCommandsMax)
+    return `a request holds at most ${requestCommandsMax} operations`;
+  let size = REQUEST_OVERHEAD_BYTES;
+  for (const operation of operations) {
+    if (operation.length > operationBytesMax) return `an operation has at most ${operationBytesMax} bytes`;
+    size += 4 + operation.length;
+  }
+  return size > requestBytesMax ? `a request has at most ${requestBytesMax} bytes` : null;
+}
