@@ -29,8 +29,8 @@ const PROVEN_MAX = 4096;
 export class ProofVerifier {
   readonly #scheme: CertificateScheme;
   readonly #preamble: Preamble;
-  readonly #proven = new BoundedMap<string, Uint8Array>(PROVEN_MAX);
-  readonly #underWay = new Map<string, Promise<boolean>>();
+  readonly #provenStatements = new BoundedMap<string, Uint8Array>(PROVEN_MAX);
+  readonly #runningChecks = new Map<string, Promise<boolean>>();
 
   constructor(scheme: CertificateScheme, preamble: Preamble) {
     this.#scheme = scheme;
@@ -47,14 +47,14 @@ export class ProofVerifier {
     aggregate: Uint8Array,
   ): Promise<Uint8Array | null> {
     const statement = executionStatement(this.#preamble, at, root);
-    const name = nameOf(statement);
-    const known = this.#proven.get(name);
+    const name = mapKeyOf(statement);
+    const known = this.#provenStatements.get(name);
     if (known !== undefined) return known;
-    if (await this.#verify(`${name}${nameOf(aggregate)}`, statement, aggregate)) {
-      this.#proven.set(name, aggregate);
+    if (await this.#verify(`${name}${mapKeyOf(aggregate)}`, statement, aggregate)) {
+      this.#provenStatements.set(name, aggregate);
       return aggregate;
     }
-    return this.#proven.get(name) ?? null;
+    return this.#provenStatements.get(name) ?? null;
   }
 
   /** Whether `aggregate` is a valid certificate for the state root `root` after slot `seq` of an epoch. */
@@ -69,35 +69,35 @@ export class ProofVerifier {
       seq,
       root,
     );
-    return this.#verify(`${nameOf(statement)}${nameOf(aggregate)}`, statement, aggregate);
+    return this.#verify(`${mapKeyOf(statement)}${mapKeyOf(aggregate)}`, statement, aggregate);
   }
 
   /** Whether the read's certificate is valid for its answer to its question on this topic. */
   isRead(topic: number, { question, answer, certificate }: CertifiedRead): Promise<boolean> {
     const statement = readStatement(this.#preamble, subjectOf(topic, question, digestOf), digestOf(answer));
-    return this.#verify(`${nameOf(statement)}${nameOf(certificate)}`, statement, certificate);
+    return this.#verify(`${mapKeyOf(statement)}${mapKeyOf(certificate)}`, statement, certificate);
   }
 
   /** Concurrent calls for the same statement and certificate share one verification. */
   #verify(name: string, statement: Uint8Array, certificate: Uint8Array): Promise<boolean> {
-    const asked = this.#underWay.get(name);
+    const asked = this.#runningChecks.get(name);
     if (asked !== undefined) return asked;
-    const answer = this.#look(name, { statement, certificate });
-    this.#underWay.set(name, answer);
+    const answer = this.#runCheck(name, { statement, certificate });
+    this.#runningChecks.set(name, answer);
     return answer;
   }
 
-  async #look(name: string, claim: { statement: Uint8Array; certificate: Uint8Array }): Promise<boolean> {
+  async #runCheck(name: string, claim: { statement: Uint8Array; certificate: Uint8Array }): Promise<boolean> {
     try {
       const [holds] = await this.#scheme.verify([claim]);
       return holds === true;
     } finally {
-      this.#underWay.delete(name);
+      this.#runningChecks.delete(name);
     }
   }
 }
 
-function nameOf(bytes: Uint8Array): string {
+function mapKeyOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 

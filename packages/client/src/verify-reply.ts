@@ -1,7 +1,7 @@
 import { rootOfReply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { descend, findVoucher } from "./epochs/lineage.ts";
+import { followLineage, findVoucher } from "./epochs/lineage.ts";
 import type { Voucher } from "./epochs/vouching.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { claimOf } from "./proofs/reply-json.ts";
@@ -34,7 +34,7 @@ export async function voucherOfReply(
   verifier?: ProofVerifier,
 ): Promise<Voucher | null> {
   return findVoucher(
-    await descend(cluster, reply.epochs),
+    await followLineage(cluster, reply.epochs),
     () => reply.seq,
     (keys) => withProofs(keys, verifierFor(keys, cluster, verifier), (proofs) => verifyWith(reply, proofs)),
   );

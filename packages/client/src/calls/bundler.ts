@@ -6,7 +6,7 @@ import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { Client } from "./client.ts";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
-import { exceedsKeptBytes, isQuery, ResultWindow, type Sized } from "./result-window.ts";
+import { exceedsKeptBytes, isQuery, ResultWindow, type SizedOperation } from "./result-window.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
 
 /** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
@@ -47,7 +47,7 @@ export interface BundlerOptions {
 }
 
 /** An operation that has not settled. `since` is the time at which the operation was queued. */
-interface Waiting extends Sized {
+interface PendingOperation extends SizedOperation {
   readonly receipt: ReceiptOption | undefined;
   readonly since: number;
   settled: boolean;
@@ -64,12 +64,12 @@ interface Waiting extends Sized {
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
   readonly #waitMillisMax: number;
-  #waiting = new Set<Waiting>();
-  readonly #underWay = new Set<readonly Waiting[]>();
+  #queue = new Set<PendingOperation>();
+  readonly #bundlesInFlight = new Set<readonly PendingOperation[]>();
   readonly #window = new ResultWindow();
   /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
-  #sent = { commands: 0, resultBytes: 0 };
-  #scheduled = false;
+  #sentTotals = { commands: 0, resultBytes: 0 };
+  #isScheduled = false;
 
   constructor(
     client: Pick<Client, "submit">,
@@ -81,7 +81,7 @@ export class Bundler {
 
   /** Number of queued operations. The caller must bound this number. */
   get waiting(): number {
-    return this.#waiting.size;
+    return this.#queue.size;
   }
 
   /** Executes one operation, encoded by `encodeOperation`. Rejects like `Client.submit`. */
@@ -92,7 +92,7 @@ export class Bundler {
       const since = runningMillis();
       const deadline = since + deadlineMillis;
       const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, since, deadline };
-      const expire = (): void => settle(() => reject(this.#expired(waiting)));
+      const expire = (): void => settle(() => reject(this.#deadlineError(waiting)));
       const abort = (): void => settle(() => reject(signal?.reason));
       const late = new Countdown(deadlineMillis + GRACE_MILLIS, expire);
       const settle = (how: () => void): void => {
@@ -100,9 +100,9 @@ export class Bundler {
         late.stop();
         signal?.removeEventListener("abort", abort);
         how();
-        this.#waiting.delete(waiting);
+        this.#queue.delete(waiting);
       };
-      const waiting: Waiting = {
+      const waiting: PendingOperation = {
         ...each,
         receipt,
         settled: false,
@@ -110,38 +110,38 @@ export class Bundler {
         reject: (reason) => settle(() => reject(reason)),
       };
       signal?.addEventListener("abort", abort, { once: true });
-      this.#waiting.add(waiting);
+      this.#queue.add(waiting);
       this.#schedule();
     });
   }
 
   /** Creates the deadline error. An operation that is still queued is reported as not sent. */
-  #expired(waiting: Waiting): DeadlineError {
-    return this.#waiting.has(waiting)
+  #deadlineError(waiting: PendingOperation): DeadlineError {
+    return this.#queue.has(waiting)
       ? new DeadlineError("the deadline passed before its turn came", false)
       : new DeadlineError("no reply that could be verified came in time", true);
   }
 
   #schedule(): void {
-    if (this.#scheduled) return;
-    this.#scheduled = true;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     queueMicrotask(() => {
-      this.#scheduled = false;
-      this.#next();
+      this.#isScheduled = false;
+      this.#sendBundles();
     });
   }
 
-  #next(): void {
-    while (this.#underWay.size < BUNDLES_MAX && this.#waiting.size > 0) {
+  #sendBundles(): void {
+    while (this.#bundlesInFlight.size < BUNDLES_MAX && this.#queue.size > 0) {
       const bundle = this.#nextBundle();
       const refusal = bundle[0]?.receipt?.refusal;
       if (refusal !== undefined) {
         bundle[0]?.reject(refusal);
         continue;
       }
-      if (this.#underWay.size > 0 && !this.#window.fits([...this.#underWay, bundle])) return;
-      for (const each of bundle) this.#waiting.delete(each);
-      this.#underWay.add(bundle);
+      if (this.#bundlesInFlight.size > 0 && !this.#window.fits([...this.#bundlesInFlight, bundle])) return;
+      for (const each of bundle) this.#queue.delete(each);
+      this.#bundlesInFlight.add(bundle);
       void this.#submit(bundle);
     }
   }
@@ -150,11 +150,11 @@ export class Bundler {
    * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
    * size, fit in one reply. A call for a receipt is a bundle of its own.
    */
-  #nextBundle(): readonly Waiting[] {
+  #nextBundle(): readonly PendingOperation[] {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
-    const bundle: Waiting[] = [];
-    for (const each of this.#waiting) {
+    const bundle: PendingOperation[] = [];
+    for (const each of this.#queue) {
       if (each.receipt?.isWanted === true) return bundle.length > 0 ? bundle : [each];
       bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
       resultBytes += each.resultBytes;
@@ -169,13 +169,13 @@ export class Bundler {
   }
 
   /** Submits a bundle with the latest deadline of its operations, and settles the operations. */
-  async #submit(bundle: readonly Waiting[]): Promise<void> {
-    const before = this.#sent;
+  async #submit(bundle: readonly PendingOperation[]): Promise<void> {
+    const before = this.#sentTotals;
     const after = {
       commands: before.commands + bundle.filter((each) => !isQuery(each)).length,
       resultBytes: bundle.reduce((sum, each) => sum + each.resultBytes, before.resultBytes),
     };
-    this.#sent = after;
+    this.#sentTotals = after;
     try {
       const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
       const operations = bundle.map(bytesToSend);
@@ -190,13 +190,13 @@ export class Bundler {
       }
       this.#refuseOverdue();
     } catch (error) {
-      const displaced = this.#sent !== after && exceedsKeptBytes(this.#sent.resultBytes - before.resultBytes);
+      const displaced = this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
       if (error instanceof SupersededError && displaced) {
-        this.#onReplyLost(bundle, this.#sent.commands === before.commands);
+        this.#onReplyLost(bundle, this.#sentTotals.commands === before.commands);
       } else for (const { reject } of bundle) reject(error);
     } finally {
-      this.#underWay.delete(bundle);
-      this.#next();
+      this.#bundlesInFlight.delete(bundle);
+      this.#sendBundles();
     }
   }
 
@@ -207,7 +207,7 @@ export class Bundler {
   #refuseOverdue(): void {
     const limit = this.#waitMillisMax;
     const now = runningMillis();
-    for (const each of this.#waiting) {
+    for (const each of this.#queue) {
       if (now - each.since <= limit) return;
       each.reject(
         new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
@@ -220,10 +220,10 @@ export class Bundler {
    * queries is sent again, unless a command was sent with or after those queries: a query must not see the
    * effect of a later command.
    */
-  #onReplyLost(bundle: readonly Waiting[], mayRepeat: boolean): void {
+  #onReplyLost(bundle: readonly PendingOperation[], mayRepeat: boolean): void {
     this.#window.reset();
     if (mayRepeat) {
-      this.#waiting = new Set([...bundle.filter(({ settled }) => !settled), ...this.#waiting]);
+      this.#queue = new Set([...bundle.filter(({ settled }) => !settled), ...this.#queue]);
       return;
     }
     for (const each of bundle) {
@@ -236,7 +236,7 @@ export class Bundler {
  * Returns the bytes of an operation for its request, and marks the operation as sent. After that, the caller
  * can no longer ask for a receipt.
  */
-function bytesToSend({ operation, receipt }: Waiting): Uint8Array {
+function bytesToSend({ operation, receipt }: PendingOperation): Uint8Array {
   if (receipt === undefined) return operation;
   receipt.isSent = true;
   return receipt.isWanted ? encodeOperation(OperationKind.Receipt, operation) : operation;

@@ -13,7 +13,7 @@ import {
 } from "./connect-options.ts";
 import { EpochProofs } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
-import { type OnEpoch, tellEpoch } from "../epochs/on-epoch.ts";
+import { type OnEpoch, notifyEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
 import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
 import { type Link, LinkPool, type LinkSource } from "../links/link-pool.ts";
@@ -73,23 +73,23 @@ export class Client {
    * The id, in the current epoch, of the replica that the option `coordinator` names. Undefined if the option
    * names no replica.
    */
-  #chosen: ReplicaId | undefined;
+  #chosenCoordinator: ReplicaId | undefined;
   readonly #hello: Uint8Array;
   readonly #links = new Map<ReplicaId, Link>();
   readonly #pending = new Map<number, Pending>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   /** For each replica whose link is down, the reason. */
-  readonly #troubles = new Map<ReplicaId, string>();
+  readonly #linkErrors = new Map<ReplicaId, string>();
   /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
   /** The number of submissions so far. Each submission is identified by its number, called its ticket. */
-  #tickets = 0;
+  #ticketCount = 0;
   #timer: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
   #onReached: ((error?: Error) => void) | undefined;
   #closing: Promise<void> | undefined;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new AbortController();
 
   /** Called only by `openClient`, which creates the parts. */
   constructor(parts: ClientParts) {
@@ -102,14 +102,14 @@ export class Client {
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#proofs = new EpochProofs(cluster, parts.proofs);
     this.#proofs.enter(this.#cluster);
-    this.#chosen = positionIn(this.#cluster, cluster, options.coordinator);
-    const session = sessionOptionsOf(this.#cluster, options, this.#chosen ?? this.id);
+    this.#chosenCoordinator = positionIn(this.#cluster, cluster, options.coordinator);
+    const session = sessionOptionsOf(this.#cluster, options, this.#chosenCoordinator ?? this.id);
     this.#session = new Session(session, signer, this.#port());
     this.#stopFollowing = pool.epochs?.listen({
-      leave: () => this.#leave(),
-      enter: (next) => this.#enter(next),
+      leave: () => this.#leaveEpoch(),
+      enter: (next) => this.#enterEpoch(next),
     });
-    if (this.#cluster !== cluster) tellEpoch(parts.onEpoch, this.#cluster);
+    if (this.#cluster !== cluster) notifyEpoch(parts.onEpoch, this.#cluster);
   }
 
   /** The description of the newest epoch that this client knows. */
@@ -132,7 +132,7 @@ export class Client {
       ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool) },
       ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined },
     });
-    if (this.#closed.signal.aborted) void this.#reader.close();
+    if (this.#lifetime.signal.aborted) void this.#reader.close();
     return this.#reader;
   }
 
@@ -155,8 +155,8 @@ export class Client {
       checkOptionNames(options, SUBMIT_OPTIONS);
       const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
       signal?.throwIfAborted();
-      this.#tickets += 1;
-      const ticket = this.#tickets;
+      this.#ticketCount += 1;
+      const ticket = this.#ticketCount;
       const abort = (): void => this.#session.cancel(ticket, signal?.reason, now());
       signal?.addEventListener("abort", abort, { once: true });
       const release = (): void => signal?.removeEventListener("abort", abort);
@@ -174,7 +174,7 @@ export class Client {
   async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
     const { pool } = this.#parts;
     if (reply.proof === null || pool.epochs?.chain.describe(0) !== undefined) return reply;
-    this.#lineage ??= fetchLineage(this.#cluster, pool.pageSources?.() ?? [], this.#closed.signal).catch(
+    this.#lineage ??= fetchLineage(this.#cluster, pool.pageSources?.() ?? [], this.#lifetime.signal).catch(
       () => {
         this.#lineage = undefined;
         return undefined;
@@ -193,7 +193,7 @@ export class Client {
   /** Opens the first links. Called by `openClient`, and at the start of each later epoch. */
   start(): void {
     this.#session.start(now());
-    if (this.#chosen !== undefined) this.#session.prefer(this.#chosen, now());
+    if (this.#chosenCoordinator !== undefined) this.#session.prefer(this.#chosenCoordinator, now());
   }
 
   /**
@@ -203,7 +203,7 @@ export class Client {
   reached(): Promise<void> {
     return new Promise((resolve, reject) => {
       const { connectMillis } = this.#parts.options;
-      const late = new Countdown(connectMillis, () => reject(new ConnectError(this.#unreachable())));
+      const late = new Countdown(connectMillis, () => reject(new ConnectError(this.#describeUnreachable())));
       this.#onReached = (error) => {
         late.stop();
         if (error === undefined) resolve();
@@ -218,23 +218,23 @@ export class Client {
    */
   seekNearest(): void {
     if (this.#parts.options.coordinator !== "nearest") return;
-    keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#closed.signal);
+    keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#lifetime.signal);
   }
 
   /** Called when an epoch has ended. Closes the links, because replica ids may change. */
-  #leave(): void {
+  #leaveEpoch(): void {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
-    this.#troubles.clear();
+    this.#linkErrors.clear();
     this.#misbehaviour.clear();
   }
 
   /** Called when a later epoch begins. Moves the pending submissions to a new session. */
-  #enter(next: ClusterDescription): void {
+  #enterEpoch(next: ClusterDescription): void {
     const { options, onEpoch } = this.#parts;
-    const chosen = positionIn(next, this.#cluster, this.#chosen);
+    const chosen = positionIn(next, this.#cluster, this.#chosenCoordinator);
     const first = chosen ?? positionIn(next, this.#cluster, this.coordinator);
-    this.#chosen = chosen;
+    this.#chosenCoordinator = chosen;
     this.#cluster = next;
     this.#lineage = undefined;
     this.#proofs.enter(next);
@@ -243,11 +243,11 @@ export class Client {
     // Load the new epoch's public keys while the links connect. An error is ignored here, because the
     // verification of a proof meets the same error.
     if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
-    tellEpoch(onEpoch, next);
+    notifyEpoch(onEpoch, next);
   }
 
   async #close(): Promise<void> {
-    this.#closed.abort();
+    this.#lifetime.abort();
     this.#stopFollowing?.();
     void this.#reader?.close();
     this.#session.close();
@@ -282,15 +282,15 @@ export class Client {
   #events(): LinkEvents {
     return {
       up: (replica, coordinator) => {
-        this.#troubles.delete(replica);
+        this.#linkErrors.delete(replica);
         this.#session.linkUp(replica, coordinator, now());
         this.#checkReached();
       },
       notice: (replica, notice) => this.#session.notice(replica, notice, now()),
       down: (replica, reason) => {
-        this.#troubles.set(replica, reason.message);
+        this.#linkErrors.set(replica, reason.message);
         this.#session.linkDown(replica, now());
-        this.#checkListed();
+        this.#checkKeyRefused();
       },
       message: (replica, reply) => this.#session.receive(replica, reply, now()),
     };
@@ -309,14 +309,14 @@ export class Client {
    * Rejects {@link Client.reached} when f + 1 replicas have refused the client's key. Refusals are recognised
    * by their text, because a gateway's relay passes on only the text.
    */
-  #checkListed(): void {
+  #checkKeyRefused(): void {
     const unlisted = describeRefusal(RefusalCode.NotAdmitted);
-    const refusals = [...this.#troubles.values()].filter((reason) => reason === unlisted);
+    const refusals = [...this.#linkErrors.values()].filter((reason) => reason === unlisted);
     if (refusals.length >= this.#cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
   }
 
-  #unreachable(): string {
-    const reasons = [...this.#troubles].map(([replica, reason]) => `replica ${replica}: ${reason}`);
+  #describeUnreachable(): string {
+    const reasons = [...this.#linkErrors].map(([replica, reason]) => `replica ${replica}: ${reason}`);
     const trouble = this.#pool.epochs?.trouble;
     return ["the cluster could not be reached in time", ...reasons, ...(trouble ? [trouble] : [])].join("; ");
   }

@@ -11,12 +11,12 @@ import { type Link, LinkPool } from "../links/link-pool.ts";
 
 const SEED_BYTES = 32;
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
-const ASKED_MAX = 32;
+const PROBED_MAX = 32;
 /**
  * Round-trip times that differ by at most this much count as equal. Users do not notice such a difference,
  * and a busy machine causes similar delays.
  */
-const AS_NEAR: Micros = 20_000;
+const EQUAL_TRIP_MICROS: Micros = 20_000;
 /**
  * Time to wait for other replicas after the first answer, because one client's handshakes share a processor.
  */
@@ -44,7 +44,7 @@ export async function drawSeed(
   return typeof wanted === "number" ? seedFor(wanted, cluster.faults.n) : randomBytes(SEED_BYTES);
 }
 
-interface Seeker {
+interface LocatedClient {
   readonly id: Digest;
   readonly cluster: ClusterDescription;
   readonly coordinator: ReplicaId | null;
@@ -54,7 +54,7 @@ interface Seeker {
  * Calls `prefer` with the nearest replica shortly after the start, and later with any replica that is clearly
  * nearer than the client's coordinator. Stops when the signal aborts.
  */
-export function keepNearest(client: Seeker, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
+export function keepNearest(client: LocatedClient, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
   const seek = async (isFirst: boolean): Promise<void> => {
     const { id, cluster, coordinator } = client;
     let found: ReplicaId | undefined;
@@ -86,7 +86,7 @@ export async function drawNearest(
   signal: AbortSignal,
 ): Promise<ReplicaId | undefined> {
   const client = toDigest(randomBytes(DIGEST_BYTES));
-  const replicas = someOf(cluster);
+  const replicas = sampleReplicas(cluster);
   return chooseFrom(await ask({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }));
 }
 
@@ -97,7 +97,7 @@ export async function drawNearest(
  */
 export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
   const least = Math.min(...trips.values());
-  const near = [...trips].flatMap(([replica, trip]) => (trip <= least + AS_NEAR ? [replica] : []));
+  const near = [...trips].flatMap(([replica, trip]) => (trip <= least + EQUAL_TRIP_MICROS ? [replica] : []));
   const free = near.filter((replica) => !crowded.has(replica));
   if (free.length > 0) return Math.min(...free);
   return near.length === 0 ? undefined : near[randomInt(near.length)];
@@ -113,7 +113,7 @@ export async function findNearer(
   coordinator: ReplicaId,
   signal: AbortSignal,
 ): Promise<ReplicaId | undefined> {
-  const replicas = [...new Set([coordinator, ...someOf(cluster)])];
+  const replicas = [...new Set([coordinator, ...sampleReplicas(cluster)])];
   const least = new Map<ReplicaId, Micros>();
   let nearest: ReplicaId | undefined;
   for (let i = 0; i < MEASUREMENTS && !signal.aborted; i += 1) {
@@ -124,14 +124,14 @@ export async function findNearer(
     }
     const [first] = [...least].sort(([, a], [, b]) => a - b);
     // If the coordinator does not answer, no replica is returned: the session handles failed coordinators.
-    if (first === undefined || first[1] + AS_NEAR >= (least.get(coordinator) ?? 0)) return undefined;
+    if (first === undefined || first[1] + EQUAL_TRIP_MICROS >= (least.get(coordinator) ?? 0)) return undefined;
     nearest = first[0];
   }
   return signal.aborted ? undefined : nearest;
 }
 
-function someOf({ replicas }: ClusterDescription): ReplicaId[] {
-  const asked = Math.min(replicas.length, ASKED_MAX);
+function sampleReplicas({ replicas }: ClusterDescription): ReplicaId[] {
+  const asked = Math.min(replicas.length, PROBED_MAX);
   const first = randomInt(Math.max(replicas.length, 1));
   return Array.from({ length: asked }, (_, i) => {
     return (first + Math.floor((i * replicas.length) / asked)) % replicas.length;

@@ -2,12 +2,12 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { OperationKind } from "@destiny/core/service/operation";
 
 /** An operation, and the maximum size of its result in bytes. */
-export interface Sized {
+export interface SizedOperation {
   readonly operation: Uint8Array;
   readonly resultBytes: number;
 }
 
-export function isQuery({ operation }: Sized): boolean {
+export function isQuery({ operation }: SizedOperation): boolean {
   return operation[0] === OperationKind.Query;
 }
 
@@ -30,14 +30,14 @@ export class ResultWindow {
    * The largest recent result of queries (key true) and of commands (key false). Without an entry, the
    * maximum size is assumed.
    */
-  readonly #largest = new Map<boolean, number>();
+  readonly #largestResultBytes = new Map<boolean, number>();
 
   /** Whether replicas are expected to keep the results of all these bundles at once. */
-  fits(bundles: Iterable<readonly Sized[]>): boolean {
+  fits(bundles: Iterable<readonly SizedOperation[]>): boolean {
     let bytes = 0;
     for (const bundle of bundles) {
       for (const each of bundle) {
-        bytes += Math.min(each.resultBytes, this.#largest.get(isQuery(each)) ?? each.resultBytes);
+        bytes += Math.min(each.resultBytes, this.#largestResultBytes.get(isQuery(each)) ?? each.resultBytes);
       }
     }
     return !exceedsKeptBytes(bytes);
@@ -47,18 +47,18 @@ export class ResultWindow {
    * Records the sizes of a bundle's results. A larger result raises the estimate at once; otherwise the
    * estimate falls by at most half for each bundle.
    */
-  observe(bundle: readonly Sized[], sizes: readonly number[]): void {
+  observe(bundle: readonly SizedOperation[], sizes: readonly number[]): void {
     const seen = new Map<boolean, number>();
     for (const [position, each] of bundle.entries()) {
       seen.set(isQuery(each), Math.max(seen.get(isQuery(each)) ?? 0, sizes[position] ?? 0));
     }
     for (const [kind, bytes] of seen) {
-      this.#largest.set(kind, Math.max(bytes, Math.floor((this.#largest.get(kind) ?? 0) / 2)));
+      this.#largestResultBytes.set(kind, Math.max(bytes, Math.floor((this.#largestResultBytes.get(kind) ?? 0) / 2)));
     }
   }
 
   /** Discards the estimates. Called when a reply was lost, which shows that the estimates were too low. */
   reset(): void {
-    this.#largest.clear();
+    this.#largestResultBytes.clear();
   }
 }

@@ -35,7 +35,7 @@ export interface EpochEvidence {
  */
 export class EpochChain {
   readonly #cryptography: ChainCryptography;
-  readonly #first: number;
+  readonly #firstEpoch: number;
   /**
    * The description of each epoch, oldest first. Only the newest description keeps its list of earlier
    * epochs.
@@ -46,13 +46,13 @@ export class EpochChain {
 
   constructor(first: ClusterDescription, cryptography: ChainCryptography = REAL_CRYPTOGRAPHY) {
     this.#cryptography = cryptography;
-    this.#first = first.epoch ?? 0;
+    this.#firstEpoch = first.epoch ?? 0;
     this.#descriptions = [first];
   }
 
   /** The number of the newest epoch. */
   get epoch(): number {
-    return this.#first + this.#handovers.length;
+    return this.#firstEpoch + this.#handovers.length;
   }
 
   /** The description of the newest epoch, with the keys of the earlier ones: the content of a new `client.json`. */
@@ -72,7 +72,7 @@ export class EpochChain {
 
   /** The description of an epoch; undefined if the epoch is before the first or after the newest. */
   describe(epoch: number): ClusterDescription | undefined {
-    return this.#descriptions[epoch - this.#first];
+    return this.#descriptions[epoch - this.#firstEpoch];
   }
 
   /**
@@ -89,15 +89,15 @@ export class EpochChain {
    */
   async extend({ identity, handovers }: EpochEvidence): Promise<void> {
     if (
-      this.#first === 0 &&
+      this.#firstEpoch === 0 &&
       identity !== undefined &&
       this.#cryptography.hash(identity) === this.current.cluster
     )
       this.#identity ??= identity;
-    for (const bytes of handovers) await this.#follow(bytes);
+    for (const bytes of handovers) await this.#verifyAndAppend(bytes);
   }
 
-  async #follow(bytes: Uint8Array): Promise<void> {
+  async #verifyAndAppend(bytes: Uint8Array): Promise<void> {
     const { hash } = this.#cryptography;
     const handover = unlessMalformed(() => decodeHandover(bytes, hash));
     if (handover === null) throw new HandoverError("a handover cannot be decoded");
@@ -105,7 +105,7 @@ export class EpochChain {
     if (epoch <= this.epoch) return;
     if (epoch > this.epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${this.epoch} is missing`);
-    if (this.current.administrators === undefined) this.#complete();
+    if (this.current.administrators === undefined) this.#completeFromGenesis();
     if (!(await this.#cryptography.verify(handoverChecks(handover, hash), this.current)))
       throw new HandoverError(`the members of epoch ${epoch - 1} have not certified epoch ${epoch}`);
     if (epoch > this.epoch) this.append(handover, bytes);
@@ -133,7 +133,7 @@ export class EpochChain {
    * Completes the first description from the genesis. A `client.json` that a version without epochs has
    * written names no administrators, and a handover cannot be verified without them.
    */
-  #complete(): void {
+  #completeFromGenesis(): void {
     const { current, identity } = this;
     try {
       if (identity === undefined)

@@ -27,15 +27,15 @@ export interface EpochListener {
 export class EpochFollower {
   readonly #listeners = new Set<EpochListener>();
   /** The running fetches of handovers, by the name of the machine that is asked. */
-  readonly #looks = new Map<string, { readonly done: Promise<void>; readonly abort: AbortController }>();
+  readonly #fetches = new Map<string, { readonly done: Promise<void>; readonly abort: AbortController }>();
   #chain: EpochChain;
   #cluster: ClusterDescription;
   /**
    * Settles when all pages received so far are verified. Pages are verified one at a time, so that a handover
    * that several machines send is verified only once.
    */
-  #turn: Promise<unknown> = Promise.resolve();
-  #trouble: string | undefined;
+  #verifications: Promise<unknown> = Promise.resolve();
+  #rejectionReason: string | undefined;
 
   constructor(cluster: ClusterDescription) {
     this.#chain = new EpochChain(cluster);
@@ -61,11 +61,11 @@ export class EpochFollower {
    * epoch.
    */
   get trouble(): string | undefined {
-    return this.#trouble;
+    return this.#rejectionReason;
   }
 
   /** Whether any listener is registered. Without a listener, fetching handovers is useless. */
-  get isHeeded(): boolean {
+  get hasListeners(): boolean {
     return this.#listeners.size > 0;
   }
 
@@ -77,7 +77,7 @@ export class EpochFollower {
     const { epoch = 0 } = trusted;
     if (trusted.cluster !== this.#cluster.cluster) return trusted;
     if (epoch > this.#chain.epoch) this.#chain = new EpochChain(trusted);
-    this.#tell();
+    this.#notifyListeners();
     return epoch < this.epoch ? this.#cluster : trusted;
   }
 
@@ -88,9 +88,9 @@ export class EpochFollower {
   listen(listener: EpochListener): () => void {
     this.#listeners.add(listener);
     return () => {
-      if (!this.#listeners.delete(listener) || this.isHeeded) return;
-      for (const { abort } of this.#looks.values()) abort.abort();
-      this.#looks.clear();
+      if (!this.#listeners.delete(listener) || this.hasListeners) return;
+      for (const { abort } of this.#fetches.values()) abort.abort();
+      this.#fetches.clear();
     };
   }
 
@@ -99,13 +99,13 @@ export class EpochFollower {
    * rejects.
    */
   look(machine: string, source: PageSource): Promise<void> {
-    const running = this.#looks.get(machine);
+    const running = this.#fetches.get(machine);
     if (running !== undefined) return running.done;
     const abort = new AbortController();
-    const done = this.#look(source, abort).finally(() => {
-      if (this.#looks.get(machine)?.abort === abort) this.#looks.delete(machine);
+    const done = this.#fetch(source, abort).finally(() => {
+      if (this.#fetches.get(machine)?.abort === abort) this.#fetches.delete(machine);
     });
-    this.#looks.set(machine, { done, abort });
+    this.#fetches.set(machine, { done, abort });
     return done;
   }
 
@@ -113,39 +113,39 @@ export class EpochFollower {
   async offer(handover: Uint8Array): Promise<void> {
     // An error is ignored here: the caller then fetches that machine's handovers with `look`, which records
     // the reason.
-    await this.#inTurn(() => this.#chain.extend({ handovers: [handover] })).catch(() => undefined);
-    this.#tell();
+    await this.#verifyInTurn(() => this.#chain.extend({ handovers: [handover] })).catch(() => undefined);
+    this.#notifyListeners();
   }
 
-  async #look(source: PageSource, abort: AbortController): Promise<void> {
+  async #fetch(source: PageSource, abort: AbortController): Promise<void> {
     try {
-      await extendFrom(this.#chain, source, { abort, inTurn: (work) => this.#inTurn(work) });
+      await extendFrom(this.#chain, source, { abort, inTurn: (work) => this.#verifyInTurn(work) });
     } catch (error) {
       // Network errors are not recorded here, because the link to the machine reports them.
-      if (error instanceof HandoverError || error instanceof DecodeError) this.#trouble = error.message;
+      if (error instanceof HandoverError || error instanceof DecodeError) this.#rejectionReason = error.message;
     }
-    this.#tell();
+    this.#notifyListeners();
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #verifyInTurn(work: () => Promise<void>): Promise<void> {
     // Listeners are notified after each page. Otherwise a faulty machine could delay them by announcing
     // further pages that never come.
-    const done = this.#turn.then(work).then(() => queueMicrotask(() => this.#tell()));
-    this.#turn = done.catch(() => undefined);
+    const done = this.#verifications.then(work).then(() => queueMicrotask(() => this.#notifyListeners()));
+    this.#verifications = done.catch(() => undefined);
     return done;
   }
 
-  #tell(): void {
+  #notifyListeners(): void {
     if (this.#chain.epoch === this.epoch) return;
     this.#cluster = this.#chain.current;
-    this.#trouble = undefined;
+    this.#rejectionReason = undefined;
     const listeners = [...this.#listeners];
     for (const listener of listeners) listener.leave();
     for (const listener of listeners) if (this.#listeners.has(listener)) listener.enter(this.#cluster);
   }
 }
 
-interface Extending {
+interface ExtendOptions {
   readonly abort?: AbortController;
   /** Runs the verification of one page. */
   readonly inTurn?: (work: () => Promise<void>) => Promise<void>;
@@ -158,7 +158,7 @@ interface Extending {
 export async function extendFrom(
   chain: EpochChain,
   source: PageSource,
-  { abort = new AbortController(), inTurn = (work) => work() }: Extending = {},
+  { abort = new AbortController(), inTurn = (work) => work() }: ExtendOptions = {},
 ): Promise<void> {
   for (;;) {
     const after = chain.epoch;

@@ -4,7 +4,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { type OpenProofVerifier, openProofVerifier, type ProofVerifier } from "../proof-verifier.ts";
 import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
 
-interface Shared {
+interface SharedVerifier {
   readonly opened: Promise<OpenProofVerifier>;
   users: number;
 }
@@ -13,12 +13,12 @@ interface Shared {
  * The open verifiers of this process, by cluster and keys. Clients share them, because thousands of clients
  * may enter an epoch at once and opening a verifier is expensive.
  */
-const shared = new Map<string, Shared>();
+const shared = new Map<string, SharedVerifier>();
 
 /** One client's proof verifiers, one for the keys of each epoch. Each verifier is opened on first use. */
 export class EpochProofs {
   readonly #byEpoch = new Map<number, Promise<ProofVerifier | null>>();
-  readonly #names: string[] = [];
+  readonly #sharedKeys: string[] = [];
   #cluster: ClusterDescription;
   #vouchers: readonly Voucher[];
   #isClosed = false;
@@ -67,7 +67,7 @@ export class EpochProofs {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#names.splice(0).map(release));
+    await Promise.all(this.#sharedKeys.splice(0).map(release));
   }
 
   #voucherOf(epoch: number): Voucher | undefined {
@@ -84,7 +84,7 @@ export class EpochProofs {
     };
     entry.users += 1;
     shared.set(name, entry);
-    this.#names.push(name);
+    this.#sharedKeys.push(name);
     return (await entry.opened).proofs;
   }
 }

@@ -28,7 +28,7 @@ export function readLineage(json: unknown): Lineage {
  * Verifies a lineage against a trusted description, and returns the description of the newest proven epoch.
  * An invalid handover and all later ones are ignored.
  */
-export async function descend(
+export async function followLineage(
   cluster: ClusterDescription,
   lineage: Lineage | undefined,
 ): Promise<ClusterDescription> {

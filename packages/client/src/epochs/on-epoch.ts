@@ -10,6 +10,6 @@ export type OnEpoch = (clientJson: Record<string, unknown>) => void;
  * Calls the program's callback in a separate microtask, so that an exception in the callback cannot interrupt
  * a client's change of epoch.
  */
-export function tellEpoch(onEpoch: OnEpoch | undefined, cluster: ClusterDescription): void {
+export function notifyEpoch(onEpoch: OnEpoch | undefined, cluster: ClusterDescription): void {
   if (onEpoch !== undefined) queueMicrotask(() => onEpoch(clusterDescriptionToJson(cluster)));
 }

@@ -38,7 +38,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
    * Defined while a call of `next` waits for a page, and settles with that call. Later calls wait for this
    * promise.
    */
-  #turn: Promise<unknown> | undefined;
+  #pendingNext: Promise<unknown> | undefined;
   /** Ends the current wait for a page. */
   #interrupt: (() => void) | undefined;
   /** Removes the stream's listeners from its signal and its reader. */
@@ -68,16 +68,16 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#turn !== undefined) return this.#turn.then(() => this.next());
+    if (this.#pendingNext !== undefined) return this.#pendingNext.then(() => this.next());
     if (this.#hasEnded || this.#index < this.#events.length) return this.#take();
-    const result = this.#fill().then(
+    const result = this.#awaitEvents().then(
       () => this.#take(),
       (error: unknown) => this.#fail(error),
     );
     const pass = (): void => {
-      this.#turn = undefined;
+      this.#pendingNext = undefined;
     };
-    this.#turn = result.then(pass, pass);
+    this.#pendingNext = result.then(pass, pass);
     return result;
   }
 
@@ -111,11 +111,11 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   /** Resolves when there is an event to take, or the stream has ended. */
-  async #fill(): Promise<void> {
+  async #awaitEvents(): Promise<void> {
     if (this.#pages === undefined) await this.#begin();
     while (this.#pages !== undefined && this.#index >= this.#events.length) {
       const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetch(this.#pages));
-      if (page !== undefined && !this.#hasEnded) this.#turnTo(page);
+      if (page !== undefined && !this.#hasEnded) this.#usePage(page);
     }
   }
 
@@ -168,7 +168,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     });
   }
 
-  #turnTo({ after, last, events }: EventPage): void {
+  #usePage({ after, last, events }: EventPage): void {
     const position = this.#position;
     if (events === null && !this.#maySkipExpired) throw new CursorTooOldError(position, last);
     this.#position = last;

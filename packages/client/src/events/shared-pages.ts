@@ -16,7 +16,7 @@ export interface NamedFilter extends EventFilter {
   readonly name: string;
 }
 
-interface Kept {
+interface CachedPage {
   readonly filter: string;
   readonly page: EventPage;
   readonly askedAt: number;
@@ -32,8 +32,8 @@ export class SharedPages {
   readonly #facts = new SharedWork<Facts>();
   readonly #fetches = new SharedWork<EventPage>();
   /** The cached pages, newest first. */
-  readonly #kept: Kept[] = [];
-  #keptBytes = 0;
+  readonly #cache: CachedPage[] = [];
+  #cachedBytes = 0;
 
   /** Returns the cache for the streams that use this reader, and therefore the same client key. */
   static ofReader(reader: CertifiedReader): SharedPages {
@@ -66,9 +66,9 @@ export class SharedPages {
 
   /** Returns a cached page that covers the event numbered `after` + 1, if there is one. */
   find(filter: NamedFilter, after: number): EventPage | undefined {
-    const covers = ({ filter: name, page }: Kept) =>
+    const covers = ({ filter: name, page }: CachedPage) =>
       after < page.last && page.after <= after && name === filter.name;
-    return this.#kept.find(covers)?.page;
+    return this.#cache.find(covers)?.page;
   }
 
   /**
@@ -82,23 +82,23 @@ export class SharedPages {
     waiter: Waiter<EventPage>,
   ): () => void {
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
-      const before = this.#kept.find((kept) => kept.filter === filter.name && kept.page.last === after);
+      const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
       const early =
         before === undefined || isLarge(before.page) ? 0 : before.askedAt + PACE_MILLIS - performance.now();
       if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
       const askedAt = performance.now();
       const page = await readEventPage(reader, { filter, after }, signal);
-      if (page.events !== null) this.#keep({ filter: filter.name, page, askedAt });
+      if (page.events !== null) this.#addToCache({ filter: filter.name, page, askedAt });
       return page;
     };
     return this.#fetches.join(`${after} ${filter.name}`, fetch, waiter);
   }
 
-  #keep(kept: Kept): void {
-    this.#kept.unshift(kept);
-    this.#keptBytes += kept.page.bytes;
-    while (this.#kept.length > KEPT_PAGES_MAX || this.#keptBytes > KEPT_BYTES_MAX) {
-      this.#keptBytes -= this.#kept.pop()?.page.bytes ?? 0;
+  #addToCache(kept: CachedPage): void {
+    this.#cache.unshift(kept);
+    this.#cachedBytes += kept.page.bytes;
+    while (this.#cache.length > KEPT_PAGES_MAX || this.#cachedBytes > KEPT_BYTES_MAX) {
+      this.#cachedBytes -= this.#cache.pop()?.page.bytes ?? 0;
     }
   }
 }

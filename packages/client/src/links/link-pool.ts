@@ -11,7 +11,7 @@ import { type LinkUser, ReplicaLink } from "./replica-link.ts";
 /** For this long after a change of the epoch, links redial without backoff. */
 const HURRY_MILLIS = 3_000;
 /** Minimum time between two requests for handovers to an address that shows an unexpected certificate. */
-const STRANGER_MILLIS = 500;
+const OTHER_CERTIFICATE_MILLIS = 500;
 /** While no link is up, one more address is asked for handovers after each such period. */
 const SILENCE_MILLIS = 3_000;
 
@@ -64,9 +64,9 @@ export class LinkPool implements LinkSource {
   /** Until this value of `performance.now()`, links redial without backoff. */
   #hurriesUntil: number;
   /** For each replica with an unexpected certificate, the earliest time of the next request for handovers. */
-  readonly #strangers = new Map<ReplicaId, number>();
+  readonly #nextFetchAt = new Map<ReplicaId, number>();
   #silentSince: number | undefined;
-  #asked = 0;
+  #silentFetchCount = 0;
 
   constructor(cluster: ClusterDescription, { epochs, locate, openSocket }: LinkPoolOptions = {}) {
     this.epochs = epochs ?? new EpochFollower(cluster);
@@ -77,7 +77,7 @@ export class LinkPool implements LinkSource {
   }
 
   open(replica: ReplicaId, user: LinkUser): Link | null {
-    if (this.#epoch !== this.epochs.epoch) this.#enter();
+    if (this.#epoch !== this.epochs.epoch) this.#enterEpoch();
     const address = this.epochs.cluster.replicas[replica];
     if (address === undefined) return null;
     const links = this.#links.get(replica) ?? new Set();
@@ -100,10 +100,10 @@ export class LinkPool implements LinkSource {
     return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address), this.#openSocket));
   }
 
-  #enter(): void {
+  #enterEpoch(): void {
     this.#epoch = this.epochs.epoch;
     this.#links = new Map();
-    this.#strangers.clear();
+    this.#nextFetchAt.clear();
     this.#hurriesUntil = performance.now() + HURRY_MILLIS;
   }
 
@@ -121,37 +121,37 @@ export class LinkPool implements LinkSource {
 
   /** Called when a connection ends or fails. Asks for handovers if a later epoch may be the cause. */
   #onDown(address: ReplicaAddress, reason: Error): void {
-    if (!this.epochs.isHeeded) return;
+    if (!this.epochs.hasListeners) return;
     const now = performance.now();
-    if (reason instanceof LaterEpochError) return void this.#follow(address, reason.notice);
-    if (reason instanceof OtherCertificateError && now >= (this.#strangers.get(address.id) ?? 0)) {
-      this.#strangers.set(address.id, now + STRANGER_MILLIS);
-      this.#look(address);
+    if (reason instanceof LaterEpochError) return void this.#onEpochNotice(address, reason.notice);
+    if (reason instanceof OtherCertificateError && now >= (this.#nextFetchAt.get(address.id) ?? 0)) {
+      this.#nextFetchAt.set(address.id, now + OTHER_CERTIFICATE_MILLIS);
+      this.#fetchHandovers(address);
     }
-    this.#lookIfSilent(now);
+    this.#fetchIfSilent(now);
   }
 
-  async #follow(address: ReplicaAddress, { epoch, handover }: EpochNotice): Promise<void> {
+  async #onEpochNotice(address: ReplicaAddress, { epoch, handover }: EpochNotice): Promise<void> {
     if (handover.length > 0) await this.epochs.offer(handover);
-    if (this.epochs.isHeeded && this.epochs.epoch < epoch) this.#look(address);
+    if (this.epochs.hasListeners && this.epochs.epoch < epoch) this.#fetchHandovers(address);
   }
 
   /**
    * While no link is up, periodically asks a replica without a link for handovers. An idle client has only
    * one link, and would otherwise never learn of a later epoch once that replica is gone.
    */
-  #lookIfSilent(now: number): void {
-    const isHeard = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
-    this.#silentSince = isHeard ? undefined : (this.#silentSince ?? now);
+  #fetchIfSilent(now: number): void {
+    const isAnyLinkUp = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
+    this.#silentSince = isAnyLinkUp ? undefined : (this.#silentSince ?? now);
     if (this.#silentSince === undefined || now < this.#silentSince + SILENCE_MILLIS) return;
     this.#silentSince = now;
     const undialled = this.epochs.cluster.replicas.filter(({ id }) => !this.#links.get(id)?.size);
-    this.#asked += 1;
-    const address = undialled[this.#asked % undialled.length];
-    if (address !== undefined) this.#look(this.#locate(address));
+    this.#silentFetchCount += 1;
+    const address = undialled[this.#silentFetchCount % undialled.length];
+    if (address !== undefined) this.#fetchHandovers(this.#locate(address));
   }
 
-  #look(address: ReplicaAddress): void {
+  #fetchHandovers(address: ReplicaAddress): void {
     void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address, this.#openSocket));
   }
 }

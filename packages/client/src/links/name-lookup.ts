@@ -7,14 +7,14 @@ import { Countdown } from "@destiny/system/time/running-time";
 /** Time to wait for the system resolver before falling back to cached addresses or a direct lookup. */
 const PATIENCE_MILLIS = 500;
 /** Timeout of one DNS query. Each name server is tried twice. */
-const QUESTION_MILLIS = 1_000;
+const QUERY_MILLIS = 1_000;
 const ADDRESSES_MAX = 16;
 
 /** Resolves a host name to at least one address, or rejects. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
 /** The two resolvers that a {@link NameLookup} uses, and the time to wait for the first one. */
-export interface LookupWays {
+export interface Resolvers {
   /** The operating system's resolver. */
   readonly system: Lookup;
   /**
@@ -31,41 +31,41 @@ export interface LookupWays {
  * file and the name servers are queried directly.
  */
 export class NameLookup {
-  readonly #ways: LookupWays;
-  readonly #underWay = new Map<string, Promise<readonly string[]>>();
-  readonly #known = new Map<string, readonly string[]>();
+  readonly #resolvers: Resolvers;
+  readonly #runningLookups = new Map<string, Promise<readonly string[]>>();
+  readonly #lastAddresses = new Map<string, readonly string[]>();
 
-  constructor(ways: LookupWays) {
-    this.#ways = ways;
+  constructor(resolvers: Resolvers) {
+    this.#resolvers = resolvers;
   }
 
   async find(host: string): Promise<readonly string[]> {
     const system = this.#askSystem(host);
     const patience = new Promise<null>((resolve) => {
-      const late = new Countdown(this.#ways.patienceMillis, () => resolve(null));
+      const late = new Countdown(this.#resolvers.patienceMillis, () => resolve(null));
       const settled = (): void => late.stop();
       system.then(settled, settled);
     });
     // If the lookup fails, use the last known addresses: a name server outage must not keep a link down.
     const answer = await Promise.race([system, patience]).catch((error: unknown) => {
-      if (this.#known.has(host)) return null;
+      if (this.#lastAddresses.has(host)) return null;
       throw error;
     });
-    return answer ?? this.#known.get(host) ?? this.#askAround(host, system);
+    return answer ?? this.#lastAddresses.get(host) ?? this.#askDirectly(host, system);
   }
 
   #askSystem(host: string): Promise<readonly string[]> {
-    const asked = this.#underWay.get(host);
+    const asked = this.#runningLookups.get(host);
     if (asked !== undefined) return asked;
-    const answer = this.#ways.system(host).then((addresses) => this.#remember(host, addresses));
-    this.#underWay.set(host, answer);
-    const answered = (): void => void this.#underWay.delete(host);
+    const answer = this.#resolvers.system(host).then((addresses) => this.#remember(host, addresses));
+    this.#runningLookups.set(host, answer);
+    const answered = (): void => void this.#runningLookups.delete(host);
     answer.then(answered, answered);
     return answer;
   }
 
-  async #askAround(host: string, system: Promise<readonly string[]>): Promise<readonly string[]> {
-    const direct = this.#ways.direct(host).then((addresses) => this.#remember(host, addresses));
+  async #askDirectly(host: string, system: Promise<readonly string[]>): Promise<readonly string[]> {
+    const direct = this.#resolvers.direct(host).then((addresses) => this.#remember(host, addresses));
     try {
       return await Promise.any([system, direct]);
     } catch {
@@ -76,7 +76,7 @@ export class NameLookup {
   #remember(host: string, addresses: readonly string[]): readonly string[] {
     if (addresses.length === 0) throw new Error(`${host} has no address`);
     const few = addresses.slice(0, ADDRESSES_MAX);
-    this.#known.set(host, few);
+    this.#lastAddresses.set(host, few);
     return few;
   }
 }
@@ -110,7 +110,7 @@ function hostsFile(): string {
 }
 
 async function askNameServers(host: string): Promise<string[]> {
-  const resolver = new Resolver({ timeout: QUESTION_MILLIS, tries: 2 });
+  const resolver = new Resolver({ timeout: QUERY_MILLIS, tries: 2 });
   const answers = await Promise.allSettled([resolver.resolve6(host), resolver.resolve4(host)]);
   return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
 }

@@ -15,12 +15,12 @@ export interface Target {
 export type OpenSocket = (target: Target, signal: AbortSignal) => Promise<Socket>;
 
 /** The functions that resolve names and open sockets. Only tests replace them. */
-export interface SocketWays {
+export interface SocketFunctions {
   readonly find: Lookup;
   readonly connect: (target: Target) => Socket;
 }
 
-const WAYS: SocketWays = { find: findAddresses, connect: ({ host, port }) => connect({ host, port }) };
+const SYSTEM_FUNCTIONS: SocketFunctions = { find: findAddresses, connect: ({ host, port }) => connect({ host, port }) };
 
 /**
  * Opens a TCP connection to the first address of the host that answers. Each attempt continues until the
@@ -30,11 +30,11 @@ const WAYS: SocketWays = { find: findAddresses, connect: ({ host, port }) => con
 export async function openSocket(
   target: Target,
   signal: AbortSignal,
-  ways: SocketWays = WAYS,
+  functions: SocketFunctions = SYSTEM_FUNCTIONS,
 ): Promise<Socket> {
-  const addresses = await unlessAborted(signal, ways.find(target.host));
+  const addresses = await unlessAborted(signal, functions.find(target.host));
   return new Promise((resolve, reject) => {
-    const attempts = new Attempts(byTurns(addresses), target.port, ways.connect);
+    const attempts = new Attempts(interleaveFamilies(addresses), target.port, functions.connect);
     const abort = (): void => attempts.end(() => reject(signal.reason));
     signal.addEventListener("abort", abort, { once: true });
     attempts.run((outcome) => {
@@ -59,17 +59,17 @@ function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> 
  * earlier attempt fails.
  */
 class Attempts {
-  readonly #waiting: string[];
+  readonly #untriedAddresses: string[];
   readonly #port: number;
-  readonly #connect: SocketWays["connect"];
-  readonly #underWay = new Set<Socket>();
+  readonly #connect: SocketFunctions["connect"];
+  readonly #connecting = new Set<Socket>();
   #settle: (outcome: Socket | Error) => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
   #error: Error | undefined;
   #ended = false;
 
-  constructor(addresses: readonly string[], port: number, connectTo: SocketWays["connect"]) {
-    this.#waiting = [...addresses];
+  constructor(addresses: readonly string[], port: number, connectTo: SocketFunctions["connect"]) {
+    this.#untriedAddresses = [...addresses];
     this.#port = port;
     this.#connect = connectTo;
   }
@@ -83,41 +83,41 @@ class Attempts {
     this.#next();
   }
 
-  /** Aborts all attempts and then calls `tell`. Later calls do nothing. */
-  end(tell: () => void): void {
+  /** Aborts all attempts and then calls `onEnded`. Later calls do nothing. */
+  end(onEnded: () => void): void {
     if (this.#ended) return;
     this.#ended = true;
     clearTimeout(this.#timer);
-    for (const socket of this.#underWay) socket.destroy();
-    tell();
+    for (const socket of this.#connecting) socket.destroy();
+    onEnded();
   }
 
   #next(): void {
     clearTimeout(this.#timer);
-    const host = this.#waiting.shift();
+    const host = this.#untriedAddresses.shift();
     if (host === undefined) return;
     const socket = this.#connect({ host, port: this.#port });
-    this.#underWay.add(socket);
+    this.#connecting.add(socket);
     // This listener is never removed, because the caller adds its own error listener only later.
     socket.on("error", (error) => this.#onError(socket, error));
     socket.once("connect", () => {
-      this.#underWay.delete(socket);
+      this.#connecting.delete(socket);
       this.end(() => this.#settle(socket));
     });
     this.#timer = setTimeout(() => this.#next(), STAGGER_MILLIS);
   }
 
   #onError(socket: Socket, error: Error): void {
-    if (!this.#underWay.delete(socket) || this.#ended) return;
+    if (!this.#connecting.delete(socket) || this.#ended) return;
     this.#error ??= error;
     const first = this.#error;
-    if (this.#waiting.length > 0) this.#next();
-    else if (this.#underWay.size === 0) this.end(() => this.#settle(first));
+    if (this.#untriedAddresses.length > 0) this.#next();
+    else if (this.#connecting.size === 0) this.end(() => this.#settle(first));
   }
 }
 
 /** Interleaves IPv6 and IPv4 addresses, starting with the system's first choice (RFC 8305, 4). */
-function byTurns(addresses: readonly string[]): string[] {
+function interleaveFamilies(addresses: readonly string[]): string[] {
   const [first = ""] = addresses;
   const like = addresses.filter((address) => isIPv6(address) === isIPv6(first));
   const unlike = addresses.filter((address) => isIPv6(address) !== isIPv6(first));

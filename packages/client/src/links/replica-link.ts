@@ -96,13 +96,13 @@ export class ReplicaLink {
   readonly #options: LinkOptions;
   readonly #users = new Map<Digest, Attachment>();
   /** The clients whose hellos are unanswered, oldest first. The replica answers hellos in order. */
-  #greeting: Attachment[] = [];
+  #awaitingWelcome: Attachment[] = [];
   /**
    * The clients that count against the connection's limit: the attached ones, and detached ones that said
    * hello on this connection, because the replica counts a client until the connection ends. The value is
    * true if the replica has welcomed the client on this connection.
    */
-  #known = new Map<Digest, boolean>();
+  #countedClients = new Map<Digest, boolean>();
   /**
    * Writes to the connection. Defined from the check of the replica's certificate until the connection ends.
    */
@@ -111,10 +111,10 @@ export class ReplicaLink {
   #leaveQueue: (() => void) | undefined;
   /** The timer for the next connection attempt, or for repeating the refused hellos. */
   #timer: NodeJS.Timeout | undefined;
-  #greetingEnd: Countdown | undefined;
+  #welcomeTimeout: Countdown | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   /** Ends the connection, or the attempt to open one; undefined if there is neither. */
-  #end: ((reason: Error) => void) | undefined;
+  #disconnect: ((reason: Error) => void) | undefined;
   #takesReads = false;
   /**
    * Whether the replica is still in an earlier epoch than this link. The replica's messages are ignored while
@@ -122,7 +122,7 @@ export class ReplicaLink {
    */
   #isBehind = false;
   /** Whether a message was sent since the last heartbeat interval began. */
-  #hasSpoken = false;
+  #hasSent = false;
   #silentHeartbeats = 0;
   #welcomedAt = Number.POSITIVE_INFINITY;
   #failures = 0;
@@ -135,19 +135,19 @@ export class ReplicaLink {
   attach(user: LinkUser): void {
     const attachment = { user, welcomed: false, greetedAt: 0 };
     this.#users.set(user.client, attachment);
-    if (!this.knows(user.client)) this.#known.set(user.client, false);
-    if (this.#writer !== undefined) this.#hello(attachment);
-    else if (this.#users.size === 1 && this.#end === undefined) this.dial();
+    if (!this.knows(user.client)) this.#countedClients.set(user.client, false);
+    if (this.#writer !== undefined) this.#sendHello(attachment);
+    else if (this.#users.size === 1 && this.#disconnect === undefined) this.dial();
   }
 
   /** Detaches a client. The connection is closed when the last client detaches. */
   detach(client: Digest): void {
     this.#users.delete(client);
-    if (this.#writer === undefined) this.#known.delete(client);
+    if (this.#writer === undefined) this.#countedClients.delete(client);
     if (this.#users.size > 0) return;
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#end?.(new Error("nobody uses the link any more"));
+    this.#disconnect?.(new Error("nobody uses the link any more"));
   }
 
   /** Whether no client is attached. */
@@ -162,12 +162,12 @@ export class ReplicaLink {
 
   /** Whether the connection can take one more client. */
   get hasRoom(): boolean {
-    return this.#known.size < CLIENTS_PER_CONNECTION_MAX;
+    return this.#countedClients.size < CLIENTS_PER_CONNECTION_MAX;
   }
 
   /** Whether this client already counts against the connection's limit of clients. */
   knows(client: Digest): boolean {
-    return this.#known.has(client);
+    return this.#countedClients.has(client);
   }
 
   /** Whether the replica has welcomed this client. */
@@ -178,7 +178,7 @@ export class ReplicaLink {
   /** Starts a connection attempt. After a failure the link redials automatically. */
   dial(): void {
     const { clientHost, clientPort } = this.#options.address;
-    this.#end = (reason) => this.#onClose(reason);
+    this.#disconnect = (reason) => this.#onClose(reason);
     this.#leaveQueue = handshakeQueueOf(clientHost, clientPort).enter(() => this.#open());
   }
 
@@ -187,14 +187,14 @@ export class ReplicaLink {
     const options: ConnectionOptions = {
       secureContext: context,
       ALPNProtocols: [FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS],
-      // The certificate is self-signed. `#greet` authenticates the replica by the certificate's fingerprint.
+      // The certificate is self-signed. `#beginProtocol` authenticates the replica by the certificate's fingerprint.
       rejectUnauthorized: false,
     };
     if (isIP(address.clientHost) === 0) options.servername = address.clientHost;
     const attempt = new AbortController();
-    this.#end = (reason) => attempt.abort(reason);
+    this.#disconnect = (reason) => attempt.abort(reason);
     const late = new Error(`no welcome within ${GREETING_MILLIS} ms`);
-    this.#greetingEnd = new Countdown(GREETING_MILLIS, () => this.#end?.(late));
+    this.#welcomeTimeout = new Countdown(GREETING_MILLIS, () => this.#disconnect?.(late));
     const target = { host: address.clientHost, port: address.clientPort };
     openTls(target, options, { signal: attempt.signal, openSocket }, {
       failed: (error) => this.#onClose(error),
@@ -208,12 +208,12 @@ export class ReplicaLink {
       reason ??= error;
       socket.destroy();
     };
-    this.#end = fail;
+    this.#disconnect = fail;
     socket.setNoDelay(true);
     socket.on("error", fail);
     socket.once("end", () => fail(new Error("the replica closed the connection")));
     socket.once("close", () => this.#onClose(reason ?? new Error("the connection broke")));
-    this.#greet(socket, fail);
+    this.#beginProtocol(socket, fail);
   }
 
   /**
@@ -223,7 +223,7 @@ export class ReplicaLink {
   send(client: Digest, message: Uint8Array): void {
     if (!this.isUp(client)) return;
     if (!this.#takesReads && isReadMessage(message)) return this.#refuseRead(message);
-    this.#hasSpoken = true;
+    this.#hasSent = true;
     this.#writer?.offer(message);
   }
 
@@ -242,14 +242,14 @@ export class ReplicaLink {
     this.#users.get(reply.client)?.user.events.read?.(this.#options.address.id, reply);
   }
 
-  #hello(attachment: Attachment): void {
-    this.#greeting.push(attachment);
+  #sendHello(attachment: Attachment): void {
+    this.#awaitingWelcome.push(attachment);
     attachment.greetedAt = performance.now();
-    this.#hasSpoken = true;
+    this.#hasSent = true;
     this.#writer?.write(attachment.user.hello);
   }
 
-  #greet(socket: TLSSocket, fail: (error: Error) => void): void {
+  #beginProtocol(socket: TLSSocket, fail: (error: Error) => void): void {
     if (fingerprintOf(socket) !== this.#options.address.fingerprint) return fail(new OtherCertificateError());
     this.#isBehind = false;
     const parser = new FrameParser(REPLY_BYTES_MAX, (frame) => {
@@ -271,20 +271,20 @@ export class ReplicaLink {
     this.#takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
     if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol)) {
       const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;
-      this.#heartbeat = setInterval(() => this.#beat(fail), heartbeatMillis);
+      this.#heartbeat = setInterval(() => this.#onHeartbeatTimer(fail), heartbeatMillis);
     }
-    for (const attachment of this.#users.values()) this.#hello(attachment);
+    for (const attachment of this.#users.values()) this.#sendHello(attachment);
   }
 
   /**
    * Sends a heartbeat if needed, and closes a silent connection. Silence is counted in heartbeats rather than
    * by the clock, so that a pause of this process does not count against the replica.
    */
-  #beat(fail: (error: Error) => void): void {
+  #onHeartbeatTimer(fail: (error: Error) => void): void {
     this.#silentHeartbeats += 1;
     if (this.#silentHeartbeats > SILENT_HEARTBEATS_MAX) return fail(new Error("the replica is silent"));
-    if (!this.#hasSpoken) this.#writer?.write(HEARTBEAT);
-    this.#hasSpoken = false;
+    if (!this.#hasSent) this.#writer?.write(HEARTBEAT);
+    this.#hasSent = false;
   }
 
   #onFrame(frame: Uint8Array, fail: (error: Error) => void): void {
@@ -331,8 +331,8 @@ export class ReplicaLink {
       if (attachment !== undefined && this.#users.delete(client)) this.#users.set(client, attachment);
       return fail(reason);
     }
-    if (this.#known.get(client) === true || this.#greeting[0]?.user.client !== client) return;
-    this.#greeting.shift();
+    if (this.#countedClients.get(client) === true || this.#awaitingWelcome[0]?.user.client !== client) return;
+    this.#awaitingWelcome.shift();
     this.#timer ??= setTimeout(() => this.#repeatHellos(), REDIAL_MAX_MILLIS * (0.5 + Math.random() / 2));
     attachment?.user.events.down(this.#options.address.id, reason);
   }
@@ -340,20 +340,20 @@ export class ReplicaLink {
   #repeatHellos(): void {
     this.#timer = undefined;
     for (const attachment of this.#users.values()) {
-      if (!attachment.welcomed && !this.#greeting.includes(attachment)) this.#hello(attachment);
+      if (!attachment.welcomed && !this.#awaitingWelcome.includes(attachment)) this.#sendHello(attachment);
     }
   }
 
   #onWelcome({ replica, coordinator }: ReplicaMessage & { type: "welcome" }): void {
     const { address } = this.#options;
     if (replica !== address.id) throw new DecodeError(`it says that it is replica ${replica}`);
-    this.#greetingEnd?.stop();
+    this.#welcomeTimeout?.stop();
     this.#leaveQueue?.();
     this.#welcomedAt = Math.min(this.#welcomedAt, performance.now());
-    const greeted = this.#greeting.shift();
+    const greeted = this.#awaitingWelcome.shift();
     if (greeted !== undefined) {
       greeted.welcomed = true;
-      this.#known.set(greeted.user.client, true);
+      this.#countedClients.set(greeted.user.client, true);
       const roundTrip = (performance.now() - greeted.greetedAt) * 1000;
       return greeted.user.events.up(address.id, coordinator, roundTrip);
     }
@@ -364,17 +364,17 @@ export class ReplicaLink {
   }
 
   #onClose(reason: Error): void {
-    this.#greetingEnd?.stop();
+    this.#welcomeTimeout?.stop();
     if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failures = 0;
     this.#welcomedAt = Number.POSITIVE_INFINITY;
     clearInterval(this.#heartbeat);
     clearTimeout(this.#timer);
     this.#leaveQueue?.();
     this.#writer = undefined;
-    this.#end = undefined;
+    this.#disconnect = undefined;
     this.#silentHeartbeats = 0;
-    this.#known = new Map([...this.#users.keys()].map((client) => [client, false]));
-    this.#greeting = [];
+    this.#countedClients = new Map([...this.#users.keys()].map((client) => [client, false]));
+    this.#awaitingWelcome = [];
     if (this.#users.size === 0) return;
     const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
     if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failures += 1;

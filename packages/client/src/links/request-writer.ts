@@ -18,8 +18,8 @@ export class RequestWriter {
   /** Messages that the operating system has not taken yet. */
   readonly #unsent = new Set<Uint8Array>();
   #largeSentAt = new WeakMap<Uint8Array, number>();
-  #leaving: Uint8Array[] = [];
-  #leavingBytes = 0;
+  #nextWrite: Uint8Array[] = [];
+  #nextWriteBytes = 0;
 
   constructor(socket: Writable) {
     this.#socket = socket;
@@ -31,7 +31,7 @@ export class RequestWriter {
    */
   offer(message: Uint8Array): void {
     if (this.#unsent.has(message)) return;
-    if (this.#socket.writableLength + this.#leavingBytes > BACKLOG_BYTES_MAX) return;
+    if (this.#socket.writableLength + this.#nextWriteBytes > BACKLOG_BYTES_MAX) return;
     if (message.length > LARGE_BYTES) {
       const now = runningMillis();
       if (now - (this.#largeSentAt.get(message) ?? Number.NEGATIVE_INFINITY) < REPEAT_MILLIS) return;
@@ -48,14 +48,14 @@ export class RequestWriter {
 
   /** Writes a message without the checks of {@link offer}. */
   write(message: Uint8Array): void {
-    this.#leavingBytes += message.length;
-    if (this.#leaving.push(message) === 1) setImmediate(() => this.#flush());
+    this.#nextWriteBytes += message.length;
+    if (this.#nextWrite.push(message) === 1) setImmediate(() => this.#flush());
   }
 
   #flush(): void {
-    const messages = this.#leaving;
-    this.#leaving = [];
-    this.#leavingBytes = 0;
+    const messages = this.#nextWrite;
+    this.#nextWrite = [];
+    this.#nextWriteBytes = 0;
     this.#socket.write(encodeFrames(messages), () => {
       for (const message of messages) this.#unsent.delete(message);
     });

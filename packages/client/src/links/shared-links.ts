@@ -3,7 +3,7 @@ import type { EpochFollower } from "../epochs/epoch-follower.ts";
 import type { Link, LinkSource } from "./link-pool.ts";
 import type { LinkEvents, LinkUser } from "./replica-link.ts";
 
-interface Shared {
+interface SharedLink {
   readonly link: Link;
   readonly users: Set<LinkEvents>;
 }
@@ -12,7 +12,7 @@ interface Shared {
  * The latest notice and the latest `up` or `down` event of a link. Both are replayed to a user that attaches
  * later.
  */
-interface Past {
+interface LatestEvents {
   notice?: ((events: LinkEvents) => void) | undefined;
   state?: (events: LinkEvents) => void;
 }
@@ -24,7 +24,7 @@ interface Past {
 export class SharedLinks {
   readonly epochs: EpochFollower | undefined;
   readonly #pool: LinkSource;
-  readonly #links = new Map<ReplicaId, Shared & { readonly past: Past }>();
+  readonly #links = new Map<ReplicaId, SharedLink & { readonly latest: LatestEvents }>();
 
   constructor(pool: LinkSource) {
     this.epochs = pool.epochs;
@@ -45,7 +45,7 @@ export class SharedLinks {
     if (known !== undefined) {
       // The user must get no event before this call returns.
       queueMicrotask(() => {
-        if (users.has(events)) for (const tell of [known.past.notice, known.past.state]) tell?.(events);
+        if (users.has(events)) for (const notify of [known.latest.notice, known.latest.state]) notify?.(events);
       });
     }
     return {
@@ -61,33 +61,33 @@ export class SharedLinks {
     };
   }
 
-  #dial(replica: ReplicaId, user: LinkUser): Shared | null {
+  #dial(replica: ReplicaId, user: LinkUser): SharedLink | null {
     const users = new Set<LinkEvents>();
-    const past: Past = {};
-    const tell = (event: (events: LinkEvents) => void): typeof event => {
+    const latest: LatestEvents = {};
+    const notify = (event: (events: LinkEvents) => void): typeof event => {
       for (const events of users) event(events);
       return event;
     };
     const events: LinkEvents = {
       up: (from, coordinator, roundTrip) => {
-        past.state = tell((each) => each.up(from, coordinator, roundTrip));
+        latest.state = notify((each) => each.up(from, coordinator, roundTrip));
       },
       down: (from, reason) => {
-        past.notice = undefined;
-        past.state = tell((each) => each.down(from, reason));
+        latest.notice = undefined;
+        latest.state = notify((each) => each.down(from, reason));
       },
       notice: (from, notice) => {
-        tell((each) => each.notice(from, notice));
-        past.notice = (each) => each.notice(from, { ...notice, crowded: false });
+        notify((each) => each.notice(from, notice));
+        latest.notice = (each) => each.notice(from, { ...notice, crowded: false });
       },
       message: (from, reply) => {
         for (const each of users) each.message(from, reply);
       },
-      read: (from, reply) => void tell((each) => each.read?.(from, reply)),
+      read: (from, reply) => void notify((each) => each.read?.(from, reply)),
     };
     const link = this.#pool.open(replica, { ...user, events });
     if (link === null) return null;
-    this.#links.set(replica, { link, users, past });
+    this.#links.set(replica, { link, users, latest });
     return { link, users };
   }
 }

@@ -6,7 +6,7 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { descend, type Lineage, readLineage } from "../epochs/lineage.ts";
+import { followLineage, type Lineage, readLineage } from "../epochs/lineage.ts";
 import { toHex } from "@destiny/core/wire/hex";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
@@ -93,7 +93,7 @@ async function entryHolds(
 ): Promise<boolean> {
   if (typeof key !== "string" || !isWellFormed(key) || !(entryProof instanceof Uint8Array)) return false;
   try {
-    const newest = await descend(cluster, epochs === undefined ? undefined : readLineage(epochs));
+    const newest = await followLineage(cluster, epochs === undefined ? undefined : readLineage(epochs));
     const proven = await verifyEntry(key, entryProof, newest);
     return proven !== null && isValue(value, proven.value);
   } catch (error) {

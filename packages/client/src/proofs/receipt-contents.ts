@@ -37,7 +37,7 @@ export interface DescribedCall {
   readonly outcome: ReceiptOutcome;
 }
 
-interface Reading extends Pick<DescribedCall, "name" | "args"> {
+interface DecodedCall extends Pick<DescribedCall, "name" | "args"> {
   readonly isOfStore: boolean;
   value(result: Uint8Array): Json;
 }
@@ -61,25 +61,25 @@ export function describeCall(operation: Uint8Array, outcome: Outcome): Described
   return { kind, name: reading.name, args: reading.args, outcome: describeOutcome(outcome, reading) };
 }
 
-function ofService(body: Uint8Array): Reading {
+function ofService(body: Uint8Array): DecodedCall {
   const call = decodeJson(body);
   if (!Array.isArray(call) || typeof call[0] !== "string" || call.length > 2)
     throw new DecodeError("no call of a defined service");
   return { name: call[0], args: call[1] ?? null, isOfStore: false, value: decodeJson };
 }
 
-function ofStore(body: Uint8Array): Reading {
+function ofStore(body: Uint8Array): DecodedCall {
   const { name, args } = describeOperation(body);
   // Converting to JSON text and back drops undefined members, as saving the receipt would.
   const plain = (data: Json): Json => JSON.parse(JSON.stringify(data));
   return { name, args: plain(args), isOfStore: true, value: (result) => plain(describeResult(body, result)) };
 }
 
-function ofBytes(body: Uint8Array): Reading {
+function ofBytes(body: Uint8Array): DecodedCall {
   return { name: "", args: asHex(body), isOfStore: false, value: asHex };
 }
 
-function describeOutcome(outcome: Outcome, { value, isOfStore }: Reading): ReceiptOutcome {
+function describeOutcome(outcome: Outcome, { value, isOfStore }: DecodedCall): ReceiptOutcome {
   if (outcome.ok) {
     const { result } = outcome;
     return {

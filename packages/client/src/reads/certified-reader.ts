@@ -7,8 +7,8 @@ import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519
 import { runningMillis } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochProofs } from "../epochs/epoch-proofs.ts";
-import { descend, findVoucher, type Lineage } from "../epochs/lineage.ts";
-import { type OnEpoch, tellEpoch } from "../epochs/on-epoch.ts";
+import { followLineage, findVoucher, type Lineage } from "../epochs/lineage.ts";
+import { type OnEpoch, notifyEpoch } from "../epochs/on-epoch.ts";
 import { ClosedError, ReadRefusedError } from "../client-errors.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
@@ -19,7 +19,7 @@ import { RunningRead } from "./running-read.ts";
  * After this time a reader asks the next replica first. A faulty replica could otherwise slow the reader down
  * with answers that are valid but short or old.
  */
-const STAY_MILLIS = 10_000;
+const ROTATION_MILLIS = 10_000;
 
 export interface CertifiedReaderOptions {
   readonly cluster: ClusterDescription;
@@ -63,7 +63,7 @@ export interface ReadOptions {
  * A read that has not settled. The read restarts in each epoch, so its answer is verified only with the keys
  * of the newest known epoch.
  */
-interface Reading {
+interface PendingRead {
   readonly start: (first: ReplicaId) => void;
   readonly stop: () => void;
   readonly fail: (error: unknown) => void;
@@ -77,12 +77,12 @@ export class CertifiedReader {
   readonly isRelayed: boolean;
   readonly #links: ReadLinks;
   readonly #closeListeners = new Set<() => void>();
-  readonly #running = new Set<Reading>();
+  readonly #pendingReads = new Set<PendingRead>();
   readonly #proofs: EpochProofs;
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
-  #replica: ReplicaId;
-  #leaveAt = Number.POSITIVE_INFINITY;
+  #firstReplica: ReplicaId;
+  #rotateAt = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
   constructor({
@@ -102,18 +102,18 @@ export class CertifiedReader {
     this.#links = new ReadLinks(cluster, signer, pool);
     this.#proofs = new EpochProofs(cluster, proofs);
     this.#proofs.enter(this.#cluster);
-    this.#replica = first ?? randomInt(this.#cluster.faults.n);
+    this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => {
-        for (const { stop } of this.#running) stop();
+        for (const { stop } of this.#pendingReads) stop();
         this.#links.close();
       },
       enter: (next) => {
         this.#cluster = next;
         this.#proofs.enter(next);
-        this.#replica %= next.faults.n;
-        for (const { start } of this.#running) start(this.#replica);
-        tellEpoch(onEpoch, next);
+        this.#firstReplica %= next.faults.n;
+        for (const { start } of this.#pendingReads) start(this.#firstReplica);
+        notifyEpoch(onEpoch, next);
       },
     });
   }
@@ -144,7 +144,7 @@ export class CertifiedReader {
       const end = (): void => {
         running?.stop();
         signal?.removeEventListener("abort", abort);
-        this.#running.delete(reading);
+        this.#pendingReads.delete(reading);
       };
       const fail = (error: unknown): void => {
         end();
@@ -161,16 +161,16 @@ export class CertifiedReader {
             unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
           resolve: (read, replica) => {
             end();
-            this.#replica = replica;
+            this.#firstReplica = replica;
             resolve(read);
           },
           reject: fail,
         });
       };
       const reading = { start, stop: () => running?.stop(), fail };
-      start(first ?? this.#choose());
+      start(first ?? this.#chooseFirstReplica());
       signal?.addEventListener("abort", abort);
-      this.#running.add(reading);
+      this.#pendingReads.add(reading);
     });
   }
 
@@ -187,7 +187,7 @@ export class CertifiedReader {
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const listener of this.#closeListeners) listener();
-    for (const { fail } of this.#running) fail(new ClosedError("the connection was closed"));
+    for (const { fail } of this.#pendingReads) fail(new ClosedError("the connection was closed"));
     this.#links.close();
     this.#stopFollowing?.();
     await this.#proofs.close();
@@ -199,11 +199,11 @@ export class CertifiedReader {
     if (request.length > QUESTION_BYTES_MAX) throw new ReadRefusedError(ReadRefusal.Malformed);
   }
 
-  #choose(): ReplicaId {
+  #chooseFirstReplica(): ReplicaId {
     const now = runningMillis();
-    if (now >= this.#leaveAt) this.#replica = (this.#replica + 1) % this.cluster.faults.n;
-    if (now >= this.#leaveAt || !Number.isFinite(this.#leaveAt)) this.#leaveAt = now + STAY_MILLIS;
-    return this.#replica;
+    if (now >= this.#rotateAt) this.#firstReplica = (this.#firstReplica + 1) % this.cluster.faults.n;
+    if (now >= this.#rotateAt || !Number.isFinite(this.#rotateAt)) this.#rotateAt = now + ROTATION_MILLIS;
+    return this.#firstReplica;
   }
 
   async #verify(topic: number, read: CertifiedRead): Promise<boolean> {
@@ -236,5 +236,5 @@ export async function verifyRead(
   const { topic, slot = Number.POSITIVE_INFINITY, epochs } = read;
   const holds = (keys: ClusterDescription): Promise<boolean | null> =>
     withProofs(keys, verifierFor(keys, cluster, proofs), (verifier) => verifier.isRead(topic, read));
-  return (await findVoucher(await descend(cluster, epochs), () => slot, holds)) !== null;
+  return (await findVoucher(await followLineage(cluster, epochs), () => slot, holds)) !== null;
 }

@@ -13,7 +13,7 @@ import type { LinkEvents } from "../links/replica-link.ts";
 
 /** How long the links stay open after the last read. */
 const IDLE_MILLIS = 2_000;
-const IDS = 2 ** 32;
+const ID_COUNT = 2 ** 32;
 
 /** One request to one replica. */
 export interface Poll {
@@ -38,11 +38,11 @@ export class ReadLinks {
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Link>();
   /** For each replica whose link is down, the reason. */
-  readonly #troubles = new Map<ReplicaId, string>();
+  readonly #linkErrors = new Map<ReplicaId, string>();
   readonly #polls = new Map<number, Poll>();
-  readonly #unsent = new Set<number>();
+  readonly #unsentIds = new Set<number>();
   #nextId = 0;
-  #idle: NodeJS.Timeout | undefined;
+  #idleTimer: NodeJS.Timeout | undefined;
 
   constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource) {
     this.#preamble = preamble;
@@ -52,22 +52,22 @@ export class ReadLinks {
   }
 
   get troubles(): ReadonlyMap<ReplicaId, string> {
-    return this.#troubles;
+    return this.#linkErrors;
   }
 
   /** Starts a poll, and returns the function that cancels it. */
   start(poll: Poll): () => void {
     const { replica } = poll;
     const id = this.#nextId;
-    this.#nextId = (id + 1) % IDS;
+    this.#nextId = (id + 1) % ID_COUNT;
     this.#polls.set(id, poll);
-    this.#unsent.add(id);
+    this.#unsentIds.add(id);
     const link = this.#links.get(replica) ?? this.#dial(replica);
-    const trouble = this.#troubles.get(replica);
+    const trouble = this.#linkErrors.get(replica);
     if (link?.up === true) this.#send(id, poll);
     else if (trouble !== undefined) queueMicrotask(() => this.#end(id, refusalFor(trouble)));
     return () => {
-      const isWaiting = this.#polls.has(id) && !this.#unsent.has(id);
+      const isWaiting = this.#polls.has(id) && !this.#unsentIds.has(id);
       this.#forget(id);
       if (isWaiting) link?.send(encodeReadMessage({ type: "cancel", client: this.#client, id }));
     };
@@ -75,10 +75,10 @@ export class ReadLinks {
 
   /** Closes all links. A later poll opens them again. */
   close(): void {
-    clearTimeout(this.#idle);
+    clearTimeout(this.#idleTimer);
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
-    this.#troubles.clear();
+    this.#linkErrors.clear();
   }
 
   #dial(replica: ReplicaId): Link | null {
@@ -93,11 +93,11 @@ export class ReadLinks {
     const pollsOf = (replica: ReplicaId) => [...this.#polls].filter(([, poll]) => poll.replica === replica);
     return {
       up: (replica) => {
-        this.#troubles.delete(replica);
-        for (const [id, poll] of pollsOf(replica)) if (this.#unsent.has(id)) this.#send(id, poll);
+        this.#linkErrors.delete(replica);
+        for (const [id, poll] of pollsOf(replica)) if (this.#unsentIds.has(id)) this.#send(id, poll);
       },
       down: (replica, { message }) => {
-        this.#troubles.set(replica, message);
+        this.#linkErrors.set(replica, message);
         for (const [id] of pollsOf(replica)) this.#end(id, refusalFor(message));
       },
       read: (replica, { id, outcome }) => {
@@ -109,7 +109,7 @@ export class ReadLinks {
   }
 
   #send(id: number, { replica, topic, request }: Poll): void {
-    this.#unsent.delete(id);
+    this.#unsentIds.delete(id);
     const statement = readRequestStatement(this.#preamble, replica, subjectOf(topic, request, digestOf));
     const fields = { client: this.#client, id, topic, request, signature: this.#key.sign(statement) };
     this.#links.get(replica)?.send(encodeReadMessage({ type: "read", ...fields }));
@@ -122,10 +122,10 @@ export class ReadLinks {
   }
 
   #forget(id: number): void {
-    this.#unsent.delete(id);
+    this.#unsentIds.delete(id);
     if (!this.#polls.delete(id) || this.#polls.size > 0) return;
-    clearTimeout(this.#idle);
-    this.#idle = setTimeout(() => this.#polls.size === 0 && this.close(), IDLE_MILLIS).unref();
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = setTimeout(() => this.#polls.size === 0 && this.close(), IDLE_MILLIS).unref();
   }
 }
 

@@ -11,7 +11,7 @@ const WIDEN_MILLIS = 500;
  */
 const SILENT_PERIODS = 20;
 /** The refusals that repeating the request cannot change. */
-const LASTING: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];
+const PERMANENT_REFUSALS: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];
 
 export interface RunningReadOptions {
   readonly faults: FaultModel;
@@ -25,7 +25,7 @@ export interface RunningReadOptions {
   readonly reject: (error: unknown) => void;
 }
 
-interface Asked {
+interface OpenRequest {
   readonly cancel: () => void;
   periods: number;
 }
@@ -37,19 +37,19 @@ interface Asked {
  */
 export class RunningRead {
   readonly #options: RunningReadOptions;
-  readonly #asked = new Map<ReplicaId, Asked>();
+  readonly #openRequests = new Map<ReplicaId, OpenRequest>();
   readonly #askedInPeriod = new Set<ReplicaId>();
   /** The replicas whose latest reply was a permanent refusal, each with that refusal. */
   readonly #refusals = new Map<ReplicaId, number>();
   readonly #timer: NodeJS.Timeout;
-  #next: ReplicaId;
+  #nextReplica: ReplicaId;
   /** The number of replicas to ask at the same time. Grows by one in each period, up to f + 1. */
-  #width = 1;
+  #parallelMax = 1;
   #isStopped = false;
 
   constructor(options: RunningReadOptions) {
     this.#options = options;
-    this.#next = options.first;
+    this.#nextReplica = options.first;
     this.#timer = setInterval(() => this.#onPeriod(), WIDEN_MILLIS);
     this.#ask();
   }
@@ -58,38 +58,38 @@ export class RunningRead {
   stop(): void {
     this.#isStopped = true;
     clearInterval(this.#timer);
-    for (const { cancel } of this.#asked.values()) cancel();
-    this.#asked.clear();
+    for (const { cancel } of this.#openRequests.values()) cancel();
+    this.#openRequests.clear();
   }
 
   #onPeriod(): void {
     this.#askedInPeriod.clear();
-    this.#width = Math.min(this.#width + 1, this.#options.faults.oneCorrect);
-    for (const [replica, asked] of this.#asked) {
+    this.#parallelMax = Math.min(this.#parallelMax + 1, this.#options.faults.oneCorrect);
+    for (const [replica, asked] of this.#openRequests) {
       asked.periods += 1;
       if (asked.periods < SILENT_PERIODS) continue;
       asked.cancel();
-      this.#asked.delete(replica);
+      this.#openRequests.delete(replica);
     }
     this.#ask();
   }
 
   #ask(): void {
     const { faults, poll } = this.#options;
-    const first = this.#next;
-    for (let step = 0; step < faults.n && this.#asked.size < this.#width; step += 1) {
+    const first = this.#nextReplica;
+    for (let step = 0; step < faults.n && this.#openRequests.size < this.#parallelMax; step += 1) {
       const replica = (first + step) % faults.n;
-      if (this.#asked.has(replica) || this.#askedInPeriod.has(replica)) continue;
-      this.#next = (replica + 1) % faults.n;
+      if (this.#openRequests.has(replica) || this.#askedInPeriod.has(replica)) continue;
+      this.#nextReplica = (replica + 1) % faults.n;
       this.#askedInPeriod.add(replica);
       const cancel = poll(replica, (outcome) => void this.#onOutcome(replica, outcome));
-      this.#asked.set(replica, { cancel, periods: 0 });
+      this.#openRequests.set(replica, { cancel, periods: 0 });
     }
   }
 
   async #onOutcome(replica: ReplicaId, outcome: ReadReply["outcome"]): Promise<void> {
     const { holds, resolve, reject } = this.#options;
-    const asked = this.#asked.get(replica);
+    const asked = this.#openRequests.get(replica);
     try {
       this.#countRefusal(replica, outcome);
       if (typeof outcome === "number") this.#options.onRefusal?.(replica, outcome);
@@ -99,7 +99,7 @@ export class RunningRead {
     } catch (error) {
       return this.#isStopped ? undefined : reject(error);
     }
-    if (this.#asked.get(replica) === asked) this.#asked.delete(replica);
+    if (this.#openRequests.get(replica) === asked) this.#openRequests.delete(replica);
     this.#ask();
   }
 
@@ -108,7 +108,7 @@ export class RunningRead {
    * one, because at least one of them is correct.
    */
   #countRefusal(replica: ReplicaId, outcome: ReadReply["outcome"]): void {
-    if (typeof outcome !== "number" || !LASTING.includes(outcome)) return void this.#refusals.delete(replica);
+    if (typeof outcome !== "number" || !PERMANENT_REFUSALS.includes(outcome)) return void this.#refusals.delete(replica);
     this.#refusals.set(replica, outcome);
     const alike = [...this.#refusals.values()].filter((refusal) => refusal === outcome);
     if (alike.length >= this.#options.faults.oneCorrect) throw new ReadRefusedError(outcome as ReadRefusal);

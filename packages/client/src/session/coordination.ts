@@ -6,7 +6,7 @@ import type { AssignRequest } from "@destiny/core/wire/messages";
  * Maximum number of redirects followed between two replies. Further hints are ignored, so that a redirect
  * loop cannot hold up the retry steps.
  */
-const HOPS_MAX = 3;
+const REDIRECTS_MAX = 3;
 
 /**
  * Tracks which replica a client believes to be its coordinator. A wrong belief affects latency, never safety.
@@ -16,17 +16,17 @@ export class Coordination {
   /** For each replica, the coordinator that this replica last named for the client. */
   readonly #hints = new Map<ReplicaId, ReplicaId>();
   /** For each replica, the coordinators that it last reported as away. */
-  readonly #away = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
+  readonly #awayReports = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
   #coordinator: ReplicaId | null = null;
   #reassignment: AssignRequest | null = null;
   /** The number of redirects that were followed since the last reply. */
-  #hops = 0;
+  #redirects = 0;
   /** The number of assignment requests since the last reply. */
   #attempts = 0;
   /** Whether the pending assignment request leaves a coordinator that still works. */
-  #leavesServing = false;
+  #isVoluntaryMove = false;
   /** The replicas that have reported that clients may choose their coordinator. */
-  readonly #choosable = new Set<ReplicaId>();
+  readonly #selectableReplicas = new Set<ReplicaId>();
 
   constructor(faults: FaultModel) {
     this.#faults = faults;
@@ -50,10 +50,10 @@ export class Coordination {
    */
   hint(from: ReplicaId, named: ReplicaId): boolean {
     this.#hints.set(from, named);
-    if (named === this.#coordinator || this.#reassignment !== null || this.#hops >= HOPS_MAX) return false;
-    const sure = this.#coordinator === null || from === this.#coordinator;
-    if (!sure && this.#agreeing(named) < this.#faults.oneCorrect) return false;
-    if (this.#coordinator !== null) this.#hops += 1;
+    if (named === this.#coordinator || this.#reassignment !== null || this.#redirects >= REDIRECTS_MAX) return false;
+    const isTrusted = this.#coordinator === null || from === this.#coordinator;
+    if (!isTrusted && this.#countHintsFor(named) < this.#faults.oneCorrect) return false;
+    if (this.#coordinator !== null) this.#redirects += 1;
     this.#coordinator = named;
     this.#hints.clear();
     return true;
@@ -64,20 +64,20 @@ export class Coordination {
    * present (dqbft.md H25).
    */
   hintAway(from: ReplicaId, away: readonly ReplicaId[]): void {
-    this.#away.set(from, new Set(away));
+    this.#awayReports.set(from, new Set(away));
   }
 
   /** Whether f + 1 replicas report that this coordinator is away. */
   isAway(replica: ReplicaId): boolean {
     let count = 0;
-    for (const away of this.#away.values()) if (away.has(replica)) count += 1;
+    for (const away of this.#awayReports.values()) if (away.has(replica)) count += 1;
     return count >= this.#faults.oneCorrect;
   }
 
   /** Records whether a replica lets clients choose their coordinator. Protocols with one proposer do not. */
   hintChoice(from: ReplicaId, assigns: boolean): void {
-    if (assigns) this.#choosable.add(from);
-    else this.#choosable.delete(from);
+    if (assigns) this.#selectableReplicas.add(from);
+    else this.#selectableReplicas.delete(from);
   }
 
   /**
@@ -85,7 +85,7 @@ export class Coordination {
    * choose, and is not away.
    */
   mayChoose(replica: ReplicaId): boolean {
-    return this.#choosable.has(replica) && !this.isAway(replica);
+    return this.#selectableReplicas.has(replica) && !this.isAway(replica);
   }
 
   /**
@@ -98,8 +98,8 @@ export class Coordination {
   ): ReplicaId | undefined {
     const { n } = this.#faults;
     const ring = Array.from({ length: n }, (_, step) => ((after ?? 0) + step + 1) % n);
-    const asked = ring.filter((replica) => replica !== (this.#coordinator ?? 0) && may(replica));
-    return asked.find((replica) => !this.isAway(replica)) ?? asked[0];
+    const candidates = ring.filter((replica) => replica !== (this.#coordinator ?? 0) && may(replica));
+    return candidates.find((replica) => !this.isAway(replica)) ?? candidates[0];
   }
 
   /** Whether our coordinator is away and a candidate exists that is not away. */
@@ -113,7 +113,7 @@ export class Coordination {
    * Whether n assignment requests were made since the last reply. If so, the cluster may have seen higher
    * nonces from this client.
    */
-  get askedAllInVain(): boolean {
+  get hasTriedAllReplicas(): boolean {
     return this.#attempts >= this.#faults.n;
   }
 
@@ -122,7 +122,7 @@ export class Coordination {
     this.#reassignment = reassignment;
     this.#coordinator = reassignment.coordinator;
     this.#attempts += 1;
-    this.#leavesServing = false;
+    this.#isVoluntaryMove = false;
     this.#hints.clear();
   }
 
@@ -132,19 +132,19 @@ export class Coordination {
    */
   moveBy(reassignment: AssignRequest): void {
     this.requestReassignment(reassignment);
-    this.#leavesServing = true;
+    this.#isVoluntaryMove = true;
   }
 
   /** Resets the failover state, because the request with this timestamp was answered. */
   served(timestamp: number): void {
-    const isLate = this.#leavesServing && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
+    const isLate = this.#isVoluntaryMove && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
     if (!isLate) this.#reassignment = null;
-    this.#hops = 0;
+    this.#redirects = 0;
     this.#attempts = 0;
-    this.#away.clear();
+    this.#awayReports.clear();
   }
 
-  #agreeing(named: ReplicaId): number {
+  #countHintsFor(named: ReplicaId): number {
     let count = 0;
     for (const each of this.#hints.values()) if (each === named) count += 1;
     return count;

@@ -14,7 +14,7 @@ export class CoordinatorChoice {
   readonly #links: Links;
   readonly #comparison: Comparison | null;
   #preferred: ReplicaId | null = null;
-  #seeksUntil: Micros = 0;
+  #keepsLinksUntil: Micros = 0;
 
   constructor(coordination: Coordination, links: Links, comparison: Comparison | null) {
     this.#coordination = coordination;
@@ -27,7 +27,7 @@ export class CoordinatorChoice {
    * open.
    */
   isChoosing(now: Micros): boolean {
-    return this.#preferred !== null || now < this.#seeksUntil;
+    return this.#preferred !== null || now < this.#keepsLinksUntil;
   }
 
   prefer(replica: ReplicaId): void {
@@ -45,7 +45,7 @@ export class CoordinatorChoice {
     const { coordinator } = this.#coordination;
     if (coordinator === null || this.#comparison === null) return;
     const advice = this.#comparison.answered(coordinator, sentAt, now);
-    if (advice === "another") this.#seeksUntil = now + SEEK_MICROS;
+    if (advice === "another") this.#keepsLinksUntil = now + SEEK_MICROS;
     if (advice === "another") this.#tryAnother(this.#comparison);
     else if (advice !== null) this.prefer(advice);
   }
@@ -75,7 +75,7 @@ export class CoordinatorChoice {
  * Median latency above which other coordinators are tried. Below it a move gains little, and a busy machine
  * causes similar delays, so only a crowded coordinator is compared.
  */
-const SLOW: Micros = 500_000;
+const SLOW_LATENCY: Micros = 500_000;
 /**
  * Number of consecutive latency samples by which a coordinator is judged, so that a short spike is ignored.
  */
@@ -84,12 +84,12 @@ const SAMPLES = 3;
  * Minimum base interval between trials. The interval doubles after each trial that finds no faster
  * coordinator.
  */
-const REST_MIN: Micros = 30_000_000;
-const REST_MAX: Micros = 3_600_000_000;
+const TRIAL_INTERVAL_MIN: Micros = 30_000_000;
+const TRIAL_INTERVAL_MAX: Micros = 3_600_000_000;
 /**
  * A new coordinator is kept only if its latency is below this fraction of the former coordinator's latency.
  */
-const BETTER = 0.75;
+const FASTER_RATIO = 0.75;
 
 /**
  * The result of a comparison: the id of the former coordinator to return to, `"another"` to try a new
@@ -110,11 +110,11 @@ export class Comparison {
    * Requests sent before this time are not sampled, so samples do not overlap and exclude requests that went
    * to another coordinator.
    */
-  #since: Micros = 0;
-  #tried: ReplicaId | null = null;
-  #former: { readonly replica: ReplicaId; readonly took: Micros } | null = null;
-  #rest: Micros = REST_MIN;
-  #restsUntil: Micros = 0;
+  #sampleFrom: Micros = 0;
+  #lastTried: ReplicaId | null = null;
+  #formerCoordinator: { readonly replica: ReplicaId; readonly latency: Micros } | null = null;
+  #trialInterval: Micros = TRIAL_INTERVAL_MIN;
+  #nextTrialAt: Micros = 0;
   #crowded = false;
 
   /**
@@ -126,14 +126,14 @@ export class Comparison {
 
   /** The replica that was tried last. The next trial takes the next replica in ring order. */
   get tried(): ReplicaId | null {
-    return this.#tried;
+    return this.#lastTried;
   }
 
   /** Starts a trial of `next`, and remembers the current coordinator's latency for the comparison. */
   try(next: ReplicaId): void {
-    if (this.#coordinator !== null) this.#former = { replica: this.#coordinator, took: this.#took() };
+    if (this.#coordinator !== null) this.#formerCoordinator = { replica: this.#coordinator, latency: this.#medianLatency() };
     this.#coordinator = null;
-    this.#tried = next;
+    this.#lastTried = next;
   }
 
   /** Records that the coordinator reports high load, which allows a trial even if its latency is low. */
@@ -145,9 +145,9 @@ export class Comparison {
    * Records a reply to a request that was sent at `sentAt`, and advises whether to change the coordinator.
    */
   answered(coordinator: ReplicaId, sentAt: Micros, now: Micros): Advice {
-    if (coordinator !== this.#coordinator) return this.#meet(coordinator, now);
-    if (sentAt < this.#since) return null;
-    this.#since = now;
+    if (coordinator !== this.#coordinator) return this.#startSampling(coordinator, now);
+    if (sentAt < this.#sampleFrom) return null;
+    this.#sampleFrom = now;
     this.#samples.push(now - sentAt);
     if (this.#samples.length < SAMPLES) return null;
     const advice = this.#judge(now);
@@ -160,28 +160,28 @@ export class Comparison {
    * Starts sampling a new coordinator. Its first reply is not sampled, because that latency may include the
    * reassignment.
    */
-  #meet(coordinator: ReplicaId, now: Micros): null {
-    if (coordinator !== this.#tried) this.#former = null;
+  #startSampling(coordinator: ReplicaId, now: Micros): null {
+    if (coordinator !== this.#lastTried) this.#formerCoordinator = null;
     this.#coordinator = coordinator;
     this.#crowded = false;
     this.#samples = [];
-    this.#since = now;
+    this.#sampleFrom = now;
     return null;
   }
 
   #judge(now: Micros): Advice {
-    const took = this.#took();
-    const former = this.#former;
-    if (former === null) return (took > SLOW || this.#crowded) && now >= this.#restsUntil ? "another" : null;
-    this.#former = null;
-    const better = took < former.took * BETTER;
-    this.#rest = better ? REST_MIN : Math.min(this.#rest * 2, REST_MAX);
-    this.#restsUntil = now + Math.ceil(this.#rest * (0.5 + this.#random.below(1024) / 1024));
+    const latency = this.#medianLatency();
+    const former = this.#formerCoordinator;
+    if (former === null) return (latency > SLOW_LATENCY || this.#crowded) && now >= this.#nextTrialAt ? "another" : null;
+    this.#formerCoordinator = null;
+    const better = latency < former.latency * FASTER_RATIO;
+    this.#trialInterval = better ? TRIAL_INTERVAL_MIN : Math.min(this.#trialInterval * 2, TRIAL_INTERVAL_MAX);
+    this.#nextTrialAt = now + Math.ceil(this.#trialInterval * (0.5 + this.#random.below(1024) / 1024));
     return better ? null : former.replica;
   }
 
   /** The median of the latency samples. */
-  #took(): Micros {
+  #medianLatency(): Micros {
     const ascending = [...this.#samples].sort((a, b) => a - b);
     return ascending[Math.floor(ascending.length / 2)] ?? 0;
   }

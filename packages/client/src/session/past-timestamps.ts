@@ -8,33 +8,34 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
  */
 export class PastTimestamps {
   readonly #faults: FaultModel;
-  readonly #said = new Map<ReplicaId, number>();
-  #askedUntil: Micros = Number.POSITIVE_INFINITY;
+  readonly #latestByReplica = new Map<ReplicaId, number>();
+  #reportsDueAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(faults: FaultModel) {
     this.#faults = faults;
   }
 
-  hear(from: ReplicaId, latest: number): void {
-    this.#said.set(from, Math.max(latest, this.#said.get(from) ?? 0));
+  /** Records a replica's report of the client's latest timestamp. */
+  record(from: ReplicaId, latest: number): void {
+    this.#latestByReplica.set(from, Math.max(latest, this.#latestByReplica.get(from) ?? 0));
   }
 
   /** The highest timestamp that f + 1 replicas report as passed; 0 until f + 1 replicas have reported. */
-  get sure(): number {
-    const descending = [...this.#said.values()].sort((a, b) => b - a);
+  get confirmed(): number {
+    const descending = [...this.#latestByReplica.values()].sort((a, b) => b - a);
     return descending[this.#faults.oneCorrect - 1] ?? 0;
   }
 
   /** Whether a replica reports this timestamp as passed while fewer than f + 1 replicas have reported. */
-  doubts(timestamp: number): boolean {
-    if (this.#said.size >= this.#faults.oneCorrect) return false;
-    for (const latest of this.#said.values()) if (latest >= timestamp) return true;
+  isInDoubt(timestamp: number): boolean {
+    if (this.#latestByReplica.size >= this.#faults.oneCorrect) return false;
+    for (const latest of this.#latestByReplica.values()) if (latest >= timestamp) return true;
     return false;
   }
 
   /** Returns the deadline for further reports, which is `span` after the first call. */
-  patience(now: Micros, span: Micros): Micros {
-    if (this.#askedUntil === Number.POSITIVE_INFINITY) this.#askedUntil = now + span;
-    return this.#askedUntil;
+  reportDeadline(now: Micros, span: Micros): Micros {
+    if (this.#reportsDueAt === Number.POSITIVE_INFINITY) this.#reportsDueAt = now + span;
+    return this.#reportsDueAt;
   }
 }

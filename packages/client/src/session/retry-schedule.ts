@@ -27,13 +27,13 @@ export class RetrySchedule {
   readonly #retryMicros: Micros;
   readonly #retryMaxMicros: Micros;
   #step = 0;
-  #left: Micros;
+  #remainingMicros: Micros;
   #at: Micros = Number.POSITIVE_INFINITY;
 
   constructor(retryMicros: Micros, retryMaxMicros: Micros) {
     this.#retryMicros = retryMicros;
     this.#retryMaxMicros = retryMaxMicros;
-    this.#left = retryMicros;
+    this.#remainingMicros = retryMicros;
   }
 
   get step(): number {
@@ -47,49 +47,49 @@ export class RetrySchedule {
 
   /** Runs the timer while a request is in flight, and pauses the timer otherwise. */
   run(underWay: boolean, now: Micros): void {
-    if (underWay && this.#at === Number.POSITIVE_INFINITY) this.#at = now + this.#left;
+    if (underWay && this.#at === Number.POSITIVE_INFINITY) this.#at = now + this.#remainingMicros;
     if (underWay || this.#at === Number.POSITIVE_INFINITY) return;
-    this.#left = Math.max(0, this.#at - now);
+    this.#remainingMicros = Math.max(0, this.#at - now);
     this.#at = Number.POSITIVE_INFINITY;
   }
 
   /** Moves to the next step, or to step `least` if that is later. Returns the new step. */
   advance(now: Micros, least = 0): number {
     this.#step = Math.max(this.#step + 1, least);
-    this.#wait(now);
+    this.#restartTimer(now);
     return this.#step;
   }
 
   /** Restarts the timer of the current step. */
   again(now: Micros): void {
-    this.#wait(now);
+    this.#restartTimer(now);
   }
 
   /** Returns to the first step. Called when the oldest request has been answered. */
   reset(now: Micros): void {
     this.#step = RetryStep.Wait;
-    this.#wait(now);
+    this.#restartTimer(now);
   }
 
-  #wait(now: Micros): void {
+  #restartTimer(now: Micros): void {
     const doublings = Math.min(Math.max(this.#step - 1, 0), DOUBLINGS_MAX);
-    this.#left = Math.min(this.#retryMicros * 2 ** doublings, this.#retryMaxMicros);
-    if (this.#at !== Number.POSITIVE_INFINITY) this.#at = now + this.#left;
+    this.#remainingMicros = Math.min(this.#retryMicros * 2 ** doublings, this.#retryMaxMicros);
+    if (this.#at !== Number.POSITIVE_INFINITY) this.#at = now + this.#remainingMicros;
   }
 }
 
-const FIRST_MICROS = 20_000;
-const MAX_MICROS = 2_000_000;
+const FIRST_PAUSE_MICROS = 20_000;
+const PAUSE_MICROS_MAX = 2_000_000;
 /**
  * Number of pauses that postpone the next retry step. After that many, a busy coordinator is treated like a
  * failed one.
  */
-const PATIENCE = 4;
+const POSTPONING_PAUSES_MAX = 4;
 
 /** Exponential backoff with jitter, used while the coordinator refuses requests as busy. */
 export class BusyPause {
   readonly #random: Random;
-  #span: Micros = FIRST_MICROS;
+  #pauseMicros: Micros = FIRST_PAUSE_MICROS;
   #pauses = 0;
   #until: Micros = Number.POSITIVE_INFINITY;
 
@@ -109,10 +109,10 @@ export class BusyPause {
   /** Starts a pause unless one is active. Returns true if the next retry step should be postponed. */
   begin(now: Micros): boolean {
     if (this.active) return false;
-    this.#until = now + Math.ceil(this.#span * (0.5 + this.#random.below(512) / 1024));
-    this.#span = Math.min(this.#span * 2, MAX_MICROS);
+    this.#until = now + Math.ceil(this.#pauseMicros * (0.5 + this.#random.below(512) / 1024));
+    this.#pauseMicros = Math.min(this.#pauseMicros * 2, PAUSE_MICROS_MAX);
     this.#pauses += 1;
-    return this.#pauses <= PATIENCE;
+    return this.#pauses <= POSTPONING_PAUSES_MAX;
   }
 
   /** Ends the current pause. */
@@ -122,7 +122,7 @@ export class BusyPause {
 
   /** Resets the backoff to its shortest pause. Called when a reply has arrived. */
   reset(): void {
-    this.#span = FIRST_MICROS;
+    this.#pauseMicros = FIRST_PAUSE_MICROS;
     this.#pauses = 0;
   }
 }

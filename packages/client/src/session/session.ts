@@ -46,10 +46,10 @@ export class Session {
   readonly #sender: RequestSender;
   readonly #schedule: RetrySchedule;
   readonly #pause: BusyPause;
-  readonly #past: PastTimestamps;
+  readonly #pastTimestamps: PastTimestamps;
   readonly #choice: CoordinatorChoice;
   /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
-  #greetedBy: Micros = Number.POSITIVE_INFINITY;
+  #dialAllAt: Micros = Number.POSITIVE_INFINITY;
   #closed = false;
 
   constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, carried?: Submissions) {
@@ -62,7 +62,7 @@ export class Session {
     this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#schedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
     this.#pause = new BusyPause(signer.client.charCodeAt(0));
-    this.#past = new PastTimestamps(options.faults);
+    this.#pastTimestamps = new PastTimestamps(options.faults);
     const comparison = options.leavesSlow ? new Comparison(signer.client.charCodeAt(1)) : null;
     this.#choice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
   }
@@ -76,10 +76,10 @@ export class Session {
   start(now: Micros): void {
     // Requests that were signed in an earlier epoch are broadcast, because any replica can answer a request
     // that has already executed.
-    this.#goAround(now);
+    this.#broadcastNow(now);
     if (this.#options.plainReplies) this.#links.dialAll();
     else this.#links.dial(this.#options.firstReplica);
-    this.#greetedBy = now + this.#options.retryMicros;
+    this.#dialAllAt = now + this.#options.retryMicros;
     this.#advance(now);
   }
 
@@ -124,7 +124,7 @@ export class Session {
   linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#links.set(replica, "up");
-    this.#greetedBy = Number.POSITIVE_INFINITY;
+    this.#dialAllAt = Number.POSITIVE_INFINITY;
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
     if (serves || this.#schedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
@@ -139,9 +139,9 @@ export class Session {
     if (this.#closed) return;
     this.#coordination.hintChoice(replica, assigns);
     if (crowded && replica === this.coordinator) this.#choice.crowded();
-    this.#past.hear(replica, latest);
-    this.#signer.timestamps.pass(this.#past.sure);
-    if (this.#past.doubts(this.#signer.timestamps.upcoming)) this.#links.dialAll();
+    this.#pastTimestamps.record(replica, latest);
+    this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
+    if (this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming)) this.#links.dialAll();
     this.#advance(now);
   }
 
@@ -150,7 +150,7 @@ export class Session {
     if (this.#closed) return;
     this.#links.set(replica, "down");
     if (this.coordinator === null) this.#links.dialAll();
-    else if (replica === this.coordinator) this.#goAround(now);
+    else if (replica === this.coordinator) this.#broadcastNow(now);
     this.#advance(now);
   }
 
@@ -188,8 +188,8 @@ export class Session {
   tick(now: Micros): void {
     if (this.#closed) return;
     this.#submissions.expire(now, this.#links.up(), this.coordinator);
-    if (now >= this.#greetedBy) {
-      this.#greetedBy = Number.POSITIVE_INFINITY;
+    if (now >= this.#dialAllAt) {
+      this.#dialAllAt = Number.POSITIVE_INFINITY;
       this.#links.dialAll();
     }
     if (now >= this.#pause.until) {
@@ -231,10 +231,10 @@ export class Session {
     const agreeing = submission.refuse(from, code);
     if (code === RefusalCode.Busy) return this.#onBusy(from, now);
     // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
-    if (agreeing.length < this.#options.faults.oneCorrect) return this.#goAround(now);
+    if (agreeing.length < this.#options.faults.oneCorrect) return this.#broadcastNow(now);
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
-    if (code === RefusalCode.BadSignature) return this.#goAround(now);
+    if (code === RefusalCode.BadSignature) return this.#broadcastNow(now);
     if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
@@ -263,7 +263,7 @@ export class Session {
 
   #signAgain(submission: Submission): void {
     // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
-    if (this.#past.sure < submission.timestamp) this.#signer.timestamps.leap();
+    if (this.#pastTimestamps.confirmed < submission.timestamp) this.#signer.timestamps.leap();
     this.#submissions.sign(submission, this.#signer);
     this.#dispatch(submission);
   }
@@ -278,7 +278,7 @@ export class Session {
    */
   #onNoHome(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
     this.#coordination.hintAway(from, away);
-    if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#goAround(now);
+    if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#broadcastNow(now);
     this.#schedule.advance(now, RetryStep.Reassign);
     this.#reassign();
   }
@@ -330,7 +330,7 @@ export class Session {
   }
 
   /** Skips ahead to the broadcast step, because the coordinator is unreachable or a request was refused. */
-  #goAround(now: Micros): void {
+  #broadcastNow(now: Micros): void {
     if (this.#schedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
     this.#schedule.advance(now, RetryStep.Broadcast);
     this.#sender.broadcast();
@@ -342,7 +342,7 @@ export class Session {
     if (next !== undefined) {
       // Nonces come from the clock, which may have been set back since the last assignment request that the
       // cluster executed.
-      if (this.#coordination.askedAllInVain) this.#signer.timestamps.leap();
+      if (this.#coordination.hasTriedAllReplicas) this.#signer.timestamps.leap();
       this.#coordination.requestReassignment(this.#signer.assign(next));
     }
     this.#sender.broadcast();
@@ -367,10 +367,10 @@ export class Session {
       }
     }
     this.#schedule.run(this.#submissions.underWay, now);
-    if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#goAround(now);
+    if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#broadcastNow(now);
     const { deadline } = this.#submissions;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
-    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#greetedBy, trimAt);
+    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#dialAllAt, trimAt);
     const next = signs > now ? Math.min(at, signs) : at;
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
   }
@@ -388,7 +388,7 @@ export class Session {
    * reply would be mistaken for the new reply.
    */
   #mayNotSignUntil(now: Micros): Micros {
-    const open = this.#past.doubts(this.#signer.timestamps.upcoming);
-    return open ? this.#past.patience(now, this.#options.retryMicros) : now;
+    const open = this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming);
+    return open ? this.#pastTimestamps.reportDeadline(now, this.#options.retryMicros) : now;
   }
 }

@@ -27,8 +27,8 @@ export class Submission {
   /** Number of reply proofs that are being verified. */
   proofsUnderWay = 0;
   readonly #refusals = new Map<ReplicaId, RefusalCode>();
-  readonly #plain = new Map<ReplicaId, Digest>();
-  readonly #proofsFrom = new Map<ReplicaId, number>();
+  readonly #plainReplyDigests = new Map<ReplicaId, Digest>();
+  readonly #proofCounts = new Map<ReplicaId, number>();
 
   constructor(ticket: number, operations: readonly Uint8Array[], deadline: Micros) {
     this.ticket = ticket;
@@ -47,14 +47,14 @@ export class Submission {
   /** Discards the replicas' responses, which count only for one request and in one epoch. */
   forgetResponses(): void {
     this.#refusals.clear();
-    this.#plain.clear();
-    this.#proofsFrom.clear();
+    this.#plainReplyDigests.clear();
+    this.#proofCounts.clear();
   }
 
   /** Records a replica's latest refusal. Returns all replicas whose latest refusal has the same code. */
   refuse(from: ReplicaId, code: RefusalCode): ReplicaId[] {
     this.#refusals.set(from, code);
-    return [...this.#refusals].filter(([, said]) => said === code).map(([replica]) => replica);
+    return [...this.#refusals].filter(([, other]) => other === code).map(([replica]) => replica);
   }
 
   /** Each replica's latest refusal. */
@@ -67,10 +67,10 @@ export class Submission {
    * this replica sent a different reply before.
    */
   reply(from: ReplicaId, digest: Digest): number {
-    if (!this.#plain.has(from)) this.#plain.set(from, digest);
+    if (!this.#plainReplyDigests.has(from)) this.#plainReplyDigests.set(from, digest);
     let count = 0;
-    for (const said of this.#plain.values()) if (said === digest) count += 1;
-    return this.#plain.get(from) === digest ? count : 0;
+    for (const other of this.#plainReplyDigests.values()) if (other === digest) count += 1;
+    return this.#plainReplyDigests.get(from) === digest ? count : 0;
   }
 
   /**
@@ -79,16 +79,16 @@ export class Submission {
    * replica may forward a faulty collector's forged certificate before making a valid one itself.
    */
   admitProof(from: ReplicaId): boolean {
-    const count = this.#proofsFrom.get(from) ?? 0;
+    const count = this.#proofCounts.get(from) ?? 0;
     if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt)))
       return false;
-    this.#proofsFrom.set(from, count + 1);
+    this.#proofCounts.set(from, count + 1);
     return true;
   }
 
   /** Forgets a proof that could not be verified, so that the replica's next proof is admitted. */
   forgetProof(from: ReplicaId): void {
     this.proofsUnderWay -= 1;
-    this.#proofsFrom.delete(from);
+    this.#proofCounts.delete(from);
   }
 }

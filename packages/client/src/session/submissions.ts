@@ -23,7 +23,7 @@ export class Submissions {
   /** The queued submissions by ticket, in order of arrival. */
   readonly #queued = new Map<number, Submission>();
   #signedCount = 0;
-  #answered = false;
+  #hasHadReply = false;
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: Options, port: Pick<SessionPort, "settle">) {
@@ -120,7 +120,7 @@ export class Submissions {
   settle(submission: Submission, settlement: Settlement): void {
     this.#signed.delete(submission.timestamp);
     this.#queued.delete(submission.ticket);
-    this.#answered ||= settlement.ok;
+    this.#hasHadReply ||= settlement.ok;
     this.#port.settle(submission.ticket, settlement);
   }
 
@@ -147,7 +147,7 @@ export class Submissions {
   #hasRoom(): boolean {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return true;
-    return this.#answered && this.#signedCount - oldest.place < this.#options.pipeline;
+    return this.#hasHadReply && this.#signedCount - oldest.place < this.#options.pipeline;
   }
 }
 
@@ -157,7 +157,7 @@ function deadlineError(
   coordinator: ReplicaId | null,
 ): DeadlineError {
   const sent = submission.message !== null;
-  const said = [...submission.refusals].map(
+  const refusals = [...submission.refusals].map(
     ([replica, code]) => `replica ${replica}: ${describeRefusal(code)}`,
   );
   const whom = coordinator === null ? "coordinator unknown" : `coordinator ${coordinator}`;
@@ -165,7 +165,7 @@ function deadlineError(
   const what = sent
     ? "no reply that could be verified came in time"
     : "the deadline passed before its turn came";
-  return new DeadlineError([what, whom, where, ...said].join("; "), sent);
+  return new DeadlineError([what, whom, where, ...refusals].join("; "), sent);
 }
 
 /** Returns the reason why these operations cannot form a request, or null if they can. */
