@@ -1,3 +1,4 @@
+import { openSocket } from "../links/open-socket.ts";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
@@ -56,6 +57,15 @@ function requestsAt(replica: FakeReplica | undefined): Request[] {
     message.type === "submit" ? [message.request] : [],
   );
 }
+
+test("a pool dials through the function that it is given, and other pools do not", async () => {
+  const fakes = await replicas();
+  const dial = vi.fn(openSocket);
+  await connectTo(fakes, { pool: { openSocket: dial } });
+  expect(dial.mock.calls.map(([{ port }]) => port)).toEqual([fakes[HOME]?.address.clientPort]);
+  await connectTo(fakes);
+  expect(dial).toHaveBeenCalledOnce();
+});
 
 test("connects to its home, says who it is, and gets a reply that holds offline", async () => {
   const fakes = await replicas();
