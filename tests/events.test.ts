@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CertifiedReader, verifyRead } from "@destiny/client/reads/certified-reader";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { readLogFacts } from "@destiny/client/events/read-log";
 import { LinkPool } from "@destiny/client/links/link-pool";
+import { CertifiedReader, verifyRead } from "@destiny/client/reads/certified-reader";
 import { ALL_EVENTS, encodeEventRequest } from "@destiny/core/replica/events/event-questions";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";

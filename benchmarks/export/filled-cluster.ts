@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { toHex } from "@destiny/core/wire/hex";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -11,6 +10,7 @@ import { TreeForm } from "@destiny/core/replica/tree-form";
 import { Part, partKey } from "@destiny/core/replica/tree-parts";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ClusterPlan, type InitialCluster, initCluster } from "@destiny/node/configuration/init-cluster";
 import { copyStore } from "@destiny/node/export/first-stores";

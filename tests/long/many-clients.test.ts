@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client } from "@destiny/client/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
+import type { Client } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";

@@ -7,6 +7,7 @@ import { ROOT } from "@destiny/core/kernel/ids";
 import { Admission, encodeAdmission } from "@destiny/core/wire/admission";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { Forward } from "@destiny/core/wire/forward";
+import { toHex } from "@destiny/core/wire/hex";
 import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -25,7 +26,6 @@ import {
   readApprovalFile,
 } from "@destiny/node/signers/approval-file";
 import { readSignerCard } from "@destiny/node/signers/signer-card";
-import { toHex } from "@destiny/core/wire/hex";
 import type { CertifyRequest } from "@destiny/signer/counters/request";
 import { pause, until } from "./until.ts";
 

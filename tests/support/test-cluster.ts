@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Client, connect } from "@destiny/client/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
+import { type Client, connect } from "@destiny/client/client";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";

@@ -2,13 +2,13 @@ import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { DIGEST_BYTES, type Digest, REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 
 /** The address of a replica, and the fingerprint by which a client authenticates the replica. */
 export interface ReplicaAddress {

@@ -3,12 +3,12 @@ import type { CheckpointProof } from "@destiny/core/wire/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { ConnectError, UnprovenError } from "./client-errors.ts";
 import type { ClusterDescription } from "./cluster-description.ts";
 import { EpochFollower } from "./epochs/epoch-follower.ts";
 import { pagesOfGateway } from "./epochs/gateway-pages.ts";
 import { findVoucher } from "./epochs/lineage.ts";
 import type { Voucher } from "./epochs/vouching.ts";
-import { ConnectError, UnprovenError } from "./client-errors.ts";
 import { isQuorumCheckpoint, type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 
 const DEADLINE_MILLIS = 30_000;

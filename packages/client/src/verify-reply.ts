@@ -1,7 +1,7 @@
 import { rootOfReply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { followLineage, findVoucher } from "./epochs/lineage.ts";
+import { findVoucher, followLineage } from "./epochs/lineage.ts";
 import type { Voucher } from "./epochs/vouching.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { claimOf } from "./proofs/reply-json.ts";

@@ -8,11 +8,11 @@ import type {
 import type { Collection, CollectionKinds, Collections } from "@destiny/core/service/collection";
 import {
   type AnyDefinition,
+  buildService,
   type CollectionsDefinition,
   type ConvertCollections,
   type ConvertState,
   type DefinedService,
-  buildService,
   type Holding,
   type ServiceDefinition,
 } from "@destiny/core/service/define-service";

@@ -1,3 +1,4 @@
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import {
   BadCursorError,
   ClosedError,
@@ -11,7 +12,6 @@ import {
   SupersededError,
   UnlistedError,
 } from "@destiny/client/client-errors";
-import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";

@@ -1,7 +1,7 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import { checkOptionNames } from "@destiny/client/calls/check-options";
-import { openClient } from "@destiny/client/calls/open-client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
+import { openClient } from "@destiny/client/calls/open-client";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { toHex } from "@destiny/core/wire/hex";
@@ -77,9 +77,9 @@ export async function openConnection(
 }
 
 function checkOptions(options: CommonOptions): void {
-    checkOptionNames(options, CONNECT_OPTIONS);
-    if (options.onWarning !== undefined && typeof options.onWarning !== "function")
-      throw new RangeError("onWarning must be a function, which is called with the text of a warning");
+  checkOptionNames(options, CONNECT_OPTIONS);
+  if (options.onWarning !== undefined && typeof options.onWarning !== "function")
+    throw new RangeError("onWarning must be a function, which is called with the text of a warning");
 }
 
 function checkSeed(seed: Uint8Array): Uint8Array {

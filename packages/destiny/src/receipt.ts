@@ -1,3 +1,4 @@
+import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import {
   checkReceipt,
@@ -6,7 +7,6 @@ import {
   toReceipt,
   type VerifiedReceipt,
 } from "@destiny/client/proofs/receipt";
-import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { DestinyError } from "./errors.ts";

@@ -1,6 +1,6 @@
-import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
 import { resultOf } from "@destiny/client/calls/operation-result";
+import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";

@@ -1,5 +1,5 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { hash } from "node:crypto";
+import { toHex } from "@destiny/core/wire/hex";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import type { IdentitySigner, ShareKey } from "./cryptography.ts";

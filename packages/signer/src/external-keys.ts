@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import { toDigest } from "@destiny/core/wire/reader";
 import { toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
 import { type SignerCard, signSignerCard } from "./card.ts";
 import { drawTlsIdentity, fingerprintOfCertificate, type TlsIdentity } from "./connection/tls-identity.ts";
 import type { SignerCryptography } from "./cryptography.ts";

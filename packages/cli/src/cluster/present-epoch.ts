@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { readChange } from "@destiny/core/wire/change";

@@ -1,7 +1,7 @@
-import { note } from "../output/print.ts";
 import { resolve } from "node:path";
 import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
 import { Failure, UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { type ClientOptions, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
 import { keepClientFile } from "./keep-client-file.ts";

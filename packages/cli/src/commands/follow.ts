@@ -1,9 +1,9 @@
-import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ReadRefusedError } from "@destiny/client/client-errors";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
-import { readExportFile } from "@destiny/node/export/export-file";
 import { toHex } from "@destiny/core/wire/hex";
+import { readExportFile } from "@destiny/node/export/export-file";
 import { type FollowProgress, followHistory } from "@destiny/node/history/follow";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";

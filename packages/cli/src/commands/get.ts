@@ -1,12 +1,12 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { hasCode, useConnection } from "../cluster/use-connection.ts";
-import type { Call, Proof } from "destiny";
 import { fetchEntry } from "@destiny/client/verify-entry";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { valuePart } from "@destiny/node/gateway/store/store-json";
 import { Command, Option } from "commander";
+import type { Call, Proof } from "destiny";
 import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts";
 import { findCluster, withClientOptions } from "../cluster/find-cluster.ts";
+import { hasCode, useConnection } from "../cluster/use-connection.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson } from "../output/print.ts";
 import { forTerminal, write } from "../output/user-text.ts";

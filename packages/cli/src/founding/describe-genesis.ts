@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
-import { toHex } from "@destiny/core/wire/hex";
 import { DEFAULT_RETENTION, defaultParameters } from "@destiny/core/parameters";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { toHex } from "@destiny/core/wire/hex";
 import { seatsOf } from "@destiny/node/epochs/changes/seats";
 import type { ExportHead } from "@destiny/node/export/header-check";
 import { fingerprintOfFounder } from "@destiny/node/founding/founding-cards";

@@ -1,9 +1,9 @@
-import { type Client } from "@destiny/client/calls/client";
+import type { Client } from "@destiny/client/calls/client";
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
+import { drawNearest } from "@destiny/client/calls/nearest";
 import { openClient } from "@destiny/client/calls/open-client";
 import { type ClusterDescription, parseClusterDescription } from "@destiny/client/cluster-description";
-import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { LinkPool } from "@destiny/client/links/link-pool";
-import { drawNearest } from "@destiny/client/calls/nearest";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { regionalLinks } from "../wan/regional-links.ts";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";

@@ -1,8 +1,8 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/core/wire/hex";
 import type { AnyProof } from "@destiny/client/proofs/proof";
 import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
+import { toHex } from "@destiny/core/wire/hex";
 import { formatPairs } from "./print.ts";
 
 /** Characters that a terminal obeys, or that hide or reorder text, and that `JSON.stringify` leaves as they are. */

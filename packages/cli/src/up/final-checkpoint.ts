@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import { type Client } from "@destiny/client/calls/client";
+import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -41,7 +41,11 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   let client: Client | undefined;
   try {
     const target = Math.max(...(await statusesOf(cluster)).map(({ executed }) => executed));
-    client = await openClient({ cluster: cluster.description, ...admittedKey(cluster), awaitReplicas: false });
+    client = await openClient({
+      cluster: cluster.description,
+      ...admittedKey(cluster),
+      awaitReplicas: false,
+    });
     for (;;) {
       const statuses = await statusesOf(cluster);
       if (statuses.every(({ stable }) => stable >= target)) return true;

@@ -1,13 +1,13 @@
 import { randomUUID } from "node:crypto";
-import { type Client } from "@destiny/client/calls/client";
+import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
-import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { resultOf } from "@destiny/client/calls/operation-result";
-import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import { encodePut } from "@destiny/core/service/key-value";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type OpenProofVerifier, openProofVerifier } from "@destiny/client/proof-verifier";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { encodePut } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { GatewayTimes } from "@destiny/node/live/live-report";
 import { wallClock } from "@destiny/node/live/wall-clock";
 import { clientSeeds } from "../load/client-seeds.ts";

@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net";
 import { parentPort } from "node:worker_threads";
-import { createRelay } from "./relay.ts";
 import type { Route } from "@destiny/node/wan/relay-protocol";
+import { createRelay } from "./relay.ts";
 
 // The relay's thread. It tells its port first, and then asks its parent for the route of each call. The answers come in the same order.
 

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
 import { dialRelay } from "@destiny/node/wan/dial-relay";
-import { createRelay } from "./relay.ts";
 import type { Route } from "@destiny/node/wan/relay-protocol";
+import { afterEach, expect, test } from "vitest";
+import { createRelay } from "./relay.ts";
 
 const HOST = "127.0.0.1";
 const servers: Server[] = [];

@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { delayStream } from "./delay-line.ts";
 import { Answer, type Call, type Route } from "@destiny/node/wan/relay-protocol";
+import { delayStream } from "./delay-line.ts";
 
 const CONNECTIONS_MAX = 16_384;
 const CALL_BYTES_MAX = 1_024;

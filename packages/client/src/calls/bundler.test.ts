@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Bundler } from "./bundler.ts";
 import { DeadlineError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { Bundler } from "./bundler.ts";
 
 const COMMAND = Uint8Array.of(0);
 const QUERY = Uint8Array.of(1);

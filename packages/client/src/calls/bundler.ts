@@ -3,11 +3,11 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
-import type { Client } from "./client.ts";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
+import type { Executed } from "../proofs/verified-reply.ts";
+import type { Client } from "./client.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type SizedOperation } from "./result-window.ts";
-import type { Executed } from "../proofs/verified-reply.ts";
 
 /** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
 const REQUEST_OVERHEAD_BYTES = 256;
@@ -190,7 +190,8 @@ export class Bundler {
       }
       this.#refuseOverdue();
     } catch (error) {
-      const displaced = this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
+      const displaced =
+        this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
       if (error instanceof SupersededError && displaced) {
         this.#onReplyLost(bundle, this.#sentTotals.commands === before.commands);
       } else for (const { reject } of bundle) reject(error);

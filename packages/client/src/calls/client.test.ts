@@ -1,4 +1,3 @@
-import { openSocket } from "../links/open-socket.ts";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
@@ -8,13 +7,14 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica, type Script } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { afterEach, expect, test, vi } from "vitest";
-import { type Client } from "./client.ts";
-import { openClient } from "./open-client.ts";
-import type { ConnectOptions } from "./connect-options.ts";
 import { ClosedError, ConnectError, DeadlineError } from "../client-errors.ts";
 import { LinkPool } from "../links/link-pool.ts";
+import { openSocket } from "../links/open-socket.ts";
 import { ProofVerifier } from "../proof-verifier.ts";
 import { verifyReply } from "../verify-reply.ts";
+import type { Client } from "./client.ts";
+import type { ConnectOptions } from "./connect-options.ts";
+import { openClient } from "./open-client.ts";
 
 const N = 3;
 const HOME = 1;
@@ -245,7 +245,13 @@ test("a replica that takes another's name, or answers before its welcome, is not
     };
   }
   const description = cluster.description(fakes.map(({ address }) => address));
-  const connecting = openClient({ cluster: description, proofs, seed, connectMillis: 1_500, retryMillis: 50 });
+  const connecting = openClient({
+    cluster: description,
+    proofs,
+    seed,
+    connectMillis: 1_500,
+    retryMillis: 50,
+  });
   await expect(connecting).rejects.toThrow(/replica 1: it says that it is replica 2/);
 });
 
@@ -254,7 +260,9 @@ test("nobody there: connect rejects in time and says why", async () => {
   const description = cluster.description(fakes.map(({ address }) => address));
   await Promise.all(fakes.map((fake) => fake.close()));
   open.length = 0;
-  await expect(openClient({ cluster: description, proofs, connectMillis: 300 })).rejects.toThrow(/ECONNREFUSED/);
+  await expect(openClient({ cluster: description, proofs, connectMillis: 300 })).rejects.toThrow(
+    /ECONNREFUSED/,
+  );
 });
 
 test("without certificates, enough equal replies do", async () => {

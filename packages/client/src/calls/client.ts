@@ -1,33 +1,29 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { type Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
-import { CertifiedReader } from "../reads/certified-reader.ts";
-import { checkOptionNames } from "./check-options.ts";
+import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import {
-  checkMillis,
-  type FullOptions,
-  type SubmitOptions,
-} from "./connect-options.ts";
 import { EpochProofs } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
-import { type OnEpoch, notifyEpoch } from "../epochs/on-epoch.ts";
+import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
-import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
 import { type Link, LinkPool, type LinkSource } from "../links/link-pool.ts";
-import { keepNearest } from "./nearest.ts";
-import { type ProofVerifier } from "../proof-verifier.ts";
 import type { LinkEvents } from "../links/replica-link.ts";
+import { SharedLinks } from "../links/shared-links.ts";
+import type { ProofVerifier } from "../proof-verifier.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { CertifiedReader } from "../reads/certified-reader.ts";
 import { RequestSigner } from "../session/request-signer.ts";
 import { Session } from "../session/session.ts";
-import { positionIn, sessionOptionsOf } from "./session-options.ts";
 import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
-import { SharedLinks } from "../links/shared-links.ts";
 import { Submission } from "../session/submission.ts";
 import { Timestamps } from "../session/timestamps.ts";
-import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { checkOptionNames } from "./check-options.ts";
+import { checkMillis, type FullOptions, type SubmitOptions } from "./connect-options.ts";
+import { keepNearest } from "./nearest.ts";
+import { positionIn, sessionOptionsOf } from "./session-options.ts";
 
 const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
 

@@ -6,10 +6,10 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { afterEach, expect, test } from "vitest";
-import { openClient } from "./open-client.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { chooseFrom, drawNearest, findNearer, seedFor } from "./nearest.ts";
 import { ProofVerifier } from "../proof-verifier.ts";
+import { chooseFrom, drawNearest, findNearer, seedFor } from "./nearest.ts";
+import { openClient } from "./open-client.ts";
 
 const scripted = new ScriptedCluster(3);
 const open: { close(): Promise<void> }[] = [];

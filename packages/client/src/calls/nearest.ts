@@ -6,8 +6,8 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { FullOptions } from "./connect-options.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
+import type { FullOptions } from "./connect-options.ts";
 
 const SEED_BYTES = 32;
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
@@ -54,7 +54,11 @@ interface LocatedClient {
  * Calls `prefer` with the nearest replica shortly after the start, and later with any replica that is clearly
  * nearer than the client's coordinator. Stops when the signal aborts.
  */
-export function keepNearest(client: LocatedClient, prefer: (replica: ReplicaId) => void, signal: AbortSignal): void {
+export function keepNearest(
+  client: LocatedClient,
+  prefer: (replica: ReplicaId) => void,
+  signal: AbortSignal,
+): void {
   const seek = async (isFirst: boolean): Promise<void> => {
     const { id, cluster, coordinator } = client;
     let found: ReplicaId | undefined;
@@ -124,7 +128,8 @@ export async function findNearer(
     }
     const [first] = [...least].sort(([, a], [, b]) => a - b);
     // If the coordinator does not answer, no replica is returned: the session handles failed coordinators.
-    if (first === undefined || first[1] + EQUAL_TRIP_MICROS >= (least.get(coordinator) ?? 0)) return undefined;
+    if (first === undefined || first[1] + EQUAL_TRIP_MICROS >= (least.get(coordinator) ?? 0))
+      return undefined;
     nearest = first[0];
   }
   return signal.aborted ? undefined : nearest;

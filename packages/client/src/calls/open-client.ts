@@ -1,10 +1,10 @@
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
+import { LinkPool } from "../links/link-pool.ts";
+import { openProofVerifier } from "../proof-verifier.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
-import { LinkPool } from "../links/link-pool.ts";
 import { drawSeed } from "./nearest.ts";
-import { openProofVerifier } from "../proof-verifier.ts";
 
 const SEED_BYTES = 32;
 

@@ -53,7 +53,10 @@ export class ResultWindow {
       seen.set(isQuery(each), Math.max(seen.get(isQuery(each)) ?? 0, sizes[position] ?? 0));
     }
     for (const [kind, bytes] of seen) {
-      this.#largestResultBytes.set(kind, Math.max(bytes, Math.floor((this.#largestResultBytes.get(kind) ?? 0) / 2)));
+      this.#largestResultBytes.set(
+        kind,
+        Math.max(bytes, Math.floor((this.#largestResultBytes.get(kind) ?? 0) / 2)),
+      );
     }
   }
 

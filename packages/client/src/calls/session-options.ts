@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { FullOptions } from "./connect-options.ts";
 import type { SessionOptions } from "../session/session-port.ts";
+import type { FullOptions } from "./connect-options.ts";
 
 /**
  * Returns the options of a client's session in one epoch. `first` is the id of the replica to dial first; or

@@ -8,6 +8,7 @@ import {
   type Handover,
   handoverChecks,
 } from "@destiny/core/wire/handover";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
 import {
   type ClusterDescription,
@@ -15,7 +16,6 @@ import {
   parseClusterDescription,
   withGenesis,
 } from "../cluster-description.ts";
-import { fromHex } from "@destiny/core/wire/hex";
 import { type ChainCryptography, REAL_CRYPTOGRAPHY } from "./chain-cryptography.ts";
 import { HandoverError } from "./errors.ts";
 import { vouchersOf, withEarlier } from "./vouching.ts";

@@ -122,7 +122,8 @@ export class EpochFollower {
       await extendFrom(this.#chain, source, { abort, inTurn: (work) => this.#verifyInTurn(work) });
     } catch (error) {
       // Network errors are not recorded here, because the link to the machine reports them.
-      if (error instanceof HandoverError || error instanceof DecodeError) this.#rejectionReason = error.message;
+      if (error instanceof HandoverError || error instanceof DecodeError)
+        this.#rejectionReason = error.message;
     }
     this.#notifyListeners();
   }

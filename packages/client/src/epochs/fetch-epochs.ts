@@ -3,9 +3,9 @@ import type { TLSSocket } from "node:tls";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
+import { CLIENT_PROTOCOL } from "../links/client-protocols.ts";
 import type { Target } from "../links/open-socket.ts";
 import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "../links/open-tls.ts";
-import { CLIENT_PROTOCOL } from "../links/client-protocols.ts";
 import {
   EPOCH_PROTOCOL,
   type EpochPage,

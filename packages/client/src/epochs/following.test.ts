@@ -16,11 +16,11 @@ import {
 } from "@destiny/testkit/client/scripted-epochs";
 import { ScriptedMachine } from "@destiny/testkit/client/scripted-machine";
 import { afterEach, expect, test, vi } from "vitest";
-import { CertifiedReader } from "../reads/certified-reader.ts";
-import { type Client } from "../calls/client.ts";
-import { openClient } from "../calls/open-client.ts";
+import type { Client } from "../calls/client.ts";
 import type { ConnectOptions } from "../calls/connect-options.ts";
+import { openClient } from "../calls/open-client.ts";
 import { LinkPool } from "../links/link-pool.ts";
+import { CertifiedReader } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EPOCH_PROTOCOL } from "./epoch-page.ts";
 import { OldEngineError, OtherCertificateError } from "./errors.ts";

@@ -14,9 +14,9 @@ import {
   scriptedHandover,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
-import { verifyRead } from "../reads/certified-reader.ts";
 import { checkReceipt, toReceipt } from "../proofs/receipt.ts";
 import { toVerifiedReply, type VerifiedReply } from "../proofs/verified-reply.ts";
+import { verifyRead } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EpochChain } from "./epoch-chain.ts";
 import type { PageSource } from "./epoch-follower.ts";

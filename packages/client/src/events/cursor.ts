@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { BadCursorError } from "../client-errors.ts";
 import { toHex } from "@destiny/core/wire/hex";
+import { BadCursorError } from "../client-errors.ts";
 
 const CLUSTER_BYTES = 8;
 const DIGITS = 15;

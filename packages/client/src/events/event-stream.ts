@@ -4,8 +4,8 @@ import {
   FILTER_BYTES_MAX,
   type NumberedEvent,
 } from "@destiny/core/replica/events/event-questions";
-import type { CertifiedReader } from "../reads/certified-reader.ts";
 import { BadCursorError, ClosedError, CursorTooOldError, OtherServiceError } from "../client-errors.ts";
+import type { CertifiedReader } from "../reads/certified-reader.ts";
 import type { EventPage } from "./read-log.ts";
 import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";

@@ -1,6 +1,6 @@
 import type { EventFilter } from "@destiny/core/service/invocation";
-import type { CertifiedReader } from "../reads/certified-reader.ts";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
+import type { CertifiedReader } from "../reads/certified-reader.ts";
 import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
 import { SharedWork, type Waiter } from "./shared-work.ts";
 

@@ -1,10 +1,10 @@
-import type { OpenSocket } from "./open-socket.ts";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClusterDescription, ReplicaAddress } from "../cluster-description.ts";
 import { EpochFollower, type PageSource } from "../epochs/epoch-follower.ts";
 import type { EpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
 import { fetchEpochPage } from "../epochs/fetch-epochs.ts";
+import type { OpenSocket } from "./open-socket.ts";
 import { clientContext } from "./open-tls.ts";
 import { type LinkUser, ReplicaLink } from "./replica-link.ts";
 
@@ -160,7 +160,10 @@ export class LinkPool implements LinkSource {
  * Returns the function that asks this address for handovers. The TLS certificate is not checked, because
  * handovers carry their own proof and the rest of the answer is not used.
  */
-function pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress, openSocket?: OpenSocket): PageSource {
+function pagesAt(
+  { clientHost: host, clientPort: port }: ReplicaAddress,
+  openSocket?: OpenSocket,
+): PageSource {
   return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket });
 }
 

@@ -20,7 +20,10 @@ export interface SocketFunctions {
   readonly connect: (target: Target) => Socket;
 }
 
-const SYSTEM_FUNCTIONS: SocketFunctions = { find: findAddresses, connect: ({ host, port }) => connect({ host, port }) };
+const SYSTEM_FUNCTIONS: SocketFunctions = {
+  find: findAddresses,
+  connect: ({ host, port }) => connect({ host, port }),
+};
 
 /**
  * Opens a TCP connection to the first address of the host that answers. Each attempt continues until the

@@ -1,5 +1,3 @@
-import { CLIENT_PROTOCOLS, NOTICE_PROTOCOLS, READ_PROTOCOLS } from "./client-protocols.ts";
-import type { OpenSocket } from "./open-socket.ts";
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
@@ -21,10 +19,12 @@ import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "../cluster-description.ts";
-import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { decodeEpochNotice, FOLLOWING_PROTOCOL } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
+import { CLIENT_PROTOCOLS, NOTICE_PROTOCOLS, READ_PROTOCOLS } from "./client-protocols.ts";
+import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
+import type { OpenSocket } from "./open-socket.ts";
 import { fingerprintOf, openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
 
@@ -196,10 +196,15 @@ export class ReplicaLink {
     const late = new Error(`no welcome within ${GREETING_MILLIS} ms`);
     this.#welcomeTimeout = new Countdown(GREETING_MILLIS, () => this.#disconnect?.(late));
     const target = { host: address.clientHost, port: address.clientPort };
-    openTls(target, options, { signal: attempt.signal, openSocket }, {
-      failed: (error) => this.#onClose(error),
-      secured: (socket) => this.#onSecure(socket),
-    });
+    openTls(
+      target,
+      options,
+      { signal: attempt.signal, openSocket },
+      {
+        failed: (error) => this.#onClose(error),
+        secured: (socket) => this.#onSecure(socket),
+      },
+    );
   }
 
   #onSecure(socket: TLSSocket): void {

@@ -45,7 +45,8 @@ export class SharedLinks {
     if (known !== undefined) {
       // The user must get no event before this call returns.
       queueMicrotask(() => {
-        if (users.has(events)) for (const notify of [known.latest.notice, known.latest.state]) notify?.(events);
+        if (users.has(events))
+          for (const notify of [known.latest.notice, known.latest.state]) notify?.(events);
       });
     }
     return {

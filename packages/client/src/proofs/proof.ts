@@ -2,16 +2,16 @@ import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { decodeJson, encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { decodeExisted, decodeValue } from "@destiny/core/service/key-value";
 import { storeResultToJson } from "@destiny/core/service/key-value/describe";
+import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { followLineage, type Lineage, readLineage } from "../epochs/lineage.ts";
-import { toHex } from "@destiny/core/wire/hex";
-import { replyFromJson, replyToJson } from "./reply-json.ts";
-import type { VerifiedReply } from "./verified-reply.ts";
 import { verifyEntry } from "../verify-entry.ts";
 import { verifyReply } from "../verify-reply.ts";
+import { replyFromJson, replyToJson } from "./reply-json.ts";
+import type { VerifiedReply } from "./verified-reply.ts";
 
 /**
  * How a result is encoded: `json` for a service that `defineService` made, and one of the other four for the

@@ -2,9 +2,9 @@ import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { describeOperation, describeResult } from "@destiny/core/service/key-value/describe";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { OperationKind } from "@destiny/core/service/operation";
+import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
-import { toHex } from "@destiny/core/wire/hex";
 
 // A saved receipt is verified by deriving its fields again with this file's functions. Any change to their
 // output therefore needs a new version of the receipt format.

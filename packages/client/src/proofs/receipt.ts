@@ -1,13 +1,13 @@
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { verifyReply } from "../verify-reply.ts";
 import { type DescribedCall, describeCall } from "./receipt-contents.ts";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
-import { verifyReply } from "../verify-reply.ts";
 
 const FORMAT = 1;
 /** Characters of an unknown field's name that an error shows. */

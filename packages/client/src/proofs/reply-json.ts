@@ -1,5 +1,6 @@
 import { COUNTER_MAX, DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { Shape } from "@destiny/core/kernel/json-shape";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { PATH_MAX } from "@destiny/core/wire/merkle";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -11,7 +12,6 @@ import {
   type ProvenReply,
 } from "@destiny/core/wire/reply";
 import { readLineage } from "../epochs/lineage.ts";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 
 const ENTRY_MAX = 0xffff;

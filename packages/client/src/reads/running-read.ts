@@ -11,7 +11,11 @@ const WIDEN_MILLIS = 500;
  */
 const SILENT_PERIODS = 20;
 /** The refusals that repeating the request cannot change. */
-const PERMANENT_REFUSALS: readonly number[] = [ReadRefusal.Unsupported, ReadRefusal.Forbidden, ReadRefusal.Malformed];
+const PERMANENT_REFUSALS: readonly number[] = [
+  ReadRefusal.Unsupported,
+  ReadRefusal.Forbidden,
+  ReadRefusal.Malformed,
+];
 
 export interface RunningReadOptions {
   readonly faults: FaultModel;
@@ -108,7 +112,8 @@ export class RunningRead {
    * one, because at least one of them is correct.
    */
   #countRefusal(replica: ReplicaId, outcome: ReadReply["outcome"]): void {
-    if (typeof outcome !== "number" || !PERMANENT_REFUSALS.includes(outcome)) return void this.#refusals.delete(replica);
+    if (typeof outcome !== "number" || !PERMANENT_REFUSALS.includes(outcome))
+      return void this.#refusals.delete(replica);
     this.#refusals.set(replica, outcome);
     const alike = [...this.#refusals.values()].filter((refusal) => refusal === outcome);
     if (alike.length >= this.#options.faults.oneCorrect) throw new ReadRefusedError(outcome as ReadRefusal);

@@ -1,9 +1,9 @@
 import type { Answer, Arguments, Name } from "@destiny/core/service/call-types";
 import type { DefinedService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { resultOf } from "../calls/operation-result.ts";
 import type { Client } from "../calls/client.ts";
 import type { SubmitOptions } from "../calls/connect-options.ts";
+import { resultOf } from "../calls/operation-result.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 
 // biome-ignore lint/performance/noBarrelFile: released programs import this class from here.

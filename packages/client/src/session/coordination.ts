@@ -50,7 +50,8 @@ export class Coordination {
    */
   hint(from: ReplicaId, named: ReplicaId): boolean {
     this.#hints.set(from, named);
-    if (named === this.#coordinator || this.#reassignment !== null || this.#redirects >= REDIRECTS_MAX) return false;
+    if (named === this.#coordinator || this.#reassignment !== null || this.#redirects >= REDIRECTS_MAX)
+      return false;
     const isTrusted = this.#coordinator === null || from === this.#coordinator;
     if (!isTrusted && this.#countHintsFor(named) < this.#faults.oneCorrect) return false;
     if (this.#coordinator !== null) this.#redirects += 1;
@@ -137,7 +138,8 @@ export class Coordination {
 
   /** Resets the failover state, because the request with this timestamp was answered. */
   served(timestamp: number): void {
-    const isLate = this.#isVoluntaryMove && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
+    const isLate =
+      this.#isVoluntaryMove && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
     if (!isLate) this.#reassignment = null;
     this.#redirects = 0;
     this.#attempts = 0;

@@ -131,7 +131,8 @@ export class Comparison {
 
   /** Starts a trial of `next`, and remembers the current coordinator's latency for the comparison. */
   try(next: ReplicaId): void {
-    if (this.#coordinator !== null) this.#formerCoordinator = { replica: this.#coordinator, latency: this.#medianLatency() };
+    if (this.#coordinator !== null)
+      this.#formerCoordinator = { replica: this.#coordinator, latency: this.#medianLatency() };
     this.#coordinator = null;
     this.#lastTried = next;
   }
@@ -172,7 +173,8 @@ export class Comparison {
   #judge(now: Micros): Advice {
     const latency = this.#medianLatency();
     const former = this.#formerCoordinator;
-    if (former === null) return (latency > SLOW_LATENCY || this.#crowded) && now >= this.#nextTrialAt ? "another" : null;
+    if (former === null)
+      return (latency > SLOW_LATENCY || this.#crowded) && now >= this.#nextTrialAt ? "another" : null;
     this.#formerCoordinator = null;
     const better = latency < former.latency * FASTER_RATIO;
     this.#trialInterval = better ? TRIAL_INTERVAL_MIN : Math.min(this.#trialInterval * 2, TRIAL_INTERVAL_MAX);

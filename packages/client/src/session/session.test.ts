@@ -6,7 +6,13 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
-import { ClosedError, DeadlineError, OverloadedError, RefusedError, SupersededError } from "../client-errors.ts";
+import {
+  ClosedError,
+  DeadlineError,
+  OverloadedError,
+  RefusedError,
+  SupersededError,
+} from "../client-errors.ts";
 
 /** A stage where one request was answered, so that requests go out side by side. */
 function answered(n: number, ...options: [] | [ConstructorParameters<typeof SessionStage>[1]]): SessionStage {

@@ -12,9 +12,10 @@ import {
   rootOfReply,
 } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { ClosedError, SupersededError } from "../client-errors.ts";
+import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 import { Coordination } from "./coordination.ts";
 import { Comparison, CoordinatorChoice } from "./coordinator-choice.ts";
-import { ClosedError, SupersededError } from "../client-errors.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
@@ -24,7 +25,6 @@ import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import { Submissions } from "./submissions.ts";
-import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 
 const KEY_USED_UP = "this key has used up its timestamps: take another key";
 

@@ -1,12 +1,11 @@
-import { signHostRequest } from "./host-request.ts";
 import type { Jobs } from "../effects/jobs.ts";
 import type { Port } from "../effects/port.ts";
 import type { ReplicaId } from "../kernel/ids.ts";
 import { Admission, encodeAdmission } from "../wire/admission.ts";
 import { Forward } from "../wire/forward.ts";
-import { Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
 import type { ClientTable } from "./client-table.ts";
+import { signHostRequest } from "./host-request.ts";
 import type { Identities, Membership } from "./membership.ts";
 
 export interface ReadmissionOptions {
@@ -43,4 +42,3 @@ export class Readmission {
     });
   }
 }
-

@@ -1,5 +1,4 @@
 import { toHex } from "../wire/hex.ts";
-import type { Digest } from "../kernel/ids.ts";
 import { isWellFormed } from "../wire/utf8.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, encodeJson, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";

@@ -170,7 +170,9 @@ export function defineService(
 }
 
 /** Makes a service from either form of definition, without inferring its types. Throws a TypeError for a definition that contradicts itself. */
-export function buildService(definition: AnyDefinition): DefinedService<CommandsOver<object>, QueriesOver<object>> {
+export function buildService(
+  definition: AnyDefinition,
+): DefinedService<CommandsOver<object>, QueriesOver<object>> {
   const commands = functionsOf(definition.commands);
   const queries = functionsOf(definition.queries ?? {});
   for (const name of commands.keys()) {

@@ -1,4 +1,3 @@
-import { fromHex } from "@destiny/core/wire/hex";
 import { checkOptionNames } from "@destiny/client/calls/check-options";
 import { deleteRangeStepOf, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
@@ -10,6 +9,7 @@ import {
   type Step,
   type TransactionRequest,
 } from "@destiny/core/service/key-value/requests";
+import { fromHex } from "@destiny/core/wire/hex";
 import { encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import { DestinyError } from "../errors.ts";
 import type { CallOptions } from "../transport.ts";

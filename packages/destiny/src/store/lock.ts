@@ -1,5 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { type LockEntry, lockKeyOf, lockQueueOf, lockRangeOf } from "@destiny/core/service/key-value/lock-queue";
+import {
+  type LockEntry,
+  lockKeyOf,
+  lockQueueOf,
+  lockRangeOf,
+} from "@destiny/core/service/key-value/lock-queue";
 import { quoted } from "@destiny/core/service/key-value/refusal";
 import { DestinyError } from "../errors.ts";
 import { badArgument, CALL_NAMES, checkNames } from "./arguments.ts";

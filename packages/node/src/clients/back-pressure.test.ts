@@ -1,8 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { type Link, LinkPool } from "@destiny/client/links/link-pool";
 import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { type Link, LinkPool } from "@destiny/client/links/link-pool";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";

@@ -1,11 +1,11 @@
 import { randomInt } from "node:crypto";
 import type { TLSSocket } from "node:tls";
+import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import {
   CLIENTS_PER_CONNECTION_MAX,
   ConnectionLimit,
   refusalAtLimit,
 } from "@destiny/client/links/connection-limits";
-import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeNotice, HEARTBEAT, isHeartbeat } from "@destiny/core/wire/client-link";
 import {

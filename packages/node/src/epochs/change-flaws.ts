@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";

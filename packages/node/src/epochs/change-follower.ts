@@ -59,10 +59,10 @@ export class ChangeFollower {
 
   /** To be called once the run has started. */
   start(): void {
-    const { known, fail, openSocket } = this.#run.lasting;
+    const { known, fail, openSocket } = this.#run.shared;
     this.#watch = new EpochWatch({
       openSocket,
-      informants: () => this.#informants(),
+      machinesToAsk: () => this.#machinesToAsk(),
       after: () => known.number,
       pauseMillisMax: this.#run.role === "joining" ? JOINING_PAUSE_MILLIS : PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),

@@ -1,10 +1,10 @@
-import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { CLUSTER_FILES } from "../configuration/cluster-files.ts";
 import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
 
@@ -111,7 +111,7 @@ export class EpochWatch {
       for (const informant of left.splice(randomInt(left.length), 1)) this.#ask(informant).catch(failed);
   }
 
-  async #ask(informant: Informant): Promise<void> {
+  async #ask(informant: MachineAddress): Promise<void> {
     const { after, onPage, onSilence, openSocket } = this.#options;
     const { host, port, fingerprint } = informant;
     const key = `${host} ${port} ${fingerprint}`;

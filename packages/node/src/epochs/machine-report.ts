@@ -1,10 +1,10 @@
 import { createRequire } from "node:module";
 import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
-import { toHex } from "@destiny/core/wire/hex";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { Readiness } from "@destiny/core/replica/epochs/epoch-state";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type ApprovedChange, encodeChange } from "@destiny/core/wire/change";
+import { toHex } from "@destiny/core/wire/hex";
 import type { Admitted } from "@destiny/core/wire/roster";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { EpochRun } from "../host/epoch-run.ts";

@@ -13,7 +13,11 @@ const WILDCARDS = ["::", "0.0.0.0"];
  * Why a member of the next epoch cannot be reached at its next addresses; null if it can. A member that gets
  * new keys still shows the certificate that it has in the `present` epoch.
  */
-export async function unreachability(next: GenesisReplica, present: Genesis, openSocket?: OpenSocket): Promise<string | null> {
+export async function whyUnreachable(
+  next: GenesisReplica,
+  present: Genesis,
+  openSocket?: OpenSocket,
+): Promise<string | null> {
   const before = present.replicas.find((replica) => memberOf(replica) === memberOf(next));
   const expected = [next, before ?? next].map(({ certificate }) => certificate.fingerprint);
   for (const address of [next.mesh, next.client]) {
@@ -33,15 +37,20 @@ export async function isListening({ client, certificate }: GenesisReplica): Prom
 function certificateAt(address: HostPort, openSocket?: OpenSocket): Promise<string> {
   const tls = { secureContext: clientContext(), ALPNProtocols: [PROBE_PROTOCOL], rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
-    openTls(address, tls, { signal: AbortSignal.timeout(PROBE_MILLIS), openSocket }, {
-      failed: reject,
-      secured: (socket) => {
-        resolve(fingerprintOf(socket) ?? "");
-        // The listener closes the connection. Closing it here could cut the handshake's last message off.
-        socket.on("error", () => undefined).setTimeout(PROBE_MILLIS, () => socket.destroy());
-        socket.resume();
+    openTls(
+      address,
+      tls,
+      { signal: AbortSignal.timeout(PROBE_MILLIS), openSocket },
+      {
+        failed: reject,
+        secured: (socket) => {
+          resolve(fingerprintOf(socket) ?? "");
+          // The listener closes the connection. Closing it here could cut the handshake's last message off.
+          socket.on("error", () => undefined).setTimeout(PROBE_MILLIS, () => socket.destroy());
+          socket.resume();
+        },
       },
-    });
+    );
   });
 }
 

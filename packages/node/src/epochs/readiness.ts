@@ -1,6 +1,6 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
@@ -148,7 +148,9 @@ export class Readiness {
     await this.#listenAtNextAddresses(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
-    const reasons = await Promise.all(others.map((other) => unreachability(other, epoch, lasting.openSocket)));
+    const reasons = await Promise.all(
+      others.map((other) => whyUnreachable(other, epoch, shared.openSocket)),
+    );
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
     return shared.services.readiness(next) ?? own;

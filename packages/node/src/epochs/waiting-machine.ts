@@ -1,8 +1,8 @@
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceId } from "@destiny/core/service/service";
+import { toHex } from "@destiny/core/wire/hex";
 import { ClientPort } from "../clients/client-port.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { HostPort } from "../genesis/genesis.ts";

@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
-import { clientContext, fingerprintOf, openTls } from "@destiny/client/links/open-tls";
 import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { clientContext, fingerprintOf, openTls } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";

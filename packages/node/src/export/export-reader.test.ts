@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
-import { toHex } from "@destiny/core/wire/hex";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { APPROVED_CHANGE } from "@destiny/core/wire/change";
 import { encodeHandover, type Handover, handoverClaim } from "@destiny/core/wire/handover";
+import { toHex } from "@destiny/core/wire/hex";
 import { encodeRoster, GENESIS_ROSTER } from "@destiny/core/wire/roster";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";

@@ -1,8 +1,7 @@
-import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { HandoverError } from "@destiny/client/epochs/errors";
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/core/wire/hex";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { HandoverError } from "@destiny/client/epochs/errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
@@ -10,6 +9,7 @@ import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
 import { decodeHandover } from "@destiny/core/wire/handover";
+import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";

@@ -1,7 +1,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { toHex } from "@destiny/core/wire/hex";
 import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, test } from "vitest";
 import type { ClusterPlan } from "../configuration/init-cluster.ts";

@@ -1,9 +1,9 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { toHex } from "@destiny/core/wire/hex";
 import { GATEWAYS } from "../configuration/access-file.ts";
 import {
   type ClusterPlan,

@@ -1,8 +1,8 @@
 import fs, { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
-import { toHex } from "@destiny/core/wire/hex";
 import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import { readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { cardOf, drawSignerCard, FoundingBed, filesIn } from "@destiny/testkit/node/founding-bed";

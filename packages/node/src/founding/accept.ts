@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { createSignerDirectory, readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { isThere } from "@destiny/system/files/read-text";
 import { syncDirectory } from "@destiny/system/files/writing";

@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { fromHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex } from "@destiny/core/wire/hex";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { isAdmissibleKey, type MultisigMember } from "@destiny/crypto/certificates/keys";

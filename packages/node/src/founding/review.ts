@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { type Seat, seatsOf } from "../epochs/changes/seats.ts";
 import { clusterOf, GENESIS_FORMAT, type Genesis } from "../genesis/genesis.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
-import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ClosedError, DeadlineError, OverloadedError, RefusedError } from "@destiny/client/client-errors";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { KeyValue, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";

@@ -1,8 +1,8 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 import { describeDifference } from "../epochs/changes/difference.ts";
 import { administratorsOf, memberOf } from "../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../genesis/genesis.ts";
-import { toHex } from "@destiny/core/wire/hex";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
 /**

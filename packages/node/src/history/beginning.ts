@@ -1,8 +1,8 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { recordIn } from "./audit-pages.ts";
 import { FindingError } from "./finding.ts";
-import { toHex } from "@destiny/core/wire/hex";
 import { fileName } from "./page-files.ts";
 import { PageReader } from "./page-reader.ts";
 import type { GenesisRecord } from "./records.ts";

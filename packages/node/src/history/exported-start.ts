@@ -1,8 +1,8 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { readExportFile } from "../export/export-file.ts";
 import { hasHistory } from "../host/open-history.ts";
 import type { EpochReplayOptions } from "./epoch-replay.ts";
-import { toHex } from "@destiny/core/wire/hex";
 import type { HistoryEpochs } from "./history-epochs.ts";
 
 /**

@@ -1,5 +1,4 @@
-import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
-import { fromDigest } from "@destiny/core/wire/reader";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
 
 /** A range of bytes in a file of a follower's folder. */
 export interface FilePlace {

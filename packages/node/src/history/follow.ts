@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { FollowedEpochs } from "./followed-epochs.ts";

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { verifyRead } from "@destiny/client/reads/certified-reader";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { HandoverError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { verifyRead } from "@destiny/client/reads/certified-reader";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";

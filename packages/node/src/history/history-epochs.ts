@@ -8,14 +8,14 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { approvalChecks } from "@destiny/core/wire/change";
 import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
+import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile, readHandover } from "../epochs/folder/chain-files.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";
 import { genesisAfter } from "../genesis/description.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { parseIdentity } from "../genesis/read-genesis.ts";
-import { type Finding } from "./finding.ts";
-import { toHex } from "@destiny/core/wire/hex";
+import type { Finding } from "./finding.ts";
 import type { Span } from "./questions.ts";
 
 /** The epochs of a history: the genesis, and the epoch that each verified handover begins. */

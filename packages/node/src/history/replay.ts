@@ -8,9 +8,9 @@ import {
 import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { savedTree, TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
-import { type Finding } from "./finding.ts";
 import { toHex } from "@destiny/core/wire/hex";
+import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
+import type { Finding } from "./finding.ts";
 import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
 

@@ -176,7 +176,7 @@ export class EpochRun {
 
     const mesh = await openMesh({
       ...{ ...this.#options, epoch, self, driver, log },
-      openSocket: this.lasting.openSocket,
+      openSocket: this.shared.openSocket,
       isChangePending: () => this.#next !== undefined || this.role !== "member",
       report: (peer, fault) => refusals.report(peer, fault),
     });

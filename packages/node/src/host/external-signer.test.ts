@@ -1,10 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fromDigest } from "@destiny/core/wire/reader";
+import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { openMemorySigner } from "@destiny/signer/attested/memory-signer";
-import { toHex } from "@destiny/core/wire/hex";
 import { SignerTlsServer } from "@destiny/signer/connection/tls-server";
 import { NODE_CRYPTOGRAPHY as cryptography } from "@destiny/signer/cryptography";
 import { boundKey, drawExternalKeys, type HostBinding } from "@destiny/signer/external-keys";
@@ -31,10 +30,7 @@ beforeAll(async () => {
   dealt = loadReplicaConfiguration(
     join((await makeCluster({ schemes: { commits: "list" } })).directory, "replica-1"),
   );
-  const [cluster, hostCertificate] = [
-    toHex(dealt.preamble.cluster),
-    dealt.self.certificate.fingerprint,
-  ];
+  const [cluster, hostCertificate] = [toHex(dealt.preamble.cluster), dealt.self.certificate.fingerprint];
   binding = { cluster, hostCertificate, replica: 1, instances: instanceCountOf(dealt.genesis) };
 });
 

@@ -2,12 +2,12 @@ import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import {
   connectExternalSigner,
   type ExternalSignerConnection,
 } from "@destiny/crypto/trusted/external-client";
-import { toHex } from "@destiny/core/wire/hex";
-import { type SignerCard } from "@destiny/signer/card";
+import type { SignerCard } from "@destiny/signer/card";
 import { SignerUnavailable, type SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { instanceCountOf } from "../genesis/genesis.ts";

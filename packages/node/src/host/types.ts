@@ -1,5 +1,5 @@
-import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";

@@ -1,5 +1,5 @@
-import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { openTls } from "@destiny/client/links/open-tls";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Backoff } from "./backoff.ts";
@@ -68,19 +68,24 @@ export class Dialer {
     this.#attempt = attempt;
     const late = new Error("no answer in time");
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => attempt.abort(late));
-    openTls(peer, tls, { signal: attempt.signal, openSocket }, {
-      secured: (socket) => {
-        this.#deadline?.stop();
-        this.#securedMillis = performance.now();
-        // Reset the backoff for a peer that was unreachable: after a restart it may close this link again
-        // once it has fetched the state, and should be redialled quickly.
-        if (this.#wasUnreachable) this.#backoff.reset();
-        this.#wasUnreachable = false;
-        onSecure(socket);
+    openTls(
+      peer,
+      tls,
+      { signal: attempt.signal, openSocket },
+      {
+        secured: (socket) => {
+          this.#deadline?.stop();
+          this.#securedMillis = performance.now();
+          // Reset the backoff for a peer that was unreachable: after a restart it may close this link again
+          // once it has fetched the state, and should be redialled quickly.
+          if (this.#wasUnreachable) this.#backoff.reset();
+          this.#wasUnreachable = false;
+          onSecure(socket);
+        },
+        failed: (error, reached) =>
+          this.#fail(error, reached ? (error === late ? "deadline" : "handshake") : undefined),
       },
-      failed: (error, reached) =>
-        this.#fail(error, reached ? (error === late ? "deadline" : "handshake") : undefined),
-    });
+    );
   }
 
   #fail(error: Error, fault: MeshFault | undefined): void {

@@ -1,8 +1,8 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
+import { toHex } from "@destiny/core/wire/hex";
 import type { ServiceVersions } from "../epochs/service-versions.ts";
 import type { ServiceFacts } from "../gateway/service-facts.ts";
 import type { Genesis } from "../genesis/genesis.ts";

@@ -1,9 +1,9 @@
-import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { Bundler } from "@destiny/client/calls/bundler";
-import { type Client } from "@destiny/client/calls/client";
+import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ServiceVersions } from "../epochs/service-versions.ts";
 import type { GatewayBackend, RouteContext } from "../gateway/backend.ts";
@@ -87,7 +87,7 @@ export class OwnGateway {
     const { epochs, secrets, limits, self, id } = replica.configuration;
     const logger = partLog(log.logger, "gateway");
     const cluster = describeEpochs(epochs);
-    const locate = (address: ReplicaAddress): ReplicaAddress => locally(address, replica);
+    const locate = (address: ReplicaAddress): ReplicaAddress => localAddressOf(address, replica);
     const pool = { epochs: new EpochFollower(cluster), locate, openSocket };
     const client = await openClient({
       cluster,

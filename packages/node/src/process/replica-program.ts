@@ -80,7 +80,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       told,
     },
     async (configuration, log) => {
-      settleService(configuration, replicated, program);
+      checkAndRecordService(configuration, replicated, program);
       const openSocket = wanSocketsOf(argv.slice(2), configuration.member);
       return serve(configuration, log, replicated, { parent, stopping: stopping.signal, openSocket });
     },

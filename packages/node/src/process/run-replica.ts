@@ -1,7 +1,6 @@
-import type { OpenSocket } from "@destiny/client/links/open-socket";
-import { throughRelay } from "../wan/dial-relay.ts";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -23,6 +22,7 @@ import {
 import { StoppedWhileWaiting } from "../host/external-signer.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
+import { throughRelay } from "../wan/dial-relay.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";

@@ -74,7 +74,8 @@ export async function serve(
 }
 
 /** A service, and an optional callback that is called before the service executes an entry. */
-type Executing = Pick<HostOptions, "services" | "stopping" | "openSocket"> & Pick<BatchObserver, "onExecuting">;
+type Executing = Pick<HostOptions, "services" | "stopping" | "openSocket"> &
+  Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
   configuration: ReplicaConfiguration,

@@ -1,6 +1,6 @@
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { isAdmissibleKey } from "@destiny/crypto/certificates/keys";

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { HandoverError } from "@destiny/client/epochs/errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";

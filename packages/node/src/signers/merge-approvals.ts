@@ -1,5 +1,5 @@
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";
 import type { Seat } from "../epochs/changes/seats.ts";

@@ -1,6 +1,6 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";
 import { positionOf } from "../epochs/changes/draft.ts";
 import type { MemberCard } from "../epochs/folder/member-card.ts";

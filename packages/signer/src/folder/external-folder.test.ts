@@ -2,8 +2,8 @@ import fs, { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
 import { toHex } from "@destiny/core/wire/hex";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { NODE_CRYPTOGRAPHY } from "../cryptography.ts";
 import { drawExternalKeys } from "../external-keys.ts";
 import { openSigner } from "../signer.ts";

@@ -1,6 +1,6 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { requestsOf } from "@destiny/core/wire/batch";
+import { toHex } from "@destiny/core/wire/hex";
 import { Request } from "@destiny/core/wire/request";
 import { Value } from "@destiny/core/wire/value";
 import type { Fields, Scalar } from "./format.ts";
@@ -19,7 +19,7 @@ const HIDDEN = new Set(["kind", "claim", "meaning", "valid"]);
 
 /** The first bytes of a digest in hexadecimal. */
 export function shortDigest(digest: string): string {
-  return toHex(Array.from(digest.slice(0, BYTES_SHOWN), (character) => character.charCodeAt(0)));
+  return toHex(digest.slice(0, BYTES_SHOWN));
 }
 
 /** A value as one field; undefined if the value has fields of its own. */

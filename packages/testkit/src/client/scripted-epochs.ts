@@ -4,13 +4,13 @@ import {
   type ReplicaAddress,
 } from "@destiny/client/cluster-description";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
-import { toHex } from "@destiny/core/wire/hex";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { digestOfChange } from "@destiny/core/wire/change";
 import { statementOf } from "@destiny/core/wire/claim";
 import { encodeHandover, handoverClaim } from "@destiny/core/wire/handover";
+import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type ProvenReply, rootOfReply } from "@destiny/core/wire/reply";
 import { approvalStatement, executionStatement, type Preamble } from "@destiny/core/wire/statement";

@@ -1,8 +1,8 @@
-import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { Link } from "@destiny/client/links/link-pool";
-import { ProofVerifier } from "@destiny/client/proof-verifier";
 import type { LinkUser } from "@destiny/client/links/replica-link";
+import { ProofVerifier } from "@destiny/client/proof-verifier";
+import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { EventLog } from "@destiny/core/replica/events/event-log";

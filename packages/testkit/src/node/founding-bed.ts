@@ -2,12 +2,12 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { toHex } from "@destiny/core/wire/hex";
 import { createClientKey, readReplicaKey } from "@destiny/node/configuration/key-files";
 import { type MemberCard, readMemberCard, signCard } from "@destiny/node/epochs/folder/member-card";
 import { type AssemblyPlan, assembleCluster } from "@destiny/node/founding/assemble";
 import { createFounder, type FounderPlan } from "@destiny/node/founding/create-founder";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { toHex } from "@destiny/core/wire/hex";
 import { type SignerCard, signSignerCard } from "@destiny/signer/card";
 import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
 

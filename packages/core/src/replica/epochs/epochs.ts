@@ -1,13 +1,13 @@
-import { signHostRequest } from "../host-request.ts";
 import { DIGEST_BYTES, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Forward } from "../../wire/forward.ts";
 import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
 import type { Message } from "../../wire/messages.ts";
 import { readyFields } from "../../wire/ready.ts";
-import { Request } from "../../wire/request.ts";
+import type { Request } from "../../wire/request.ts";
 import { FetchNodes } from "../../wire/state-transfer.ts";
 import type { Checkpointer } from "../checkpointer.ts";
+import { signHostRequest } from "../host-request.ts";
 import type { RequestHandler } from "../request-handler.ts";
 import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
 import type { PendingChange } from "./epoch-state.ts";

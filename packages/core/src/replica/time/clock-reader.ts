@@ -1,11 +1,10 @@
-import { signHostRequest } from "../host-request.ts";
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId, type TimerId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
 import { encodeReading } from "../../wire/clock-reading.ts";
-import { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
+import { signHostRequest } from "../host-request.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
 

@@ -1,8 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
-import { fromDigest } from "../../wire/reader.ts";
+import { toHex } from "../../wire/hex.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
-import { toHex } from "../../wire/hex.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
 /** Lets clients read, or read and write, the keys that begin with some prefixes. */

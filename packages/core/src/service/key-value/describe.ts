@@ -1,7 +1,7 @@
+import { toHex } from "../../wire/hex.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { Json } from "../canonical-json.ts";
-import { toHex } from "../../wire/hex.ts";
 import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-operations.ts";
 import { type Comparison, decodeRequest, isStoreRequest, type Step } from "./requests.ts";
 import { decodeResult, type StepResult, type Stored } from "./results.ts";

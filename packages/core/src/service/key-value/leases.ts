@@ -1,8 +1,8 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import { toHex } from "../../wire/hex.ts";
 import { fromDigest, Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { toHex } from "../../wire/hex.ts";
 import { intervalOfPrefix, joinBytes, NO_BYTES } from "./bytes.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";

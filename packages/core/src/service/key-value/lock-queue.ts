@@ -17,7 +17,11 @@ export function lockKeyOf(name: string, lease: number): string {
 }
 
 /** The range that contains all keys of a lock, in the largest pages that the store allows. */
-export function lockRangeOf(name: string): { readonly prefix: string; readonly keysOnly: true; readonly limit: number } {
+export function lockRangeOf(name: string): {
+  readonly prefix: string;
+  readonly keysOnly: true;
+  readonly limit: number;
+} {
   return { prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax };
 }
 

@@ -1,5 +1,5 @@
-import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { HandoverError, OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
 import { present } from "@destiny/core/kernel/invariant";

@@ -1,5 +1,5 @@
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { fingerprintOfCard, type MemberCard } from "../folder/member-card.ts";
 import { keysOfSeat, type Seat, seatsOf } from "./seats.ts";

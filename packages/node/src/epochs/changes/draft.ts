@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
-import { toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";
+import { toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { protocolOfGenesis } from "../../genesis/check-genesis.ts";

@@ -1,7 +1,7 @@
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, digestOfChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { decodeDescription, encodeDescription } from "../../genesis/description.ts";

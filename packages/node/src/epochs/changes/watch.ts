@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
-import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";

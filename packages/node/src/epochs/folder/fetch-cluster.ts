@@ -1,6 +1,6 @@
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
-import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { OtherCertificateError } from "@destiny/client/epochs/errors";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";

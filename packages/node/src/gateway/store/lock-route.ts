@@ -1,6 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import { CursorTooOldError } from "@destiny/client/client-errors";
-import { type LockEntry, lockKeyOf, lockQueueOf, lockRangeOf } from "@destiny/core/service/key-value/lock-queue";
+import {
+  type LockEntry,
+  lockKeyOf,
+  lockQueueOf,
+  lockRangeOf,
+} from "@destiny/core/service/key-value/lock-queue";
+import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { type Answer, json, notAllowed } from "../answer.ts";
@@ -9,7 +15,6 @@ import { sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
 import { badQuery, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
-import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 
 /** A key that holds a lock or waits for it, and the revision at which the key was created. */
 interface Contender {

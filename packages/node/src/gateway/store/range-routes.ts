@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
+import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { type Answer, json, notAllowed } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { readJsonBody } from "../read-json.ts";
@@ -7,7 +8,6 @@ import { flagOf, queryOf, wholeNumberOf } from "../target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
 import { deletionStepOf, transactionOf } from "./transaction-schema.ts";
-import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 
 const BOUNDS = ["prefix", "from", "to", "limit"] as const;
 

@@ -1,5 +1,5 @@
-import { deleteRangeStepOf, type GivenRange, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { deleteRangeStepOf, type GivenRange, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,
   type DeleteRangeStep,
