@@ -61,7 +61,7 @@ function requestsAt(replica: FakeReplica | undefined): Request[] {
 test("a pool dials through the function that it is given, and other pools do not", async () => {
   const fakes = await replicas();
   const dial = vi.fn(openSocket);
-  await connectTo(fakes, { pool: { openSocket: dial } });
+  await connectTo(fakes, { pool: { openSocket: dial }, retryMillis: 60_000 });
   expect(dial.mock.calls.map(([{ port }]) => port)).toEqual([fakes[HOME]?.address.clientPort]);
   await connectTo(fakes);
   expect(dial).toHaveBeenCalledOnce();
