@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { sampleOf } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
 
@@ -52,15 +53,16 @@ const COMMANDS = [
 test("help lists every command, and every command helps with an example", async () => {
   const { code, stdout } = await destiny("--help");
   expect(code).toBe(0);
-  const helps = await Promise.all(COMMANDS.map((name) => destiny(name, "--help")));
-  for (const [index, name] of COMMANDS.entries()) {
-    expect(stdout).toContain(`\n  ${name} `);
+  for (const name of COMMANDS) expect(stdout).toContain(`\n  ${name} `);
+  const asked = sampleOf(COMMANDS, 4);
+  const helps = await Promise.all(asked.map((name) => destiny(name, "--help")));
+  for (const [index, name] of asked.entries()) {
     expect(helps[index]).toMatchObject({ code: 0, stderr: "" });
     expect(helps[index]?.stdout).toMatch(new RegExp(`Examples?:\\s+(npx )?destiny ${name}\\b`));
   }
 });
 
-test.concurrent.each<[string[], RegExp]>([
+const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["frob"], /unknown command 'frob'/],
   [["statu"], /Did you mean status\?/],
   [["up", "--replcas", "3"], /Did you mean --replicas\?/],
@@ -117,12 +119,17 @@ test.concurrent.each<[string[], RegExp]>([
   [["inspect", "FOLDER/empty"], /no store/],
   [["up", "--dir", "FOLDER/cluster", "--replicas", "5"], /was made with --replicas 3/],
   [["up", "--dir", "FOLDER/no.json"], /choose another/],
-])("wrong usage is one line that says what to do, and status 2: %j", async (args, says) => {
-  const ran = await destiny(...args.map((each) => each.replace("FOLDER", folder)));
-  expect(ran).toMatchObject({ code: 2, stdout: "" });
-  expect(ran.stderr.replaceAll(folder, "FOLDER")).toMatch(says);
-  expect(ran.stderr.trimEnd()).not.toContain("\n");
-});
+];
+
+test.concurrent.each(sampleOf(WRONG_USAGES, 4))(
+  "wrong usage is one line that says what to do, and status 2: %j",
+  async (args, says) => {
+    const ran = await destiny(...args.map((each) => each.replace("FOLDER", folder)));
+    expect(ran).toMatchObject({ code: 2, stdout: "" });
+    expect(ran.stderr.replaceAll(folder, "FOLDER")).toMatch(says);
+    expect(ran.stderr.trimEnd()).not.toContain("\n");
+  },
+);
 
 test("a reader that stops reading ends a command quietly, and what it made is whole", async () => {
   const one = join(folder, "one");

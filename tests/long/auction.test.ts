@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
@@ -57,7 +58,7 @@ function shows(page: Page, text: string): Promise<void> {
   return page.getByText(text).first().waitFor();
 }
 
-test.concurrent("the auction's story holds under destiny", async () => {
+test.runIf(IS_FULL_RUN).concurrent("the auction's story holds under destiny", async () => {
   const run = runAuction();
   const [status] = await run.ended;
   expectStory(run.printed, "destiny");

@@ -1,4 +1,5 @@
 import type { Server } from "node:http";
+import { sampleOf } from "@destiny/testkit/test-scope";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
@@ -63,11 +64,13 @@ const WRITE_READ_VERIFY = `
     otherCertificate: await verifyProof({ ...proof, reply: { ...proof.reply, proof: other.proof.reply.proof } }, "/client.json"),
   };`;
 
-test.each([
+const REPLY_SCHEMES = [
   ["dqpbft", "list", 4],
   ["destiny", "threshold", 3],
   ["destiny", "multisig", 3],
-] as const)(
+] as const;
+
+test.each(sampleOf(REPLY_SCHEMES, 3))(
   "a page writes, reads, verifies a proof and a receipt, and notices forged ones (%s, %s)",
   async (protocol, replies, replicas) => {
     const cluster = await TestCluster.start({ protocol, replicas, origins: ["*"], schemes: { replies } });

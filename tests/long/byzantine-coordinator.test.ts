@@ -11,6 +11,7 @@ import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import type { Mesh } from "@destiny/node/mesh/mesh";
 import type { CertifyOutcome } from "@destiny/signer/counters/request";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openMesh } from "../support/byzantine-peer.ts";
 import { Load } from "../support/load.ts";
@@ -76,16 +77,19 @@ test("a batch shown to the O-primary alone is fetched by all others, and the ord
   await cluster.converged();
 });
 
-test("a batch that is none is refused by all, is never ordered, and holds up nobody else", async () => {
-  mesh.broadcast(await prepare(1, Value.of(randomBytes(500), digestOf)));
-  await until("all have refused it", async () => {
-    const { "bad-value": count = 0 } = await cluster.refusals(BYZANTINE);
-    return count >= HONEST.length;
-  });
-  await load.more(200);
-  await load.stop();
-  await cluster.converged();
-});
+test.runIf(IS_FULL_RUN)(
+  "a batch that is none is refused by all, is never ordered, and holds up nobody else",
+  async () => {
+    mesh.broadcast(await prepare(1, Value.of(randomBytes(500), digestOf)));
+    await until("all have refused it", async () => {
+      const { "bad-value": count = 0 } = await cluster.refusals(BYZANTINE);
+      return count >= HONEST.length;
+    });
+    await load.more(200);
+    await load.stop();
+    await cluster.converged();
+  },
+);
 
 test("a batch with a request that its client did not sign is refused by all, and holds up nobody else", async () => {
   const { key } = keyOf(cluster.seedAt(0));

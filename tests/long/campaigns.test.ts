@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
 const HANG_MILLIS = 900_000;
-const LARGER_SEEDS = IS_FULL_RUN ? 10 : 4;
+const LARGER_SEEDS = IS_FULL_RUN ? 10 : 2;
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
@@ -15,7 +15,7 @@ async function expectNoViolation(protocol: string, seeds: number, ...options: st
 
 test.concurrent.each(TESTED_PROTOCOLS)(
   "$name: random simulations with faults show no violation",
-  ({ name }) => expectNoViolation(name, IS_FULL_RUN || isAlwaysTested(name) ? 100 : 20),
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 100 : 20),
   HANG_MILLIS,
 );
 

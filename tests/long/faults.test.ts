@@ -15,8 +15,6 @@ function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: nu
 
 /** Protocols in which references to batches are ordered apart from the batches. */
 const COMPOSED = TESTED_PROTOCOLS.map(clusterOf).filter(({ protocol }) => /^(destiny|dq)/.test(protocol));
-/** A rolling restart is slow, so a normal run does it for one protocol. */
-const RESTARTED = IS_FULL_RUN ? COMPOSED : COMPOSED.slice(0, 1);
 
 let scene: FaultScene | undefined;
 
@@ -54,7 +52,7 @@ test.each(TESTED_PROTOCOLS)(
   },
 );
 
-test.each(RESTARTED)(
+test.runIf(IS_FULL_RUN).each(COMPOSED)(
   "$protocol, $replicas replicas: a restart of all, one after the other",
   async ({ protocol, replicas }) => {
     const it = await start(protocol, replicas);
@@ -72,25 +70,23 @@ test.each(RESTARTED)(
  */
 const USUAL = {};
 
-/**
- * Where the O-primary and a coordinator alone are no quorum: else nothing is ordered that is not disseminated. On a busy
- * machine the large values keep SBFT's collectors from their shares for longer than suspicion lasts here: only a full run has `dqsbft`.
- */
-const DISSEMINATING = COMPOSED.filter(
-  ({ replicas, protocol }) => replicas > 3 && (protocol !== "dqsbft" || IS_FULL_RUN),
-);
+/** A batch can be ordered but not disseminated only if the O-primary and a coordinator alone are no quorum. */
+const DISSEMINATING = COMPOSED.filter(({ replicas }) => replicas > 3);
 
 describe.each(DISSEMINATING)("$protocol, $replicas replicas", ({ protocol, replicas, f }) => {
-  test("SIGKILL of a coordinator with commands ordered but not disseminated, and its restart", async () => {
-    const it = await start(protocol, replicas, { parameters: USUAL });
-    const { primary } = await it.order();
-    const coordinator = (primary + replicas - 1) % replicas;
-    await it.strike(`${protocol}: a coordinator is killed, undisseminated`, () =>
-      whileUndisseminated(it.cluster, { primary, coordinator }, () => it.kill(coordinator)),
-    );
-    await it.strike(`${protocol}: it is back`, () => it.restart(coordinator));
-    await it.settle();
-  });
+  test.runIf(IS_FULL_RUN)(
+    "SIGKILL of a coordinator with commands ordered but not disseminated, and its restart",
+    async () => {
+      const it = await start(protocol, replicas, { parameters: USUAL });
+      const { primary } = await it.order();
+      const coordinator = (primary + replicas - 1) % replicas;
+      await it.strike(`${protocol}: a coordinator is killed, undisseminated`, () =>
+        whileUndisseminated(it.cluster, { primary, coordinator }, () => it.kill(coordinator)),
+      );
+      await it.strike(`${protocol}: it is back`, () => it.restart(coordinator));
+      await it.settle();
+    },
+  );
 
   test.runIf(f > 1)("SIGKILL of both at once, and their restart", async () => {
     const it = await start(protocol, replicas, { parameters: USUAL });

@@ -7,9 +7,9 @@ const selections = Array.from({ length: 32 }, (_, i) => {
   return protocolsForCommit(hash).map(({ name }) => name);
 });
 
-test("every commit tests destiny, dqpbft and two other protocols", () => {
+test("every commit tests destiny, dqpbft and one other protocol", () => {
   for (const names of selections) {
-    expect(names).toHaveLength(4);
+    expect(names).toHaveLength(3);
     expect(names).toEqual(expect.arrayContaining(["destiny", "dqpbft"]));
   }
 });

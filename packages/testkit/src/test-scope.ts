@@ -1,12 +1,11 @@
 /**
- * Which protocols the slow tests cover. A normal run covers `destiny`, `dqpbft` and two other protocols that follow from the hash of
+ * Which protocols the slow tests cover. A normal run covers `destiny`, `dqpbft` and one other protocol that follows from the hash of
  * the commit, so successive commits cover all protocols. `npm run test:full` covers all protocols at once.
  */
 import { spawnSync } from "node:child_process";
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
 
 const ALWAYS_TESTED = ["destiny", "dqpbft"];
-const ROTATING_COUNT = 2;
 
 /** True under `npm run test:full`. */
 export const IS_FULL_RUN: boolean = process.env["DESTINY_FULL_TESTS"] !== undefined;
@@ -14,14 +13,8 @@ export const IS_FULL_RUN: boolean = process.env["DESTINY_FULL_TESTS"] !== undefi
 /** The protocols that a normal run covers at the commit with this hash, in the order of the catalogue. */
 export function protocolsForCommit(hash: string): Protocol[] {
   const others = CATALOGUE.filter(({ name }) => !ALWAYS_TESTED.includes(name));
-  const first = Number.parseInt(hash.slice(0, 8), 16) % others.length;
-  // Neighbours in the catalogue share most of their code, so the chosen protocols lie far apart.
-  const distance = Math.floor(others.length / ROTATING_COUNT);
-  const chosen = Array.from(
-    { length: ROTATING_COUNT },
-    (_, i) => others[(first + i * distance) % others.length],
-  );
-  return CATALOGUE.filter((protocol) => ALWAYS_TESTED.includes(protocol.name) || chosen.includes(protocol));
+  const chosen = others[Number.parseInt(hash.slice(0, 8), 16) % others.length];
+  return CATALOGUE.filter((protocol) => ALWAYS_TESTED.includes(protocol.name) || protocol === chosen);
 }
 
 /** The hash of the checked-out commit, or "0" in a copy of the sources without git. */

@@ -11,7 +11,7 @@ test.each(TESTED_PROTOCOLS)(
   { timeout: HANG_MILLIS },
   (protocol) => {
     const subject = { protocol, n: 4 };
-    const stride = isAlwaysTested(protocol.name) ? 1 : 4;
+    const stride = isAlwaysTested(protocol.name) ? 2 : 4;
     for (const [index, behaviour] of sampleOf([...BEHAVIOUR_NAMES.entries()], stride)) {
       const plan = planOf(subject, 1 + index);
       const commands = plan.decisions.filter(({ kind }) => kind === "command");

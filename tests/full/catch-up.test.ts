@@ -1,12 +1,11 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
 import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { pause } from "../support/until.ts";
 
 /** How long a replica is suspended. */
-const SUSPENDED_MILLIS = IS_FULL_RUN ? 30_000 : 5_000;
+const SUSPENDED_MILLIS = 30_000;
 
 let cluster: TestCluster;
 

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { isTested } from "@destiny/testkit/test-scope";
 import { expect, onTestFinished, test } from "vitest";
 import { DelayingProxy } from "../support/delaying-proxy.ts";
 import { Load } from "../support/load.ts";
@@ -25,7 +24,7 @@ const CLUSTERS = [
   { protocol: "dqsbft", replicas: 4 },
 ];
 
-test.each(CLUSTERS.filter(({ protocol }) => isTested(protocol)))(
+test.each(CLUSTERS)(
   "$protocol: a slow O-primary is replaced, and then does not delay the clients of other replicas",
   async ({ protocol, replicas }) => {
     const cluster = await TestCluster.make({ protocol, replicas, parameters: PARAMETERS });
