@@ -20,9 +20,9 @@ const quorumArithmetic =
 const rules = [
   {
     says: "quorum arithmetic belongs to core/kernel/fault-model.ts",
-    // Tests and suites do their own arithmetic, so that they notice a mistake in the fault model.
+    // Tests do their own arithmetic, so that they notice a mistake in the fault model.
     files:
-      /^packages\/(?!testkit\/|check\/src\/suites\/)[^/]+\/src\/(?!kernel\/fault-model\.ts).*(?<!\.(test|bench))\.ts$/,
+      /^packages\/(?!testkit\/)[^/]+\/src\/(?!kernel\/fault-model\.ts).*(?<!\.(test|bench))\.ts$/,
     line: (text) => quorumArithmetic.test(text.replace(/^\s*(\/?\*|\/\/).*|\s\/\/.*/, "")),
   },
   {

@@ -15,7 +15,7 @@ test.each(PROVEN)(
   "%s, n = %i: a coordinator that collects no execution shares is passed over, and one proof answers the client",
   (name, n) => {
     const cluster = Cluster.of(name, { n, seed: 1 });
-    const { f } = cluster.simulation.faults;
+    const { f } = cluster.faults;
     const coordinator = name.startsWith("single-") ? 0 : 1;
     // All ranks below f are silent: they get no shares.
     const silent = (replica: number): boolean => (replica - coordinator + n) % n < f;
@@ -28,7 +28,7 @@ test.each(PROVEN)(
 
 test.each(PROVEN)("%s, n = %i: checkpoints become stable with f silent collectors", (name, n) => {
   const cluster = Cluster.of(name, { n, seed: 1, parameters: { checkpointPeriod: 2 } });
-  const { f } = cluster.simulation.faults;
+  const { f } = cluster.faults;
   cluster.drop(({ to, message }) => message.kind === MessageKind.CheckpointSig && to < f);
   for (let i = 0; i < 2 * n; i += 1) {
     cluster.submit(name.startsWith("single-") ? 0 : n - 1, `command ${i}`);
@@ -58,7 +58,7 @@ test("of three replicas the one whose share does not come is sent certificates",
 
 test("a client whose reply is lost asks again, and then everybody: one plain reply is not believed, f + 1 are", () => {
   const cluster = Cluster.of("destiny", { n: 5, seed: 1 });
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   const lost = network.drop(({ to }) => to >= 5);
   const submission = cluster.submit(1, "alpha");
   expect(cluster.settle()).toBe(true);
@@ -83,7 +83,7 @@ test("a client whose reply is lost asks again, and then everybody: one plain rep
 test("a client that asks somebody else first is told who coordinates it", () => {
   for (const name of ["destiny", "single-linear-hybster"]) {
     const cluster = Cluster.of(name, { n: 3, seed: 1, retryMicros: SECOND });
-    const client = cluster.simulation.addClient(0, 2);
+    const client = cluster.addClient(0, 2);
     client.submit([commandOf("alpha")]);
     cluster.run(10 * SECOND);
     expect(client.coordinator).toBe(0);
@@ -95,7 +95,7 @@ test("a client that asks somebody else first is told who coordinates it", () => 
 test("a query is ordered like a command and changes nothing", () => {
   const cluster = Cluster.of("destiny", { n: 3, seed: 1 });
   cluster.submit(1, "alpha");
-  const client = cluster.simulation.addClient(2);
+  const client = cluster.addClient(2);
   const submission = client.submit([Uint8Array.of(1)]);
   cluster.settle();
   expect(submission.results).toHaveLength(1);
@@ -111,8 +111,8 @@ test.each([
   (name, replies, isAnswered) => {
     const cluster = Cluster.of(name, { n: 4, seed: 1, parameters: { replies } });
     // The client hears only the replica that it asked first, which does not propose its request.
-    cluster.simulation.world.network.drop(({ from, to }) => to >= 4 && from !== 2);
-    const submission = cluster.simulation.addClient(0, 2).submit([commandOf("alpha")]);
+    cluster.world.network.drop(({ from, to }) => to >= 4 && from !== 2);
+    const submission = cluster.addClient(0, 2).submit([commandOf("alpha")]);
     cluster.settle();
     expect(cluster.executed(2)).toEqual(["alpha"]);
     expect(submission.proven).toBe(isAnswered);

@@ -42,7 +42,7 @@ export class Forger {
     this.#cluster = cluster;
     this.#self = self;
     this.#dialect = dialect;
-    this.#subsystem = cluster.simulation.world.trust.createSubsystem(self);
+    this.#subsystem = cluster.world.trust.createSubsystem(self);
     cluster.crash(self);
   }
 
@@ -89,14 +89,14 @@ export class Forger {
   }
 
   send(instance: InstanceId, message: Message, ...to: readonly ReplicaId[]): void {
-    const { network } = this.#cluster.simulation.world;
+    const { network } = this.#cluster.world;
     const receivers = to.length > 0 ? to : this.#cluster.replicas.filter((replica) => replica !== this.#self);
     for (const receiver of receivers)
       network.send({ from: this.#self, to: receiver, instance, content: message });
   }
 
   #grant(claim: TrustedClaim): JobResult & { readonly type: "certified" } {
-    const result = this.#cluster.simulation.world.trust.certify(this.#self, this.#subsystem, claim);
+    const result = this.#cluster.world.trust.certify(this.#self, this.#subsystem, claim);
     invariant(result.type === "certified", "even a Byzantine replica's subsystem grants a slot once");
     return result;
   }

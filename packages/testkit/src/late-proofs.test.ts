@@ -10,8 +10,8 @@ const N = 4;
 /** A cluster that has executed a call for a receipt whose reply was lost. From now on its client gets proven replies only. */
 function afterLostReply(name: string) {
   const cluster = Cluster.of(name, { n: N, seed: 1, parameters: { replies: "proven", checkpointPeriod: 4 } });
-  const { network } = cluster.simulation.world;
-  const client = cluster.simulation.addClient(1);
+  const { network } = cluster.world;
+  const client = cluster.addClient(1);
   const lost = network.drop(({ to }) => to >= N);
   const submission = client.submit([encodeOperation(OperationKind.Receipt, commandOf("alpha"))]);
   cluster.settle();

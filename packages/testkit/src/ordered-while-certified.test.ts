@@ -1,6 +1,7 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { MessageKind, type Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { Cluster, type Letter } from "./cluster.ts";
+import { Cluster } from "./cluster.ts";
 
 const CERTIFYING = 20_000;
 const isPrepare = ({ message }: Letter): boolean => message.kind === MessageKind.Prepare;

@@ -40,7 +40,7 @@ test.each(TESTED_PROTOCOLS)(
 /** Logged values of which a replica would not know, after its restart, whether clients have signed what is in them. */
 function unreadIn(cluster: Cluster): string[] {
   return cluster.replicas.flatMap((replica) =>
-    [...cluster.simulation.world.host(replica).disk.records()]
+    [...cluster.world.host(replica).disk.records()]
       .filter(({ message }) => valueIn(message) !== null)
       .filter(({ instance, message }) => cluster.replica(replica).checks(instance, message) === null)
       .map(({ instance, seq }) => `replica ${replica}, instance ${instance}, slot ${seq}`),

@@ -20,7 +20,7 @@ function viewOf(cluster: Cluster, replica: ReplicaId): number {
 
 /** Proposals of this replica take so much longer. */
 function delayProposals(cluster: Cluster, primary: ReplicaId, delay: Micros): void {
-  cluster.simulation.world.network.meddle(({ from, content }) => {
+  cluster.world.network.meddle(({ from, content }) => {
     const isProposal = from === primary && (content as Message).kind === MessageKind.PrePrepare;
     return isProposal ? { delays: [delay], overtakes: true } : null;
   });
@@ -136,12 +136,12 @@ describe("prime", () => {
     cluster.run(50 * MILLISECOND);
     cluster.crash(3);
     cluster.release();
-    cluster.simulation.world.host(3).disk.wipe();
+    cluster.world.host(3).disk.wipe();
     cluster.restart(3);
     cluster.run(2 * SECOND);
     // Now all others would have to acknowledge the new batch, and one of them never will.
     cluster.crash(1);
-    const other = cluster.simulation.addClient(3).submit([commandOf("other")]);
+    const other = cluster.addClient(3).submit([commandOf("other")]);
     cluster.run(4 * SECOND); // Its client would move to another replica.
     expect(other.answeredAt).not.toBeNull();
     serve(cluster, [0, 2, 3], "two");

@@ -1,3 +1,4 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { findProtocol } from "@destiny/core/catalogue";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
@@ -10,7 +11,7 @@ import { MessageKind } from "@destiny/core/wire/messages";
 import type { Submission } from "@destiny/simulator/clients/client";
 import { describe, expect, test } from "vitest";
 import { expectOneOrder, serve } from "./all-coordinators.ts";
-import { Cluster, commandOf, type Letter } from "./cluster.ts";
+import { Cluster, commandOf } from "./cluster.ts";
 
 const SECOND = 1_000_000;
 const PROTOCOLS = ["rcc", "rcc-sbft"];
@@ -43,7 +44,7 @@ describe.each(PROTOCOLS)("%s", (name) => {
     const parameters = { batchDelay: SECOND, batchBytes: 600 };
     const cluster = Cluster.of(name, { n: 4, seed: 1, parameters });
     const ask = (replica: ReplicaId, command: string): Submission =>
-      cluster.simulation.addClient(replica).submit([commandOf(command)]);
+      cluster.addClient(replica).submit([commandOf(command)]);
     ask(0, "at once");
     ask(0, "waits");
     cluster.run(SECOND / 10);
@@ -108,7 +109,7 @@ describe.each(PROTOCOLS)("%s", (name) => {
       "a reassignment request that is passed on",
     );
     cluster.sent.length = 0;
-    cluster.simulation.world.network.send({ from: 3, to: 1, instance: COMPOSITION, content: message });
+    cluster.world.network.send({ from: 3, to: 1, instance: COMPOSITION, content: message });
     cluster.run(60 * SECOND);
     expect(cluster.sent.filter((letter) => isReassignment(letter) && letter.from === 1)).toEqual([]);
     for (const replica of [0, 1, 3]) expect(cluster.replica(replica).coordinatorOf(client.key)).toBe(2);

@@ -173,7 +173,7 @@ describe.each(["single-sbft", "dqsbft", "single-pbft", "dqpbft"])("%s, n = 4", (
     const cluster = open();
     cluster.drop(({ message }) => message.kind === MessageKind.CheckpointSig);
     work(cluster);
-    const { trust } = cluster.simulation.world;
+    const { trust } = cluster.world;
     const claim = { type: "checkpoint", seq: 4, root: "r".repeat(32) } as const;
     const shares = [2, 3].map((signer) => {
       const result = trust.certify(signer, trust.createSubsystem(signer), claim);
@@ -183,7 +183,7 @@ describe.each(["single-sbft", "dqsbft", "single-pbft", "dqpbft"])("%s, n = 4", (
     const aggregate = combined.type === "combined" ? combined.aggregate : null;
     if (aggregate === null) throw new Error("f + 1 shares of pi are a certificate");
     const content = new CheckpointProof({ ...claim, aggregate });
-    cluster.simulation.world.network.send({ from: 3, to: 0, instance: ROOT, content });
+    cluster.world.network.send({ from: 3, to: 0, instance: ROOT, content });
     cluster.run(SECOND);
     expect(stable(cluster)[0]).toBe(0);
     expect(cluster.reports.map(({ by, peer, reason }) => [by, peer, reason])).toEqual([

@@ -1,8 +1,10 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Finding } from "../run/run.ts";
 import { Tally } from "../run/tally.ts";
 import { type NamedSubject, playSeed, type SeedResult, type Subject } from "./subject.ts";
-import type { FromWorker, ToWorker } from "./worker-main.ts";
+import type { PlayedSeed, ToWorker } from "./worker-main.ts";
 
 /** A range of seeds, both ends included. */
 export interface Seeds {
@@ -25,26 +27,40 @@ export interface CampaignOptions extends NamedSubject {
   readonly jobs: number;
   readonly signal: AbortSignal;
   readonly onSeed: (done: number, failures: number) => void;
+  /** Ends the campaign early, at the first finding for which it returns true. */
+  readonly stopsAt?: (finding: Finding) => boolean;
+  /** Environment variables that the processes get in addition to those of this process. */
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+/** Adds up the seeds of a campaign as they are played. */
+class Results implements CampaignResult {
+  seeds = 0;
+  readonly tally = new Tally();
+  readonly failures: FailedSeed[] = [];
+
+  add({ seed, finding, tally }: PlayedSeed): void {
+    this.seeds += 1;
+    this.tally.merge(tally);
+    if (finding === null) return;
+    this.failures.push({ seed, finding });
+    this.failures.sort((a, b) => a.seed - b.seed);
+  }
 }
 
 /** Plays a range of seeds in this process. */
 export function playSeeds(subject: Subject, { first, last }: Seeds): CampaignResult {
-  const tally = new Tally();
-  const failures: FailedSeed[] = [];
-  for (let seed = first; seed <= last; seed += 1) {
-    const result = playSeed(subject, seed);
-    tally.merge(result.tally);
-    if (result.finding !== null) failures.push({ seed, finding: result.finding });
-  }
-  return { seeds: last - first + 1, tally, failures };
+  const results = new Results();
+  for (let seed = first; seed <= last; seed += 1) results.add(playSeed(subject, seed));
+  return results;
 }
 
 /** Plays a range of seeds in processes of their own. Rejects if the signal aborts, or a process ends by itself. */
 export async function runCampaign(options: CampaignOptions): Promise<CampaignResult> {
-  const { seeds, jobs, signal } = options;
+  const { seeds, jobs, signal, env } = options;
   const total = seeds.last - seeds.first + 1;
   signal.throwIfAborted();
-  const workers = Array.from({ length: Math.min(jobs, total) }, launch);
+  const workers = Array.from({ length: Math.min(jobs, total) }, () => launch(env));
   const kill = (): void => {
     for (const worker of workers) worker.kill("SIGKILL");
   };
@@ -58,12 +74,10 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
 }
 
 function share(workers: readonly ChildProcess[], options: CampaignOptions): Promise<CampaignResult> {
-  const { seeds, signal, onSeed, jobs: _, ...subject } = options;
+  const { seeds, signal, onSeed, stopsAt, jobs: _, env: __, ...subject } = options;
   const total = seeds.last - seeds.first + 1;
-  const tally = new Tally();
-  const failures: FailedSeed[] = [];
+  const results = new Results();
   let next = seeds.first;
-  let done = 0;
   return new Promise((resolve, reject) => {
     const give = (worker: ChildProcess): void => {
       if (next > seeds.last) return;
@@ -71,25 +85,29 @@ function share(workers: readonly ChildProcess[], options: CampaignOptions): Prom
       next += 1;
       worker.send(work);
     };
-    const take = (worker: ChildProcess, { seed, finding, counts, faults }: FromWorker): void => {
-      tally.merge({ counts, faults });
-      if (finding !== null) failures.push({ seed, finding });
-      done += 1;
-      onSeed(done, failures.length);
-      if (done === total)
-        resolve({ seeds: total, tally, failures: failures.sort((a, b) => a.seed - b.seed) });
+    const take = (worker: ChildProcess, played: PlayedSeed): void => {
+      results.add(played);
+      onSeed(results.seeds, results.failures.length);
+      const isStopped = played.finding !== null && stopsAt?.(played.finding) === true;
+      if (isStopped || results.seeds === total) resolve(results);
       else give(worker);
     };
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
     for (const worker of workers) {
-      worker.on("message", (message: FromWorker) => take(worker, message));
+      worker.on("message", (message: PlayedSeed) => take(worker, message));
       worker.on("exit", (code) => reject(new Error(`a process of the campaign ended with status ${code}`)));
       give(worker);
     }
   });
 }
 
-function launch(): ChildProcess {
-  const entry = fileURLToPath(new URL("./worker-main.js", import.meta.url));
-  return fork(entry, [], { serialization: "advanced", stdio: ["ignore", "ignore", "inherit", "ipc"] });
+function launch(env: CampaignOptions["env"]): ChildProcess {
+  // The extension is ".ts" if this process runs the sources, as `npm run mutants` does.
+  const extension = extname(import.meta.url);
+  const entry = fileURLToPath(new URL(`./worker-main${extension}`, import.meta.url));
+  return fork(entry, [], {
+    env: { ...process.env, ...env },
+    serialization: "advanced",
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+  });
 }

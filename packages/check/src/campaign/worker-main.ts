@@ -1,13 +1,11 @@
 import type { Finding } from "../run/run.ts";
+import type { Tally } from "../run/tally.ts";
 import { type NamedSubject, playSeed, subjectOf } from "./subject.ts";
 
 // A process of a campaign: plays one seed after the other.
 process.on("message", ({ seed, ...named }: ToWorker) => {
-  const startedAt = performance.now();
-  const { finding, tally, traceHash } = playSeed(subjectOf(named), seed);
-  const { counts, faults } = tally;
-  const millis = performance.now() - startedAt;
-  const result: FromWorker = { seed, finding, counts, faults, traceHash, millis };
+  const { finding, tally } = playSeed(subjectOf(named), seed);
+  const result: PlayedSeed = { seed, finding, tally: { counts: tally.counts, faults: tally.faults } };
   process.send?.(result);
 });
 process.on("disconnect", () => process.exit());
@@ -18,11 +16,8 @@ export interface ToWorker extends NamedSubject {
 }
 
 /** A seed that was played. */
-export interface FromWorker {
+export interface PlayedSeed {
   readonly seed: number;
   readonly finding: Finding | null;
-  readonly counts: Record<string, number>;
-  readonly faults: Record<string, number>;
-  readonly traceHash: string;
-  readonly millis: number;
+  readonly tally: Pick<Tally, "counts" | "faults">;
 }

@@ -1,36 +1,26 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import {
   type Digest,
   type InstanceId,
   type ReplicaId,
-  ROOT,
   type SequenceNumber,
 } from "@destiny/core/kernel/ids";
-import { present } from "@destiny/core/kernel/invariant";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
-import {
-  Replica,
-  type ReplicaOptions,
-  type ReplicaStatus,
-  STATUS_TIMER,
-} from "@destiny/core/replica/replica";
+import type { Replica, ReplicaOptions, ReplicaStatus } from "@destiny/core/replica/replica";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table";
 import { Proposal } from "@destiny/core/wire/messages";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { clientOf } from "@destiny/simulator/clients/client";
+import { ReplicaCluster, type ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
 import type { HostTap, ReplicaHost } from "@destiny/simulator/cluster/replica-host";
-import { World, type WorldOptions } from "@destiny/simulator/cluster/world";
+import type { WorldOptions } from "@destiny/simulator/cluster/world";
 import { uniformLatency } from "@destiny/simulator/network/latency";
 import { ByzantineClient } from "../byzantine-clients/byzantine-client.ts";
 import { type Majorities, majorities } from "../oracles/arithmetic.ts";
@@ -64,14 +54,11 @@ export interface HarnessOptions {
 }
 
 /** One epoch of a simulated cluster of real replicas, seen from outside and open to interference. */
-export class Harness {
+export class Harness extends ReplicaCluster<KeyValue> {
   readonly plan: Plan;
   readonly faulty: ReadonlySet<ReplicaId>;
-  readonly faults: FaultModel;
-  /** The same as oracles reckon it. */
+  /** The quorum sizes as the oracles compute them, apart from {@link faults}. */
   readonly majorities: Majorities;
-  readonly parameters: Parameters;
-  readonly world: World;
   readonly clients: readonly SessionClient[];
   /** Called for every effect before it is performed, and for every one that leaves. */
   readonly interferences: Interference[] = [];
@@ -90,38 +77,33 @@ export class Harness {
   readonly byzantineClients: ByzantineClient[] = [];
   /** Whether each client has a coordinator of its own, and only that one's batches count. */
   partitioned = false;
-  readonly protocol: Protocol;
-  #nextClient: number;
   readonly #markers = new Markers();
-  readonly #replicas = new Map<ReplicaId, Replica>();
-  readonly #services = new Map<ReplicaId, KeyValue>();
   /** Replicas that threw, and are stopped for good. */
   readonly #halted = new Set<ReplicaId>();
   protected told: Required<Observer> = tellAll([]);
 
   constructor({ plan, protocol, faulty, shared, clients, probe }: HarnessOptions) {
-    this.plan = plan;
-    this.faulty = faulty;
-    this.protocol = protocol;
-    const { n, seed, latency, delays } = plan;
-    this.parameters = defaultParameters(n, plan.parameters);
-    const { slowReplicas } = this.parameters;
-    this.faults = protocol.faults(n, slowReplicas);
-    this.majorities = majorities(this.faults.kind, n, slowReplicas);
-    this.world = new World({
-      faults: this.faults,
+    const { n, seed, parameters, latency, delays } = plan;
+    super({
+      protocol,
+      n,
       seed,
-      instances: n + 1,
+      parameters,
       latency: (random) => uniformLatency(latency.min, latency.max, random),
       delays,
-      isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
-      create: (...given) => this.create(...given),
-      tap: this.#tap(),
+      tap: {
+        perform: (host, effect) => this.#perform(host, effect),
+        leave: (host, effect) => this.#leave(host, effect),
+        unsaid: (effect) => void this.#markers.redeem(effect),
+      },
       probe,
       hasExternalSigners: plan.signers === "external",
       ...shared,
     });
-    this.#nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
+    this.plan = plan;
+    this.faulty = faulty;
+    this.majorities = majorities(this.faults.kind, n, this.parameters.slowReplicas);
+    this.nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
     for (const { disk } of this.world.hosts) disk.historySlotsMax = plan.historySlots;
     this.clients = clients ?? this.#createClients();
   }
@@ -148,7 +130,7 @@ export class Harness {
   }
 
   /** Starts a replica that is down, unless it was stopped for good. */
-  restart(self: ReplicaId): void {
+  override restart(self: ReplicaId): void {
     const host = this.world.host(self);
     if (host.alive || this.#halted.has(self)) return;
     this.told.started(self);
@@ -162,7 +144,7 @@ export class Harness {
   }
 
   /** Whether it was running. */
-  crash(self: ReplicaId, kept = 0): boolean {
+  override crash(self: ReplicaId, kept = 0): boolean {
     const host = this.world.host(self);
     if (!host.alive) return false;
     host.crash(kept);
@@ -230,7 +212,7 @@ export class Harness {
   }
 
   addByzantineClient(coordinator: ReplicaId): ByzantineClient {
-    const attacker = new ByzantineClient(this.world, this.#nextKey(coordinator));
+    const attacker = new ByzantineClient(this.world, this.nextClientKey(coordinator));
     this.byzantineClients.push(attacker);
     return attacker;
   }
@@ -247,14 +229,6 @@ export class Harness {
   clientAt(address: number): Digest | undefined {
     const index = address - this.faults.n;
     return (this.clients[index] ?? this.byzantineClients[index - this.clients.length])?.key;
-  }
-
-  replica(self: ReplicaId): Replica {
-    return present(this.#replicas.get(self), "a replica that was started");
-  }
-
-  service(self: ReplicaId): KeyValue {
-    return present(this.#services.get(self), "a replica that was started");
   }
 
   /** What a replica says of itself after its last event. */
@@ -295,9 +269,7 @@ export class Harness {
       this.partitioned = orderer.routing.partitioned;
     });
     const service = new WatchedStore({ pageCount: PAGES });
-    const replica = new Replica({ ...this.#common(self, outbox, identities, service), ordering });
-    this.#services.set(self, service);
-    this.#replicas.set(self, replica);
+    const replica = this.createMember({ ...this.#partsOf(self, outbox, identities, service), ordering });
     const inner = this.#tellingRestore(self, replica);
     return watchedReplica(inner, {
       stepping: (cause) => this.told.stepping(self, cause),
@@ -314,8 +286,7 @@ export class Harness {
     const { engine } = this.world;
     const create: CreateDriven = (_self, outbox, identities) => {
       const service = new KeyValue({ pageCount: PAGES });
-      const { ordering } = this.protocol;
-      const inner = new Replica({ ...this.#common(self, outbox, identities, service), ordering });
+      const inner = this.createReplica(this.#partsOf(self, outbox, identities, service));
       const nothing = (): void => {};
       const threw = (): void => engine.after(0, () => (twin.alive ? twin.crash() : undefined));
       return watchedReplica(inner, { stepping: nothing, stepped: nothing, threw });
@@ -324,19 +295,15 @@ export class Harness {
     return twin;
   }
 
-  #common(
+  #partsOf(
     self: ReplicaId,
     outbox: Outbox,
     identities: Identities | undefined,
     service: KeyValue,
-  ): Omit<ReplicaOptions, "ordering"> {
-    const { faults, parameters } = this;
-    const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
-    const { replies } = this.protocol;
+  ): ReplicaParts<KeyValue> {
     const known = this.#readmits ? { identities } : {};
     const time = { hostKeys: this.clockKeys, clock: () => this.#readClock(self) };
-    const common = { self, faults, parameters, clientPolicy, outbox, service, hash: digestOf, replies };
-    return { ...common, ...known, ...time, ...this.epochOptions(self, service) };
+    return { self, outbox, ...known, ...time, ...this.epochOptions(self, service), service };
   }
 
   #readClock(self: ReplicaId): number {
@@ -364,33 +331,22 @@ export class Harness {
     this.world.engine.after(0, () => void this.crash(self));
   }
 
-  #tap(): HostTap {
-    return {
-      perform: (host, effect) => {
-        if (this.#markers.isMarker(effect)) return [effect];
-        this.told.asked(host.self, effect);
-        return this.interfered(host, effect);
-      },
-      leave: (host, effect) => {
-        if (this.#markers.redeem(effect)) return;
-        this.told.left(host.self, effect);
-        if (effect.type === "reply") this.told.replied(host.self, effect.reply);
-        for (const depart of this.departures) depart(host, effect);
-      },
-      unsaid: (effect) => void this.#markers.redeem(effect),
-    };
+  #perform(host: ReplicaHost, effect: Effect): readonly Effect[] {
+    if (this.#markers.isMarker(effect)) return [effect];
+    this.told.asked(host.self, effect);
+    return this.interfered(host, effect);
+  }
+
+  #leave(host: ReplicaHost, effect: Effect): void {
+    if (this.#markers.redeem(effect)) return;
+    this.told.left(host.self, effect);
+    if (effect.type === "reply") this.told.replied(host.self, effect.reply);
+    for (const depart of this.departures) depart(host, effect);
   }
 
   #createClients(): readonly SessionClient[] {
     return this.plan.homes.map((coordinator, number) =>
-      createClient(this, { number, key: this.#nextKey(coordinator), coordinator }),
+      createClient(this, { number, key: this.nextClientKey(coordinator), coordinator }),
     );
-  }
-
-  /** The key of a client that nobody has yet, and that this replica coordinates. */
-  #nextKey(coordinator: ReplicaId): Digest {
-    const number = clientOf(this.world, coordinator, this.#nextClient);
-    this.#nextClient = number + 1;
-    return this.world.trust.clientKey(number);
   }
 }

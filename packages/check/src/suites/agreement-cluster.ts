@@ -3,7 +3,7 @@ import { GENESIS_MEMBERS, Verdict } from "@destiny/core/agreement/agreement";
 import type { Job, JobResult, LogRecord } from "@destiny/core/effects/effects";
 import { type Outbox, Port } from "@destiny/core/effects/port";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { InstanceId, Micros, ReplicaId, SequenceNumber, TimerId, View } from "@destiny/core/kernel/ids";
+import type { InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
@@ -16,11 +16,9 @@ import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { World } from "@destiny/simulator/cluster/world";
-import type { RuleHandle } from "@destiny/simulator/network/network";
+import { SimulatedCluster } from "@destiny/simulator/cluster/simulated-cluster";
 
 const INSTANCE: InstanceId = 0;
-const SETTLE_MICROS: Micros = 60_000_000;
 
 /** A value that an instance decided. */
 export interface Decision {
@@ -120,13 +118,6 @@ function lowOf(anchor: Anchor): SequenceNumber | null {
   return part === null ? null : new Reader(part).u48();
 }
 
-/** A message on its way between two replicas. */
-export interface AgreementLetter {
-  readonly from: ReplicaId;
-  readonly to: ReplicaId;
-  readonly message: Message;
-}
-
 export interface AgreementClusterOptions {
   readonly faults: FaultModel;
   readonly window?: number;
@@ -134,17 +125,14 @@ export interface AgreementClusterOptions {
 }
 
 /** Replicas that run one instance of an agreement and nothing else, on the simulator. */
-export class AgreementCluster {
-  readonly n: number;
-  readonly world: World;
-  readonly sent: AgreementLetter[] = [];
+export class AgreementCluster extends SimulatedCluster {
   /** What each replica's layer above says to fresh proposals. */
   judge: (self: ReplicaId, seq: SequenceNumber, text: string) => Verdict = () => Verdict.Accept;
-  readonly #faults: FaultModel;
+  readonly #protocol: AgreementProtocol;
+  readonly #window: number;
   readonly #lives: LoneAgreement[] = [];
   readonly #lows: SequenceNumber[];
   readonly #anchors = new Map<SequenceNumber, Anchor>();
-  readonly #rules: RuleHandle[] = [];
   /** First decision of every slot, by anybody, ever. */
   readonly #ledger = new Map<SequenceNumber, string>();
   /** Slots for which two replicas decided different values. */
@@ -154,39 +142,25 @@ export class AgreementCluster {
 
   constructor(protocol: AgreementProtocol, options: AgreementClusterOptions) {
     const { faults, window = 16, seed = 1 } = options;
-    this.n = faults.n;
-    this.#faults = faults;
+    super({ faults, seed, instances: 1 });
+    this.#protocol = protocol;
+    this.#window = window;
     this.#lows = new Array<SequenceNumber>(faults.n).fill(0);
-    this.world = new World({
-      faults,
-      seed,
-      instances: 1,
-      create: (self, outbox) => {
-        const judge: Judge = (seq, text) => this.judge(self, seq, text);
-        const life = new LoneAgreement(protocol, { self, faults, outbox }, judge, {
-          window,
-          told: (_by, decision) => this.#onDecision(decision),
-          outrun: (by, anchor) => void this.outruns.push({ self: by, anchor }),
-        });
-        const low = this.#lows[self] ?? 0;
-        if (low > 0) life.agreement.startFrom(low, this.anchor(low), low);
-        this.#lives[self] = life;
-        return life;
-      },
-    });
-    this.world.network.watch(
-      ({ from, to, content }) => void this.sent.push({ from, to, message: content as Message }),
-    );
+    this.recordLetters();
     this.world.start();
   }
 
-  get replicas(): readonly ReplicaId[] {
-    return Array.from({ length: this.n }, (_, self) => self);
-  }
-
-  /** Replicas but these. */
-  others(...these: readonly ReplicaId[]): readonly ReplicaId[] {
-    return this.replicas.filter((replica) => !these.includes(replica));
+  protected create(self: ReplicaId, outbox: Outbox): Driven {
+    const judge: Judge = (seq, text) => this.judge(self, seq, text);
+    const life = new LoneAgreement(this.#protocol, { self, faults: this.faults, outbox }, judge, {
+      window: this.#window,
+      told: (_by, decision) => this.#onDecision(decision),
+      outrun: (by, anchor) => void this.outruns.push({ self: by, anchor }),
+    });
+    const low = this.#lows[self] ?? 0;
+    if (low > 0) life.agreement.startFrom(low, this.anchor(low), low);
+    this.#lives[self] = life;
+    return life;
   }
 
   /** Pairs of proposals that a replica found to contradict each other. */
@@ -239,10 +213,6 @@ export class AgreementCluster {
     for (const replica of replicas) this.act(replica, (agreement) => agreement.suspect(view));
   }
 
-  alive(self: ReplicaId): boolean {
-    return this.world.host(self).alive;
-  }
-
   /** Lets the layer above of one replica do something to its instance. */
   act(self: ReplicaId, event: (agreement: Agreement) => void): void {
     this.world.host(self).act(() => event(this.#life(self).agreement));
@@ -269,7 +239,7 @@ export class AgreementCluster {
     const part = new Writer(6).u48(low).finish();
     const root = pageLeaf(0, part, digestOf);
     const { trust } = this.world;
-    const claim = checkpointClaim(this.#faults, { seq: low, root });
+    const claim = checkpointClaim(this.faults, { seq: low, root });
     const shares = this.replicas.map((signer) => {
       const result = trust.certify(signer, trust.createSubsystem(signer), claim);
       return { signer, share: result.type === "certified" ? result.share : new Uint8Array(0) };
@@ -294,37 +264,14 @@ export class AgreementCluster {
     this.world.network.send({ from, to, instance: INSTANCE, content: message });
   }
 
-  drop(rule: (letter: AgreementLetter) => boolean): void {
-    const handle = this.world.network.drop(({ from, to, content }) =>
-      rule({ from, to, message: content as Message }),
-    );
-    this.#rules.push(handle);
-  }
-
-  /** Nothing is dropped any more. */
+  /** Stops dropping messages. The same as {@link release}. */
   heal(): void {
-    for (const handle of this.#rules.splice(0)) handle.lift();
-  }
-
-  crash(self: ReplicaId): void {
-    this.world.host(self).crash();
-  }
-
-  restart(self: ReplicaId): void {
-    this.world.host(self).start();
+    this.release();
   }
 
   /** Takes from a replica that is down all that its disk holds: it comes back as a new one whose counters have moved. */
   wipe(self: ReplicaId): void {
     this.world.host(self).disk.wipe();
-  }
-
-  settle(): boolean {
-    return this.world.settle(SETTLE_MICROS);
-  }
-
-  run(span: Micros): void {
-    this.world.run(span);
   }
 
   get timersRunning(): number {

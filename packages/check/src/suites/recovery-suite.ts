@@ -85,20 +85,21 @@ export function recoverySuite(stage: AgreementStage, words: AgreementWords): voi
     for (const replica of cluster.replicas) expect(cluster.log(replica)).toEqual(texts(5));
   });
 
-  contract("f crashed backups stop nothing", (cluster, { f }) => {
+  contract("f crashed backups stop nothing", (cluster, { f, available }) => {
     for (let i = 0; i < f; i += 1) cluster.crash(cluster.n - 1 - i);
     cluster.propose(...texts(5));
     cluster.run(10_000_000);
-    for (const replica of cluster.replicas.slice(0, cluster.n - f))
+    for (const replica of cluster.replicas.slice(0, available))
       expect(cluster.log(replica)).toEqual(texts(5));
-    expect(cluster.world.hosts.slice(0, cluster.n - f).every((host) => host.timersRunning === 0)).toBe(true);
+    expect(cluster.world.hosts.slice(0, available).every((host) => host.timersRunning === 0)).toBe(true);
   });
 
-  contract("a quorum that is not there decides nothing", (cluster, { n, quorum }) => {
-    for (let i = 0; i <= n - quorum; i += 1) cluster.crash(n - 1 - i);
+  contract("a quorum that is not there decides nothing", (cluster, { inEveryQuorum }) => {
+    const crashed = cluster.replicas.slice(-inEveryQuorum);
+    for (const replica of crashed) cluster.crash(replica);
     cluster.propose(...texts(2));
     cluster.run(10_000_000);
-    for (const replica of cluster.replicas.slice(0, quorum - 1)) expect(cluster.log(replica)).toEqual([]);
+    for (const replica of cluster.others(...crashed)) expect(cluster.log(replica)).toEqual([]);
   });
 
   contract("a late replica catches up, past its window and from what others have forgotten", (cluster) => {
@@ -134,9 +135,9 @@ export function recoverySuite(stage: AgreementStage, words: AgreementWords): voi
     expect(cluster.log(late)).toEqual(texts(500));
   });
 
-  const enough = words.claims === true ? "any f + 1 other replicas" : "any other replica alone";
-  contract(`${enough} can bring a late one up to date, from the log`, (cluster, { f }) => {
-    const helpers = words.claims === true ? f + 1 : 1;
+  const enough = words.claims === true ? "enough other replicas to include a correct one" : "any other replica alone";
+  contract(`${enough} can bring a late one up to date, from the log`, (cluster, { oneCorrect }) => {
+    const helpers = words.claims === true ? oneCorrect : 1;
     const late = cluster.n - 1;
     cluster.crash(late);
     cluster.propose(...texts(ROOM - 2));

@@ -200,20 +200,20 @@ export function viewChangeTests(
     cluster.suspect(1, ...cluster.others(...dead));
     cluster.run(5 * MINUTE);
     expectUnity(cluster);
-    expect(cluster.agreement(0).view).toBe(f + 1);
+    expect(cluster.agreement(0).view).toBe(dead.length + 1);
     expectProgress(cluster, "value 4");
     for (const replica of dead) cluster.restart(replica);
     expectProgress(cluster, "value 5");
     expectUnity(cluster);
   });
 
-  contract("f replicas force nothing; one more takes all along (C6)", (cluster, { f }) => {
-    const few = cluster.replicas.slice(cluster.n - f);
+  contract("f replicas force nothing; one more takes all along (C6)", (cluster, { available }) => {
+    const few = cluster.replicas.slice(available);
     cluster.suspect(2, ...few);
     cluster.run(10_000_000);
     for (const replica of cluster.others(...few)) expect(cluster.agreement(replica).view).toBe(0);
     for (const replica of few) expect(cluster.agreement(replica).active).toBe(false);
-    cluster.suspect(2, cluster.n - f - 1);
+    cluster.suspect(2, available - 1);
     expect(cluster.settle()).toBe(true);
     for (const replica of cluster.replicas) expect(cluster.agreement(replica).view).toBe(2);
     expectProgress(cluster, "value 1");

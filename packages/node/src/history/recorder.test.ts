@@ -65,7 +65,7 @@ test.each(CATALOGUE.map(({ name }) => name))(
       expect([...other.slots]).toEqual(kept.map((slot) => [slot, log.slots.get(slot)]));
     }
 
-    const { faults, parameters } = cluster.simulation;
+    const { faults, parameters } = cluster;
     const [service, isPartitioned] = [new Ledger(), cluster.replica(1).assigns];
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
     const options = { faults, parameters, clientPolicy, service, hash: digestOf };

@@ -15,12 +15,12 @@ import type { Message } from "@destiny/core/wire/messages";
 import { Reader } from "@destiny/core/wire/reader";
 import { NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
-import { CAMPAIGN_WINDOW, runAgreementCampaign } from "./agreement-campaign.ts";
+import { RANDOM_RUN_WINDOW, randomRuns } from "./random-runs.ts";
 
 const SEEDS = 8;
 
 const LAW: Law = {
-  window: CAMPAIGN_WINDOW,
+  window: RANDOM_RUN_WINDOW,
   lowOf: ({ part }) => new Reader(part).u48(),
   probation: (count) => 2 * count,
   oldestBase: () => 0,
@@ -64,8 +64,7 @@ test.each([
     let judged = 0;
     let later = 0;
     let long = 0;
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { cluster } = runAgreementCampaign(protocol, FaultModel.hybrid(n), seed);
+    for (const { seed, cluster } of randomRuns(protocol, FaultModel.hybrid(n), SEEDS)) {
       const bases = basesOf(cluster);
       for (const each of allOf(cluster, (message) => message instanceof ViewChange)) {
         const base = bases.get(each.base);

@@ -1,4 +1,5 @@
-import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { PbftViewChange, PbftViewChangeForward } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { claimOf } from "@destiny/core/agreement/pbft/retransmitter";
@@ -49,7 +50,7 @@ function vote(kind: MessageKind, text: string, seq = 1): Vote {
 
 const of =
   (kind: MessageKind) =>
-  (letter: AgreementLetter): boolean =>
+  (letter: Letter): boolean =>
     letter.message.kind === kind;
 
 /** Replica 3 shows its view change to some only, and the new primary counts it instead of replica 0's. */

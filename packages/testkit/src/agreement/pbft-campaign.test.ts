@@ -7,7 +7,7 @@ import { MessageKind, type Vote } from "@destiny/core/wire/messages";
 import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
-import { runAgreementCampaign } from "./agreement-campaign.ts";
+import { randomRuns } from "./random-runs.ts";
 
 // The invariants of pbft.md 13 that can be seen from outside, over all that correct replicas ever sent.
 
@@ -68,18 +68,11 @@ test.each(cases)(
   (n, how) => {
     const faults = FaultModel.byzantine(n);
     let newViews = 0;
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { cluster, progress } = runAgreementCampaign(pbft({ authentication: how }), faults, seed);
-      expect(cluster.conflicts, `seed ${seed}`).toEqual([]);
-      expect(progress, `seed ${seed}`).toBe(true);
+    for (const { seed, cluster } of randomRuns(pbft({ authentication: how }), faults, SEEDS)) {
       expect(cluster.world.reports, `seed ${seed}`).toEqual([]);
       expectSingleVotes(cluster, MessageKind.PbftPrepare);
       expectSingleVotes(cluster, MessageKind.PbftCommit);
       newViews += expectKept(cluster, faults.quorum);
-      for (const replica of cluster.replicas) {
-        const { low, decided, known } = cluster.agreement(replica);
-        expect(low <= decided && decided <= known, `seed ${seed}`).toBe(true);
-      }
     }
     expect(newViews).toBeGreaterThan(SEEDS);
   },

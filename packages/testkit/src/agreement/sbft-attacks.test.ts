@@ -1,4 +1,5 @@
-import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { proposalClaim, viewChangeClaim } from "@destiny/core/agreement/sbft/claims";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
 import { SbftShare, SbftViewChange } from "@destiny/core/agreement/sbft/messages";
@@ -25,7 +26,7 @@ const { PrePrepare, SbftPrepare, SbftCommitShare, SbftFast, SbftSlow } = Message
 
 const of =
   (...kinds: readonly MessageKind[]) =>
-  ({ message }: AgreementLetter): boolean =>
+  ({ message }: Letter): boolean =>
     kinds.includes(message.kind);
 
 /** What a replica signs with its own keys. */

@@ -8,7 +8,7 @@ import { type Certificate, MessageKind } from "@destiny/core/wire/messages";
 import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
-import { runAgreementCampaign } from "./agreement-campaign.ts";
+import { randomRuns } from "./random-runs.ts";
 
 // The invariants of sbft.md 11 that can be seen from outside, over all that correct replicas ever sent.
 
@@ -67,19 +67,12 @@ test.each([
   const faults = FaultModel.byzantine(n, c);
   let newViews = 0;
   const seen = new Set<MessageKind>();
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const { cluster, progress } = runAgreementCampaign(sbft, faults, seed);
-    expect(cluster.conflicts, `seed ${seed}`).toEqual([]);
-    expect(progress, `seed ${seed}`).toBe(true);
+  for (const { seed, cluster } of randomRuns(sbft, faults, SEEDS)) {
     expect(cluster.world.reports, `seed ${seed}`).toEqual([]);
     expectSingleVotes(cluster);
     expectSingleCertificates(cluster);
     newViews += expectKept(cluster);
     for (const { message } of cluster.sent) seen.add(message.kind);
-    for (const replica of cluster.replicas) {
-      const { low, decided, known } = cluster.agreement(replica);
-      expect(low <= decided && decided <= known, `seed ${seed}`).toBe(true);
-    }
   }
   expect(newViews).toBeGreaterThan(SEEDS);
   expect(PROOFS.every((kind) => seen.has(kind))).toBe(true);

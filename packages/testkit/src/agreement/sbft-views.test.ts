@@ -1,4 +1,5 @@
-import { AgreementCluster, type AgreementLetter } from "@destiny/check/suites/agreement-cluster";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
+import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
 import { SbftViewChange } from "@destiny/core/agreement/sbft/messages";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
@@ -28,7 +29,7 @@ const open = (n: number, c = 0): AgreementCluster =>
 
 const of =
   (...kinds: readonly MessageKind[]) =>
-  ({ message }: AgreementLetter): boolean =>
+  ({ message }: Letter): boolean =>
     kinds.includes(message.kind);
 
 function signature(cluster: AgreementCluster, signer: ReplicaId, claim: Claim): Uint8Array {

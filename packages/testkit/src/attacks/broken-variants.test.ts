@@ -16,7 +16,7 @@ import {
   SECOND,
   SURVIVORS,
   viewsOf,
-} from "./harness.ts";
+} from "./helpers.ts";
 
 // Broken variants of dqbft.md 14 that take a directed run: each test brings the product to where its variant breaks.
 
@@ -152,7 +152,7 @@ test.each([
     expect(viewsOf(cluster, n - 1, others)).toEqual([1]);
     for (const replica of others) {
       expect(instanceAt(cluster, replica, n - 1)).toMatchObject({ active: true, decided: 0 });
-      expect(cluster.simulation.world.host(replica).timersRunning).toBe(0);
+      expect(cluster.world.host(replica).timersRunning).toBe(0);
     }
     expect(cluster.count(MessageKind.Reinstate)).toBe(0);
   },

@@ -11,7 +11,7 @@ import {
   requestOf,
   SECOND,
   viewsOf,
-} from "./harness.ts";
+} from "./helpers.ts";
 
 // Coordinators that fail: dqbft.md 9, H2, H9, H11, H14, H16, H17, H19, H22, H23.
 

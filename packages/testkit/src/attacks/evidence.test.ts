@@ -1,8 +1,9 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { Cluster, type Letter } from "../cluster.ts";
-import { complainedOf, IMPATIENT, instanceAt, SECOND, viewsOf } from "./harness.ts";
+import { Cluster } from "../cluster.ts";
+import { complainedOf, IMPATIENT, instanceAt, SECOND, viewsOf } from "./helpers.ts";
 
 // Evidence is outside the digest, so a relay can corrupt it: dqbft.md 9, H29, and 12, adversary (n6).
 
@@ -24,7 +25,7 @@ function strip(cluster: Cluster, relay: ReplicaId, victims: readonly ReplicaId[]
   for (const { message } of shown) {
     const content = new Proposal({ ...(message as Proposal), evidence: [] });
     for (const to of victims) {
-      cluster.simulation.world.network.send({ from: relay, to, instance: cluster.oInstance, content });
+      cluster.world.network.send({ from: relay, to, instance: cluster.oInstance, content });
     }
   }
 }

@@ -9,7 +9,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
 import { Forger } from "../forger.ts";
-import { headerOf, ref, requestOf, SECOND } from "./harness.ts";
+import { headerOf, ref, requestOf, SECOND } from "./helpers.ts";
 
 // The holes that dqbft.md 9 finds in the paper, as far as the first view shows them.
 
@@ -52,7 +52,7 @@ test("H5, adversary (e): one loaded D-instance does not run out of its window wh
     referencesPerInstanceMax: 4,
   };
   const cluster = Cluster.of("destiny", { n: 3, seed: 1, parameters: { ...parameters, batchBytes: 1 } });
-  const clients = Array.from({ length: 40 }, () => cluster.simulation.addClient(2));
+  const clients = Array.from({ length: 40 }, () => cluster.addClient(2));
   for (const [i, client] of clients.entries()) client.submit([commandOf(`command ${i}`)]);
   expect(cluster.settle()).toBe(true);
   for (const replica of cluster.replicas) {
@@ -260,7 +260,7 @@ test("H10: what clients left behind when they moved away keeps nobody else out",
   cluster.hold(
     ({ instance, to, message }) => instance === 3 && to === 0 && message.kind === MessageKind.Prepare,
   );
-  const movers = [1, 2, 3].map(() => cluster.simulation.addClient(3));
+  const movers = [1, 2, 3].map(() => cluster.addClient(3));
   for (const mover of movers) {
     mover.submit([commandOf("in vain")]);
     cluster.run(SECOND / 100); // Proposed by R3, and not ordered yet.
@@ -325,7 +325,7 @@ test("H21: with b references a slot and the smallest windows, load of one coordi
     checkpointPeriod: 2,
   };
   const cluster = Cluster.of("destiny", { n: 3, seed: 1, parameters: { ...parameters, batchBytes: 1 } });
-  const clients = Array.from({ length: 20 }, () => cluster.simulation.addClient(1));
+  const clients = Array.from({ length: 20 }, () => cluster.addClient(1));
   for (const [i, client] of clients.entries()) client.submit([commandOf(`command ${i}`)]);
   expect(cluster.settle()).toBe(true);
   for (const replica of cluster.replicas) expect(cluster.executed(replica)).toHaveLength(20);
@@ -336,7 +336,7 @@ test("H26: a blocked D-instance stops execution, but no other D-instance nor the
   cluster.hold(({ instance, message }) => instance === 3 && message.kind !== MessageKind.Prepare);
   cluster.submit(3, "blocked");
   cluster.run(SECOND / 10);
-  const clients = Array.from({ length: 10 }, () => cluster.simulation.addClient(1));
+  const clients = Array.from({ length: 10 }, () => cluster.addClient(1));
   for (const client of clients) {
     client.submit([commandOf("waits")]);
     cluster.run(SECOND / 10);
@@ -356,7 +356,7 @@ test("H26: at rest no timer runs but that of the status", () => {
   const cluster = Cluster.of("destiny", { n: 5, seed: 1 });
   for (const replica of cluster.replicas) cluster.submit(replica, "alpha");
   expect(cluster.settle()).toBe(true);
-  expect(cluster.simulation.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0, 0, 0]);
+  expect(cluster.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0, 0, 0]);
 });
 
 test("H33: a no-op is ordered like any other batch, and blocks nothing", () => {

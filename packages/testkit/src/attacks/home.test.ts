@@ -16,7 +16,7 @@ import {
   requestOf,
   SECOND,
   viewsOf,
-} from "./harness.ts";
+} from "./helpers.ts";
 
 // Views of a home and of others, suspicion that fades, and who comes back: dqbft.md 9, H13, H16, H24, H25, H31, H37.
 
@@ -35,7 +35,7 @@ test("H25: a dead home whose clients do not move: its substitutes are left in pe
   cluster.run(30 * SECOND);
   expect(viewsOf(cluster, 3, [0, 1, 2, 4])).toEqual([1]);
   cluster.settle();
-  expect(cluster.simulation.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0, 0, 0]);
+  expect(cluster.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0, 0, 0]);
 });
 
 test("H25: a substitute that proposes a command finds nobody to vote for it, and is replaced", () => {
@@ -133,7 +133,7 @@ test("H24 (n4): complaints about a view that has ended are void, however often t
   cluster.run(10 * SECOND);
   const [view] = viewsOf(cluster, 3, cluster.replicas);
   expect(view).toBe(5);
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   for (const message of old) {
     for (const to of [0, 1, 2, 3]) network.send({ from: 4, to, instance: 0xfffe, content: message });
   }
@@ -177,7 +177,7 @@ test("probation ends: after as many slots as it has, headers are ordered again (
   const { probation } = instanceAt(cluster, 0, 3);
   const early: boolean[] = [];
   for (let i = 0; i < probation + 3; i += 1) {
-    const client = cluster.simulation.addClient(3);
+    const client = cluster.addClient(3);
     const before = instanceAt(cluster, 0, cluster.oInstance).known;
     const rule = cluster.hold(isOf(3, MessageKind.Commit));
     client.submit([commandOf(`command ${i}`)]);
@@ -218,7 +218,7 @@ test("H13, adversary (l): a replica that has lost its log is mute, and its insta
   cluster.submit(3, "before");
   cluster.run(SECOND);
   cluster.crash(3);
-  cluster.simulation.world.host(3).disk.wipe();
+  cluster.world.host(3).disk.wipe();
   cluster.restart(3);
   const submission = cluster.client(3).submit([commandOf("after")]);
   cluster.run(60 * SECOND);

@@ -8,7 +8,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { type Cluster, commandOf } from "../cluster.ts";
 import { Forger } from "../forger.ts";
-import { instanceAt, openImpatient, ref, requestOf, SECOND, SURVIVORS, viewsOf } from "./harness.ts";
+import { instanceAt, openImpatient, ref, requestOf, SECOND, SURVIVORS, viewsOf } from "./helpers.ts";
 
 // What no correct replica ever voted for, and a real NewView proposes again: dqbft.md 12, adversary (h); 9, H8, H12 and H21.
 
@@ -65,12 +65,12 @@ test("H8: a premature reference comes in by a NewView: its home fills the slot, 
 test("adversary (h): a batch with a forged client signature comes in by a NewView: it is decided, and has no effect", () => {
   const cluster = openImpatient();
   const coordinator = new Forger(cluster, 3);
-  const victim = cluster.simulation.addClient(3);
+  const victim = cluster.addClient(3);
   const fields = { client: victim.key, timestamp: 1, operations: [commandOf("forged")] };
   const forged = Request.create(fields, digestOf, () => new Uint8Array(64));
   const proposal = coordinator.batch([forged, requestOf(cluster, 3, "genuine")]);
   smuggle(3, coordinator, proposal, 4);
-  const orphan = cluster.simulation.addClient(3);
+  const orphan = cluster.addClient(3);
   orphan.submit([commandOf("waits for its home")]);
   for (const replica of SURVIVORS) orphan.ask(replica);
   cluster.run(10 * SECOND);
@@ -102,7 +102,7 @@ test("H21, adversary (n1): W_D + 1 references of one D-instance come in by a New
     batchBytes: 1,
   });
   const primary = new Forger(cluster, 0);
-  const clients = Array.from({ length: window + 2 }, () => cluster.simulation.addClient(3));
+  const clients = Array.from({ length: window + 2 }, () => cluster.addClient(3));
   for (const [i, client] of clients.entries()) {
     client.submit([commandOf(`command ${i}`)]);
     cluster.run(SECOND / 50);

@@ -16,7 +16,7 @@ import {
   ref,
   SECOND,
   viewsOf,
-} from "./harness.ts";
+} from "./helpers.ts";
 
 // The O-primary, at fault or not: dqbft.md 9, H3, H7, H8, H22, H23, H27, H28, H30, H35.
 
@@ -125,7 +125,7 @@ test("H23 (n3): a block in one D-instance fills the O-window, and no correct O-p
   cluster.hold(({ instance, message }) => instance === 3 && message.kind !== MessageKind.Prepare);
   cluster.submit(3, "blocked");
   cluster.run(SECOND / 20);
-  const clients = Array.from({ length: 30 }, () => cluster.simulation.addClient(1));
+  const clients = Array.from({ length: 30 }, () => cluster.addClient(1));
   for (const client of clients) {
     client.submit([commandOf("waits")]);
     cluster.run(SECOND / 10);
@@ -156,7 +156,7 @@ test("H27: a home that knows of no obligation is not unseated by a block in anot
 test("H28: what the O-primary alone knows to be disseminated is over no quota elsewhere", () => {
   const cluster = openImpatient(5, { optimisticMax: 1, batchBytes: 1 });
   cluster.hold(({ to, ...letter }) => to !== 0 && isOf(2, MessageKind.Commit)({ to, ...letter }));
-  const clients = Array.from({ length: 6 }, () => cluster.simulation.addClient(2));
+  const clients = Array.from({ length: 6 }, () => cluster.addClient(2));
   for (const client of clients) client.submit([commandOf("quick")]);
   cluster.run(SECOND / 5);
   expect(instanceAt(cluster, 1, 2).decided).toBe(0);
@@ -229,7 +229,7 @@ test("a request in time: T_O of a client's reassignment request. An O-primary th
   const isReassignment = (to: number, message: { kind: number }): boolean =>
     to === 0 && message.kind === MessageKind.AssignRequest;
   cluster.drop(({ to, message }) => isReassignment(to, message));
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   const fromClients = network.drop(({ from, to }) => from >= 5 && to === 0);
   const mover = cluster.client(3);
   mover.reassign(1);

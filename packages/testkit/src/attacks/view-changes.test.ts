@@ -5,7 +5,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assert, test } from "vitest";
 import { Cluster } from "../cluster.ts";
 import { Forger } from "../forger.ts";
-import { headerOf, IMPATIENT, ref, viewsOf } from "./harness.ts";
+import { headerOf, IMPATIENT, ref, viewsOf } from "./helpers.ts";
 
 const SECOND: Micros = 1_000_000;
 

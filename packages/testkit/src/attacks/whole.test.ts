@@ -3,7 +3,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
 import { Cluster, placesIn } from "../cluster.ts";
-import { complainedOf, IMPATIENT, instanceAt, isOf, SECOND, viewsOf } from "./harness.ts";
+import { complainedOf, IMPATIENT, instanceAt, isOf, SECOND, viewsOf } from "./helpers.ts";
 
 // What holds of the whole, whatever the base protocol: dqbft.md 9, H15, H18, H20, H34, H36, and adversary (o).
 

@@ -32,7 +32,7 @@ test.each(TESTED_PROTOCOLS)(
   "$name: checkpoints become stable, and the log before them is deleted",
   ({ name }) => {
     const cluster = start(name, 4, { checkpointPeriod: PERIOD });
-    const { hosts } = cluster.simulation.world;
+    const { hosts } = cluster.world;
     for (const { disk } of hosts) disk.historySlotsMax = 0;
     const recordsAfter = (commands: number): number[] => {
       for (let i = 0; i < commands; i += 1) {

@@ -30,7 +30,7 @@ function load(cluster: Cluster, each: number, span: number): SimulatedClient[] {
   for (const [coordinator, client] of clients.entries()) {
     for (let i = 0; i < each; i += 1) {
       const submit = (): void => void client.submit([commandOf(`client ${coordinator} command ${i}`)]);
-      cluster.simulation.world.engine.after((span * i) / each, submit);
+      cluster.world.engine.after((span * i) / each, submit);
     }
   }
   return clients;
@@ -95,7 +95,7 @@ describe.each(SIZES)("%s, n = %i", (name, n, f) => {
 
   test("a coordinator that answers nobody, yet lives, is got around", () => {
     const cluster = clusterOf(name, n);
-    cluster.simulation.world.network.drop(({ from }) => from === 0);
+    cluster.world.network.drop(({ from }) => from === 0);
     const clients = load(cluster, 3, 3 * SECOND);
     runUntilAnswered(cluster, clients, 3 * MINUTE);
     expect(outstanding(clients)).toEqual(clients.map(() => 0));
@@ -104,7 +104,7 @@ describe.each(SIZES)("%s, n = %i", (name, n, f) => {
 
   test("replies that are lost are given again, from the table, and nothing executes again", () => {
     const cluster = clusterOf(name, n);
-    const lost = cluster.simulation.world.network.drop(({ to }) => to >= n);
+    const lost = cluster.world.network.drop(({ to }) => to >= n);
     const clients = load(cluster, 1, SECOND);
     cluster.run(5 * SECOND);
     expect(outstanding(clients)).toEqual(clients.map(() => 1));
@@ -122,7 +122,7 @@ test("clients of the old primary find the new one by the hints of others", () =>
   client.submit([commandOf("alpha")]);
   cluster.run(10 * SECOND);
   expect(client.outstanding).toBe(0);
-  const late = cluster.simulation.addClient(0, 3);
+  const late = cluster.addClient(0, 3);
   const submission = late.submit([commandOf("beta")]);
   cluster.run(SECOND / 4);
   expect(submission.answeredAt).not.toBeNull();

@@ -3,7 +3,7 @@ import { COMPOSITION } from "@destiny/core/ordering/orderer";
 import { Contradiction } from "@destiny/core/wire/contradiction";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { requestOf, SECOND } from "../attacks/harness.ts";
+import { requestOf, SECOND } from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
 import { Forger, type ProposalPosition } from "../forger.ts";
 

@@ -4,7 +4,7 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { Milestones } from "@destiny/core/wire/milestones";
 import { expect, test } from "vitest";
-import { SECOND } from "../attacks/harness.ts";
+import { SECOND } from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
 
 const SIGNED: readonly MessageKind[] = [
@@ -49,7 +49,7 @@ class Scene {
 
   loseDisk(replica: ReplicaId): void {
     this.#lost.add(replica);
-    this.cluster.simulation.world.host(replica).disk.wipe();
+    this.cluster.world.host(replica).disk.wipe();
   }
 
   /** From now on these replicas send no milestones, like version 0.1.0. */
@@ -79,7 +79,7 @@ test.each([
   ["dqsbft", 4],
 ] as const)("%s, n = %i: a replica on an older copy of its disk signs nothing", (name, n) => {
   const scene = new Scene(name, n);
-  const { disk } = scene.cluster.simulation.world.host(2);
+  const { disk } = scene.cluster.world.host(2);
   const unused = disk.image();
   scene.work(4);
   const old = disk.image();
@@ -139,7 +139,7 @@ test("a replica that has lost its disk is not refused later, whoever was up when
 
 test("one peer that remembers more keeps an old copy from signing while the others are down", () => {
   const scene = new Scene("destiny", 3);
-  const { disk } = scene.cluster.simulation.world.host(2);
+  const { disk } = scene.cluster.world.host(2);
   scene.work(1);
   const old = disk.image();
   scene.work(4);
@@ -163,7 +163,7 @@ test("f replicas that never come up do not keep the others from starting", () =>
 
 test("peers remember a replica's milestones after a restart of their own", () => {
   const scene = new Scene("destiny", 3);
-  const { disk } = scene.cluster.simulation.world.host(2);
+  const { disk } = scene.cluster.world.host(2);
   scene.work(1);
   const old = disk.image();
   scene.work(4);
@@ -176,7 +176,7 @@ test("peers remember a replica's milestones after a restart of their own", () =>
 
 test("f peers that lie about what a replica has signed are not believed", () => {
   const scene = new Scene("single-pbft", 4);
-  const { network } = scene.cluster.simulation.world;
+  const { network } = scene.cluster.world;
   scene.work(1);
   const lie = new Milestones(false, [1_000, 1_000, 1_000, 1_000]);
   network.send({ from: 1, to: 2, instance: ROOT, content: lie });
@@ -218,7 +218,7 @@ test("from level 2 on a replica that hears no milestones signs nothing, and repo
 
 test("at level 1 upgraded peers still notice an older copy of a disk", () => {
   const scene = new Scene("destiny", 3, 1);
-  const { disk } = scene.cluster.simulation.world.host(2);
+  const { disk } = scene.cluster.world.host(2);
   scene.work(1);
   const old = disk.image();
   scene.work(4);

@@ -37,7 +37,7 @@ function runReadmission(name: string, n: number, seed: number): ReadmissionRun {
   let sent = 0;
   let admissions = 0;
   for (let round = 0; round < 4; round += 1) {
-    const lost = draw(random, n, 1 + random.below(cluster.simulation.faults.f));
+    const lost = draw(random, n, 1 + random.below(cluster.faults.f));
     for (let i = 0; i < 6; i += 1) {
       cluster.submit(random.below(n), `command ${sent++}`);
       cluster.run(random.below(SECOND / 2));
@@ -59,8 +59,8 @@ function runReadmission(name: string, n: number, seed: number): ReadmissionRun {
 
 function lose(cluster: Cluster, replica: ReplicaId, random: Random): void {
   cluster.crash(replica);
-  cluster.simulation.renew(replica);
-  if (random.chance(0.3)) cluster.simulation.world.host(replica).disk.wipe();
+  cluster.renew(replica);
+  if (random.chance(0.3)) cluster.world.host(replica).disk.wipe();
   cluster.run(random.below(SECOND));
   cluster.restart(replica);
 }
@@ -83,14 +83,14 @@ function isWhole(cluster: Cluster): boolean {
   ]);
   const entered = statuses.filter(({ instances }) => instances.every(({ active }) => active));
   const admitted = statuses.every(({ admittedWith }) => admittedWith !== null);
-  return admitted && new Set(configurations).size === 1 && entered.length >= cluster.simulation.faults.quorum;
+  return admitted && new Set(configurations).size === 1 && entered.length >= cluster.faults.quorum;
 }
 
 /** The last word: f are silent, and all that was ever asked is executed by the others, in one order. */
 function finish(cluster: Cluster, sent: number, seed: number): number {
-  const { f } = cluster.simulation.faults;
+  const { f } = cluster.faults;
   for (let replica = 0; replica < f; replica += 1) cluster.crash((replica + seed) % cluster.n);
-  const live = cluster.replicas.filter((replica) => cluster.simulation.world.host(replica).alive);
+  const live = cluster.replicas.filter((replica) => cluster.world.host(replica).alive);
   cluster.submit(live[0] ?? 0, "last");
   cluster.run(HEALING);
   const [first = [], ...others] = live.map((replica) => cluster.executed(replica));

@@ -14,7 +14,7 @@ function clusterOf(name: string, n: number, seed = 1): Cluster {
 /** Takes a replica down, and its trusted subsystem's memory with it. */
 function lose(cluster: Cluster, replica: ReplicaId): void {
   cluster.crash(replica);
-  cluster.simulation.renew(replica);
+  cluster.renew(replica);
   cluster.restart(replica);
 }
 
@@ -36,7 +36,7 @@ test.each([
     expect(cluster.replica(replica).status().configuration).toBe(1);
   }
   expect(cluster.replica(n - 1).status().admittedWith).toBe(1);
-  const { f } = cluster.simulation.faults;
+  const { f } = cluster.faults;
   for (let replica = 1; replica <= f; replica += 1) cluster.crash(replica);
   const last = cluster.submit(0, "after");
   cluster.run(30 * SECOND);

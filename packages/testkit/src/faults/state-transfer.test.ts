@@ -1,3 +1,4 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -6,7 +7,7 @@ import { Anchor } from "@destiny/core/wire/anchor";
 import { CheckpointProof, CheckpointSig, type Message, MessageKind } from "@destiny/core/wire/messages";
 import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { expect, test, vi } from "vitest";
-import { Cluster, commandOf, type Letter } from "../cluster.ts";
+import { Cluster, commandOf } from "../cluster.ts";
 import { TESTED_PROTOCOLS } from "../test-scope.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -36,7 +37,7 @@ class Scene {
     const parameters = { ...PARAMETERS, ...overrides };
     this.cluster = Cluster.of(protocol, { n, seed: 1, parameters, retryMicros: SECOND });
     this.late = n - 1;
-    for (const host of this.cluster.simulation.world.hosts) host.disk.historySlotsMax = 0;
+    for (const host of this.cluster.world.hosts) host.disk.historySlotsMax = 0;
   }
 
   /** The others, in the order in which the late replica turns to them. */
@@ -46,7 +47,7 @@ class Scene {
 
   /** The coordinators but the late replica are given something to do, so often, for so long. */
   load(span: Micros, every: Micros = SECOND / 10): void {
-    const { engine } = this.cluster.simulation.world;
+    const { engine } = this.cluster.world;
     this.#loadEnds = engine.now + span;
     const isSingle = this.cluster.replica(0).status().instances.length === 1;
     for (let at = 0; at < span; at += every) {
@@ -70,13 +71,13 @@ class Scene {
 
   /** It comes back, with an empty disk if told so. */
   comeBack(wiped = false): void {
-    if (wiped) this.cluster.simulation.world.host(this.late).disk.wipe();
+    if (wiped) this.cluster.world.host(this.late).disk.wipe();
     this.cluster.restart(this.late);
   }
 
   /** Puts something else in the place of messages to the late replica; null for nothing at all. */
   tamper(change: (letter: Letter) => Message | null): void {
-    const { network } = this.cluster.simulation.world;
+    const { network } = this.cluster.world;
     network.drop((parcel) => {
       const { from, to, instance, content } = parcel;
       if (to !== this.late || from >= this.cluster.n) return false;
@@ -108,7 +109,7 @@ class Scene {
 
   /** Runs until the load has ended and the late replica is where the others are, with a checkpoint that is theirs. */
   expectRejoined(span: Micros = 30 * SECOND): void {
-    const { engine } = this.cluster.simulation.world;
+    const { engine } = this.cluster.world;
     const end = engine.now + span;
     this.cluster.run(Math.max(0, this.#loadEnds - engine.now) + 2 * SECOND);
     while (!this.#hasRejoined && engine.now < end) this.cluster.run(SECOND);
@@ -127,7 +128,7 @@ class Scene {
 
   /** One of the others that is up. */
   get #reference(): ReplicaId {
-    const { hosts } = this.cluster.simulation.world;
+    const { hosts } = this.cluster.world;
     return this.others.find((replica) => hosts[replica]?.alive === true) ?? 0;
   }
 }
@@ -185,7 +186,7 @@ test.each([
 /** An operator writes the slot into a replica's genesis, and restarts it. */
 function tell(scene: Scene, replica: ReplicaId, treeFrom: number): void {
   scene.cluster.crash(replica);
-  scene.cluster.simulation.configure(replica, { treeFrom });
+  scene.cluster.configure(replica, { treeFrom });
   scene.cluster.restart(replica);
 }
 
@@ -216,7 +217,7 @@ test("a cluster takes up the tree: replicas are told one after the other, and ag
 test("replicas that are told after the slot make the tree of their numbered pages", () => {
   const scene = new Scene("destiny", 5, FLAT);
   const { cluster } = scene;
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   scene.load(3 * SECOND);
   cluster.run(2 * SECOND);
   // No checkpoint is proven from here on: the newest ones can still become trees.
@@ -349,7 +350,7 @@ test("an anchor that lies about the number of pages misleads nobody", () => {
 
 test("a source that repeats itself without end, or sends what nobody asked for, is not listened to", () => {
   const scene = new Scene("destiny", 5).outrun();
-  const { network } = scene.cluster.simulation.world;
+  const { network } = scene.cluster.world;
   scene.tamper(({ from, to, instance, message }) => {
     if (from !== 0 || !(message instanceof StatePages)) return message;
     for (let ticket = 0; ticket < 200; ticket += 1) {
@@ -401,7 +402,7 @@ test("others that do not have it say so, and are asked again when there is somet
   const scene = new Scene("destiny", 5).outrun();
   // Two come back with empty disks: they have nothing for each other.
   scene.cluster.crash(3);
-  scene.cluster.simulation.world.host(3).disk.wipe();
+  scene.cluster.world.host(3).disk.wipe();
   scene.cluster.restart(3);
   scene.load(5 * SECOND);
   scene.comeBack(true);
@@ -412,7 +413,7 @@ test("others that do not have it say so, and are asked again when there is somet
 test("a checkpoint that is being fetched is kept, however many newer ones come meanwhile", () => {
   const scene = new Scene("destiny", 5).outrun();
   // A slow line: half a second for a piece.
-  const { network, engine } = scene.cluster.simulation.world;
+  const { network, engine } = scene.cluster.world;
   let free = 0;
   network.meddle(({ to, content }) => {
     if (to !== scene.late || !(content instanceof StatePages)) return null;
@@ -477,7 +478,7 @@ test("a fetched state is saved, so that a restart before the next checkpoint beg
 
 test("a crash at any time leaves the old state or the new one, and the next life ends it", () => {
   const scene = new Scene("destiny", 3).outrun();
-  const { engine } = scene.cluster.simulation.world;
+  const { engine } = scene.cluster.world;
   scene.comeBack();
   const begin = engine.now;
   const steps = 25;
@@ -500,7 +501,7 @@ test("a crash at any time leaves the old state or the new one, and the next life
 
 test("a small lag is made good from the logs", () => {
   const scene = new Scene("destiny", 5);
-  for (const host of scene.cluster.simulation.world.hosts) {
+  for (const host of scene.cluster.world.hosts) {
     host.disk.historySlotsMax = Number.POSITIVE_INFINITY;
   }
   scene.load(2 * SECOND);

@@ -1,10 +1,11 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { ReplicaId, View } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { COMPOSITION } from "@destiny/core/ordering/orderer";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { Complaint, complaintClaim } from "@destiny/core/wire/suspicion";
 import { expect, test } from "vitest";
-import { Cluster, type ClusterOptions, type Letter } from "../cluster.ts";
+import { Cluster, type ClusterOptions } from "../cluster.ts";
 
 // Who is blamed, and who is not (dqbft.md 8 and H22 to H24), with one instance.
 
@@ -23,7 +24,7 @@ const isComplaint = ({ message }: Letter): boolean => message.kind === MessageKi
 
 /** A complaint of this replica, signed by its subsystem, as a Byzantine one would make it. */
 function complaintOf(cluster: Cluster, signer: ReplicaId, view: View, decided = 0): Complaint {
-  const { trust } = cluster.simulation.world;
+  const { trust } = cluster.world;
   const about = { instance: 0, view, decided };
   const result = trust.certify(signer, trust.createSubsystem(signer), complaintClaim(about));
   invariant(result.type === "certified", "a statement needs no counter");
@@ -32,7 +33,7 @@ function complaintOf(cluster: Cluster, signer: ReplicaId, view: View, decided = 
 
 /** Sends everybody these complaints, as if this replica did. */
 function complain(cluster: Cluster, from: ReplicaId, ...complaints: readonly Complaint[]): void {
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   for (const content of complaints) {
     for (const to of cluster.replicas) {
       if (to !== from) network.send({ from, to, instance: COMPOSITION, content });
@@ -60,7 +61,7 @@ test.each([3, 4, 5, 7])(
 test("a primary that leaves one client out is replaced; one that never got the request is given it", () => {
   for (const censors of [true, false]) {
     const cluster = clusterOf(5);
-    cluster.simulation.world.network.drop(({ from, to }) => from >= 5 && to === 0);
+    cluster.world.network.drop(({ from, to }) => from >= 5 && to === 0);
     cluster.drop(({ to, message }) => censors && to === 0 && message.kind === MessageKind.Forward);
     const submission = cluster.submit(0, "alpha");
     cluster.run(4 * DELAY);
@@ -103,7 +104,7 @@ test.each([
 
 test("one replica that waits in vain complains alone: nobody leaves, and it stops once it is served", () => {
   const cluster = clusterOf(5);
-  const away = cluster.simulation.world.network.drop(({ from, to }) => from >= 5 && to !== 4);
+  const away = cluster.world.network.drop(({ from, to }) => from >= 5 && to !== 4);
   cluster.drop(({ message }) => message.kind === MessageKind.Forward);
   const submission = cluster.submit(0, "alpha");
   cluster.run(10 * DELAY);
@@ -126,7 +127,7 @@ test("f replicas that complain for ever unseat nobody; one more does, and takes 
   }
   expect(viewsOf(cluster)).toEqual([0, 0, 0, 0, 0]);
   // Shown to replica 1 alone, which shows the others.
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   for (const signer of [2, 3, 4]) {
     network.send({ from: signer, to: 1, instance: COMPOSITION, content: complaintOf(cluster, signer, 0) });
   }

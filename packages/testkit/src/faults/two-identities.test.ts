@@ -35,7 +35,7 @@ class Scenario implements Scene {
     for (const replica of [AHEAD, LAGGARD]) this.cluster.client(replica);
     this.#cut = this.world.network.drop(({ from, to }) => isCut(from, to));
     this.crash(HOST);
-    const former = this.cluster.simulation.renew(HOST);
+    const former = this.cluster.renew(HOST);
     // What runs now is the new identity, which nobody has admitted. It asks to be.
     this.cluster.restart(HOST);
     this.cluster.run(SECOND);
@@ -49,7 +49,7 @@ class Scenario implements Scene {
   }
 
   get world(): World {
-    return this.cluster.simulation.world;
+    return this.cluster.world;
   }
 
   crash(replica: ReplicaId): void {

@@ -1,6 +1,5 @@
 import { editsOf, type PlantedBug } from "./planted-bug.ts";
-import type { PlayedSeed } from "./play-seeds.ts";
-import { runSeeds } from "./run-seeds.ts";
+import { firstObjection, type Objection } from "./patched-campaign.ts";
 import type { TestRunner } from "./test-runner.ts";
 import { assertHealthy, failureIn, type TestRun } from "./verdict.ts";
 
@@ -22,14 +21,14 @@ export interface DetectOptions {
   /** The seed that noticed the bug last time, which is tried first. */
   readonly recordedSeed: number | undefined;
   /** Told of every seed that was played with the bug. */
-  readonly played: (played: PlayedSeed) => void;
+  readonly played: (seed: number) => void;
   /** Told of a seed that the healthy product does not pass either. */
   readonly sick: (seed: number) => void;
 }
 
 /** Runs of the healthy sources: a test file or a seed serves several bugs. */
 const healthyFiles = new Map<string, Promise<TestRun>>();
-const healthySeeds = new Map<string, Promise<PlayedSeed>>();
+const healthySeeds = new Map<string, Promise<Objection | null>>();
 
 /**
  * Plants the bug in a process of its own, and looks whether what has to notice it does. The same run of the healthy sources
@@ -58,14 +57,15 @@ async function search(
   options: DetectOptions,
 ): Promise<Found | null> {
   for (let first = from; first <= last; ) {
-    const { seed, noticed } = await runSeeds(editsOf(bug), bug, { first, last }, options.played);
-    if (noticed === null) break;
+    const objection = await firstObjection(editsOf(bug), bug, { first, last }, options.played);
+    if (objection === null) break;
+    const { seed } = objection;
     const key = `${bug.protocol} ${bug.replicas} ${bug.applications} ${bug.changes} ${seed}`;
     const byAnyOracle = { ...bug, oracle: undefined };
     const healthy = await shared(healthySeeds, key, () =>
-      runSeeds([], byAnyOracle, { first: seed, last: seed }),
+      firstObjection([], byAnyOracle, { first: seed, last: seed }),
     );
-    if (healthy.noticed === null) return { noticed, seed };
+    if (healthy === null) return objection;
     options.sick(seed);
     first = seed + 1;
   }

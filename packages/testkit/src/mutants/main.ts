@@ -7,7 +7,6 @@ import { describeFinding, FindingsPage } from "./findings-page.ts";
 import { misfitOf } from "./fit.ts";
 import { ROOT } from "./patch.ts";
 import type { PlantedBug } from "./planted-bug.ts";
-import type { PlayedSeed } from "./play-seeds.ts";
 import { TestRunner } from "./test-runner.ts";
 
 const USAGE = `npm run mutants -- [--fit] [--only ID[,ID...]] [--by WHAT] [--seeds N] [--jobs N] [--simulate] [--write FILE [--new]]
@@ -65,8 +64,8 @@ function checkFit(bugs: readonly PlantedBug[]): boolean {
 /** Looks for one bug, and says whether it was noticed. A bug whose run is inconclusive has no finding. */
 async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: TestRunner): Promise<boolean> {
   const { id, protocol, replicas } = bug;
-  const played = ({ seed, noticed }: PlayedSeed): void => {
-    if (noticed === null && seed % 100 === 0) process.stderr.write(`  ${id}: nothing up to seed ${seed}\n`);
+  const played = (seed: number): void => {
+    if (seed % 100 === 0) process.stderr.write(`  ${id}: played up to seed ${seed}\n`);
   };
   const sick = (seed: number): void => {
     process.exitCode = 2;

@@ -94,7 +94,7 @@ describe("4.2 Linear Hybster and 4.3 Destiny: messages", () => {
   test.each([3, 5, 7])("as many replies as clients, each a single message: n = %i", (n) => {
     const cluster = Cluster.of("destiny", { n, seed: 1 });
     let replies = 0;
-    cluster.simulation.world.network.watch(({ from, to }) => {
+    cluster.world.network.watch(({ from, to }) => {
       if (from < n && to >= n) replies += 1;
     });
     for (const coordinator of cluster.replicas) cluster.submit(coordinator, "alpha");
@@ -105,7 +105,7 @@ describe("4.2 Linear Hybster and 4.3 Destiny: messages", () => {
   test("4.2: 'Linear Hybster reduces this f + 1 communication to one single message using threshold signatures.'", () => {
     const cluster = Cluster.of("destiny", { n: 5, seed: 1 });
     const from: number[] = [];
-    cluster.simulation.world.network.watch((parcel) => {
+    cluster.world.network.watch((parcel) => {
       if (parcel.to >= 5) from.push(parcel.from);
     });
     const submission = cluster.submit(3, "alpha");
@@ -201,7 +201,7 @@ describe("4.3.2 Execution and acknowledgement", () => {
 
   test("'The client verifies the signature, accepts the result, and returns': it takes no other result for it", () => {
     const cluster = Cluster.of("destiny", { n: 5, seed: 1 });
-    const { network } = cluster.simulation.world;
+    const { network } = cluster.world;
     network.hold(({ to }) => to >= 5);
     const submission = cluster.submit(3, "alpha");
     cluster.settle();

@@ -10,7 +10,7 @@ import {
   requestOf,
   SECOND,
   viewsOf,
-} from "../attacks/harness.ts";
+} from "../attacks/helpers.ts";
 import { type Cluster, commandOf } from "../cluster.ts";
 import { Forger } from "../forger.ts";
 
@@ -120,12 +120,12 @@ test("3.2.4: 'If the D-instance appears to behave for a certain period (denoted 
   const { probation } = instanceAt(cluster, 0, 3);
   expect(probation).toBeGreaterThanOrEqual(2); // Twice as long after the second view change.
   for (let i = 0; instanceAt(cluster, 0, 3).decided < probation; i += 1) {
-    cluster.simulation.addClient(3).submit([commandOf(`command ${i}`)]);
+    cluster.addClient(3).submit([commandOf(`command ${i}`)]);
     cluster.run(SECOND / 5);
   }
   const ordered = instanceAt(cluster, 0, cluster.oInstance).known;
   cluster.hold(isOf(3, MessageKind.Commit, MessageKind.CommitSig));
-  cluster.simulation.addClient(3).submit([commandOf("trusted again")]);
+  cluster.addClient(3).submit([commandOf("trusted again")]);
   cluster.run(SECOND / 5);
   expect(instanceAt(cluster, 0, cluster.oInstance).known).toBe(ordered + 1);
 });
@@ -170,7 +170,7 @@ test("3.2.4: an O-primary that orders a probation slot by its header is refused 
 test("3.2.4: 'During this time, correct replicas will only respond after the respective command is disseminated.'", () => {
   const cluster = onProbation();
   cluster.hold(isOf(3, MessageKind.Commit, MessageKind.CommitSig));
-  const late = cluster.simulation.addClient(3).submit([commandOf("answered when disseminated")]);
+  const late = cluster.addClient(3).submit([commandOf("answered when disseminated")]);
   cluster.run(SECOND / 5);
   expect(late.answeredAt).toBeNull();
   cluster.release();

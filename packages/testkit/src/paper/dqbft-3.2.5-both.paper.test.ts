@@ -1,6 +1,6 @@
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { askAll, instanceAt, openImpatient, SECOND, SURVIVORS, viewsOf } from "../attacks/harness.ts";
+import { askAll, instanceAt, openImpatient, SECOND, SURVIVORS, viewsOf } from "../attacks/helpers.ts";
 
 // DQBFT section 3.2.5, sentence by sentence: the view change protocol.
 

@@ -12,7 +12,7 @@ import {
   SECOND,
   SURVIVORS,
   viewsOf,
-} from "../attacks/harness.ts";
+} from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
 import { Forger } from "../forger.ts";
 
@@ -79,7 +79,7 @@ test("3.2.5: 'The view change can cause a replica to coordinate multiple D-insta
 
 test("3.2.5, case 1: 'If it does not receive f + 1 responses for its command in time, it forwards the command to all replicas periodically.' 'Replicas will respond to the client if they have a reply.'", () => {
   const cluster = Cluster.of("destiny", { n: 5, seed: 1, parameters: IMPATIENT, retryMicros: SECOND });
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   const toClient = network.drop(({ from, to }) => from === 3 && to >= 5);
   const submission = cluster.submit(3, "alpha");
   cluster.run(10 * SECOND);
@@ -90,7 +90,7 @@ test("3.2.5, case 1: 'If it does not receive f + 1 responses for its command in 
 
 test("3.2.5, case 1: 'Correct replicas that have not yet seen the D-instance sequence number assigned for the command will forward the command to the target coordinator and wait for the coordinator'", () => {
   const cluster = openImpatient();
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   network.drop(({ from, to }) => from >= 5 && to === 3);
   askAll(cluster, 3);
   cluster.run(5 * SECOND);

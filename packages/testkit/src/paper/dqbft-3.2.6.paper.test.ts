@@ -1,7 +1,7 @@
 import { orderListOf } from "@destiny/core/ordering/dqbft/order-value";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { openImpatient, requestOf, SECOND } from "../attacks/harness.ts";
+import { openImpatient, requestOf, SECOND } from "../attacks/helpers.ts";
 import { commandOf, placesIn } from "../cluster.ts";
 import { Forger } from "../forger.ts";
 
@@ -17,7 +17,7 @@ test("3.2.6: 'A client command contains an operation and a monotonically increas
 
 test("3.2.6: 'Every replica caches the last executed timestamp and the reply for each client.' 'to provide a reply to the client when required'", () => {
   const cluster = openImpatient();
-  const { network } = cluster.simulation.world;
+  const { network } = cluster.world;
   const lost = network.drop(({ from, to }) => from < 5 && to >= 5);
   const submission = cluster.submit(1, "alpha");
   cluster.run(SECOND);

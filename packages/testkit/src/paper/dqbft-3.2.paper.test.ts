@@ -1,8 +1,9 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { present } from "@destiny/core/kernel/invariant";
 import { orderListOf } from "@destiny/core/ordering/dqbft/order-value";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
-import { Cluster, type Letter } from "../cluster.ts";
+import { Cluster } from "../cluster.ts";
 
 const HOP = 10_000;
 /** Nothing but the network takes time. */
@@ -121,7 +122,7 @@ test("3.2.1, 4.2: 'A replica that receives a PrePrepare message ensures the vali
   const proposal = firstProposal(cluster, cluster.dInstance(2));
   const before = cluster.sent.length;
   for (const changed of [{ view: 1 }, { seq: 2 }, { extension: 5 }]) {
-    const { network } = cluster.simulation.world;
+    const { network } = cluster.world;
     network.send({ from: 2, to: 1, instance: 2, content: new Proposal({ ...proposal, ...changed }) });
   }
   cluster.settle();

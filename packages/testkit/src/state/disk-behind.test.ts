@@ -5,7 +5,7 @@ const SECOND = 1_000_000;
 
 test("a coordinator whose disk has much of the state to take first proposes only a few commands until it has taken it", () => {
   const cluster = Cluster.of("destiny", { n: 3, seed: 1, retryMicros: 60 * SECOND });
-  const nodes = cluster.simulation.world.host(1).disk.nodes as { isBehind: boolean };
+  const nodes = cluster.world.host(1).disk.nodes as { isBehind: boolean };
   nodes.isBehind = true;
   const few = cluster.submit(1, "goes on");
   cluster.run(SECOND);

@@ -3,39 +3,42 @@ import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import { expect } from "vitest";
 
 const SECOND: Micros = 1_000_000;
 const STEPS = 60;
 /** Less than a write, less than a message, a few messages, some retries, a view change. */
 const PAUSES: readonly Micros[] = [100, 5_000, 12_000, 30_000, 300_000, 3 * SECOND];
 /** Slots of the window of such a run. */
-export const CAMPAIGN_WINDOW = 8;
+export const RANDOM_RUN_WINDOW = 8;
 /** Rounds of healing, each as long as a view change may take by then. */
 const ROUNDS = 12;
 
-/** What a random run came to. */
-export interface AgreementRun {
-  readonly cluster: AgreementCluster;
-  /** Whether, once all was healed, all replicas came to one view, and decided all and something new. */
-  readonly progress: boolean;
-}
-
 /**
- * One random run of one instance: anybody proposes who may, anybody suspects any view at any time, replicas crash and restart,
- * messages are lost. Then all is healed, and the instance must go on.
+ * Yields the cluster after a random run of one instance, for the seeds from 1 to `seeds`. Primaries propose, any replica suspects any
+ * view at any time, replicas crash and restart, and messages are lost. Then all faults end. Fails the test if two replicas decided
+ * different values for a slot, or if the replicas do not reach one view and decide new values.
  */
-export function runAgreementCampaign(
+export function* randomRuns(
   protocol: AgreementProtocol,
   faults: FaultModel,
-  seed: number,
-): AgreementRun {
-  const cluster = new AgreementCluster(protocol, { faults, window: CAMPAIGN_WINDOW, seed });
-  const random = new Random(seed);
-  const trouble = new Trouble(cluster, random);
-  for (let step = 0; step < STEPS; step += 1) trouble.step();
-  cluster.heal();
-  for (const replica of cluster.replicas) if (!cluster.alive(replica)) cluster.restart(replica);
-  return { cluster, progress: recover(cluster, trouble) };
+  seeds: number,
+): Generator<{ readonly seed: number; readonly cluster: AgreementCluster }> {
+  for (let seed = 1; seed <= seeds; seed += 1) {
+    const cluster = new AgreementCluster(protocol, { faults, window: RANDOM_RUN_WINDOW, seed });
+    const trouble = new Trouble(cluster, new Random(seed));
+    for (let step = 0; step < STEPS; step += 1) trouble.step();
+    cluster.heal();
+    for (const replica of cluster.replicas) if (!cluster.alive(replica)) cluster.restart(replica);
+    const hasRecovered = recover(cluster, trouble);
+    expect(cluster.conflicts, `seed ${seed}`).toEqual([]);
+    expect(hasRecovered, `seed ${seed}: the instance goes on after the faults`).toBe(true);
+    for (const replica of cluster.replicas) {
+      const { low, decided, known } = cluster.agreement(replica);
+      expect(low <= decided && decided <= known, `seed ${seed}`).toBe(true);
+    }
+    yield { seed, cluster };
+  }
 }
 
 /** What goes wrong, and the checkpoints meanwhile. */

@@ -1,3 +1,4 @@
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Reference } from "@destiny/core/ordering/dqbft/order-value";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
@@ -6,7 +7,7 @@ import { type Evidence, MessageKind, type Proposal } from "@destiny/core/wire/me
 import { Request } from "@destiny/core/wire/request";
 import { requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { Cluster, commandOf, type Letter } from "../cluster.ts";
+import { Cluster, commandOf } from "../cluster.ts";
 
 export const SECOND = 1_000_000;
 
@@ -39,7 +40,7 @@ export const ref = (instance: number, seq: number): Reference => ({ type: "refer
 /** A signed request of the client whose coordinator this is, that was sent to nobody. */
 export function requestOf(cluster: Cluster, coordinator: number, command: string, timestamp = 1): Request {
   const { key } = cluster.client(coordinator);
-  const { trust } = cluster.simulation.world;
+  const { trust } = cluster.world;
   const operations = [commandOf(command)];
   return Request.create({ client: key, timestamp, operations }, digestOf, (digest) =>
     trust.clientSigner(key)(requestStatement(trust.preamble, digest)),

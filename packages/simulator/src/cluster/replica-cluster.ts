@@ -1,0 +1,75 @@
+import type { Protocol } from "@destiny/core/catalogue";
+import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
+import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { Replica, type ReplicaOptions, STATUS_TIMER } from "@destiny/core/replica/replica";
+import type { Service } from "@destiny/core/service/service";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { clientOf } from "../clients/client.ts";
+import { SimulatedCluster } from "./simulated-cluster.ts";
+import type { WorldOptions } from "./world.ts";
+
+export interface ReplicaClusterOptions
+  extends Omit<WorldOptions, "create" | "faults" | "instances" | "isBackground"> {
+  readonly protocol: Protocol;
+  readonly n: number;
+  readonly parameters?: Partial<Parameters> | undefined;
+}
+
+/** The options of one replica. Those that are absent follow from the cluster. */
+export type ReplicaParts<S extends Service> = Partial<Omit<ReplicaOptions, "service">> &
+  Pick<ReplicaOptions, "self" | "outbox"> & { readonly service: S };
+
+/** A simulated cluster of whole replicas that run one protocol and a service. */
+export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster {
+  readonly protocol: Protocol;
+  readonly parameters: Parameters;
+  readonly #members = new Map<ReplicaId, { readonly replica: Replica; readonly service: S }>();
+  /** The lowest number that the next client can have. */
+  protected nextClient = 0;
+
+  constructor({ protocol, n, parameters: chosen, ...world }: ReplicaClusterOptions) {
+    const parameters = defaultParameters(n, chosen);
+    super({
+      ...world,
+      faults: protocol.faults(n, parameters.slowReplicas),
+      instances: n + 1,
+      isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
+    });
+    this.protocol = protocol;
+    this.parameters = parameters;
+  }
+
+  /** The replica as it runs, or as its last crash left it. Callers must not change it. */
+  replica(self: ReplicaId): Replica {
+    return present(this.#members.get(self), "a replica that was started").replica;
+  }
+
+  /** The replica's service as it runs, or as the last crash left it. Callers must not change it. */
+  service(self: ReplicaId): S {
+    return present(this.#members.get(self), "a replica that was started").service;
+  }
+
+  /** Creates the replica that {@link replica} returns from now on. */
+  protected createMember(parts: ReplicaParts<S>): Replica {
+    const replica = this.createReplica(parts);
+    this.#members.set(parts.self, { replica, service: parts.service });
+    return replica;
+  }
+
+  /** Creates a replica that the cluster does not keep, such as the second copy that a faulty host runs. */
+  protected createReplica(parts: ReplicaParts<S>): Replica {
+    const { ordering, replies } = this.protocol;
+    const { parameters = this.parameters } = parts;
+    const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
+    const { faults } = this;
+    return new Replica({ faults, parameters, clientPolicy, ordering, replies, hash: digestOf, ...parts });
+  }
+
+  /** An unused client key whose default coordinator is this replica. */
+  protected nextClientKey(coordinator: ReplicaId): Digest {
+    const number = clientOf(this.world, coordinator, this.nextClient);
+    this.nextClient = number + 1;
+    return this.world.trust.clientKey(number);
+  }
+}
