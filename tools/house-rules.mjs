@@ -21,8 +21,7 @@ const rules = [
   {
     says: "quorum arithmetic belongs to core/kernel/fault-model.ts",
     // Tests do their own arithmetic, so that they notice a mistake in the fault model.
-    files:
-      /^packages\/(?!testkit\/)[^/]+\/src\/(?!kernel\/fault-model\.ts).*(?<!\.(test|bench))\.ts$/,
+    files: /^packages\/(?!testkit\/)[^/]+\/src\/(?!kernel\/fault-model\.ts).*(?<!\.(test|bench))\.ts$/,
     line: (text) => quorumArithmetic.test(text.replace(/^\s*(\/?\*|\/\/).*|\s\/\/.*/, "")),
   },
   {

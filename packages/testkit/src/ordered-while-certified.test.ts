@@ -1,5 +1,5 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { MessageKind, type Proposal } from "@destiny/core/wire/messages";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
 

@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { findProtocol } from "@destiny/core/catalogue";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
@@ -9,6 +8,7 @@ import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { mergeTables } from "@destiny/core/wire/message-table";
 import { MessageKind } from "@destiny/core/wire/messages";
 import type { Submission } from "@destiny/simulator/clients/client";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { describe, expect, test } from "vitest";
 import { expectOneOrder, serve } from "./all-coordinators.ts";
 import { Cluster, commandOf } from "./cluster.ts";

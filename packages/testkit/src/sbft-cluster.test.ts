@@ -26,7 +26,7 @@ describe("single-sbft", () => {
     expect(cluster.executed(0)).toEqual(during);
     expect(cluster.count(SbftFast)).toBe(0);
     expect(cluster.count(SbftSlow)).toBeGreaterThanOrEqual(3 * during.length);
-    // Nobody left the view, and by the end no collector waits for the silent replica.
+    // Nobody left the view, and only the first collector waited for the silent replica.
     for (const replica of [0, 1, 2]) {
       expect(
         cluster
@@ -35,7 +35,9 @@ describe("single-sbft", () => {
           .instances.map(({ view }) => view),
       ).toEqual([0]);
     }
-    expect(Math.max(...waits.slice(-8))).toBeLessThan(waits[0] ?? 0);
+    // The slow path takes eight message delays of 10 ms at most, and less than 1 ms of processing.
+    expect(Math.max(...waits.slice(1))).toBeLessThan(81_000);
+    expect(waits[0]).toBeGreaterThan(81_000);
 
     cluster.release();
     cluster.sent.length = 0;

@@ -1,12 +1,7 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import {
-  type Digest,
-  type InstanceId,
-  type ReplicaId,
-  type SequenceNumber,
-} from "@destiny/core/kernel/ids";
+import type { Digest, InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
@@ -17,8 +12,8 @@ import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table";
 import { Proposal } from "@destiny/core/wire/messages";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { ReplicaCluster, type ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
+import { ReplicaCluster, type ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import type { HostTap, ReplicaHost } from "@destiny/simulator/cluster/replica-host";
 import type { WorldOptions } from "@destiny/simulator/cluster/world";
 import { uniformLatency } from "@destiny/simulator/network/latency";

@@ -135,7 +135,8 @@ export function recoverySuite(stage: AgreementStage, words: AgreementWords): voi
     expect(cluster.log(late)).toEqual(texts(500));
   });
 
-  const enough = words.claims === true ? "enough other replicas to include a correct one" : "any other replica alone";
+  const enough =
+    words.claims === true ? "enough other replicas to include a correct one" : "any other replica alone";
   contract(`${enough} can bring a late one up to date, from the log`, (cluster, { oneCorrect }) => {
     const helpers = words.claims === true ? oneCorrect : 1;
     const late = cluster.n - 1;

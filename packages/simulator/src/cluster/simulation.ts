@@ -5,8 +5,8 @@ import type { Random } from "@destiny/core/kernel/random";
 import type { Parameters } from "@destiny/core/parameters";
 import type { ClientPolicy } from "@destiny/core/replica/executor";
 import type { HistoryObserver } from "@destiny/core/replica/history-observer";
-import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import type { Identities } from "@destiny/core/replica/membership";
+import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import type { Epoch } from "@destiny/core/wire/handover";
@@ -14,8 +14,8 @@ import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { SimulatedClient } from "../clients/client.ts";
 import type { Delays } from "../machine/fixed-delays.ts";
 import type { LatencyModel } from "../network/latency.ts";
-import type { HostTap } from "./replica-host.ts";
 import { ReplicaCluster } from "./replica-cluster.ts";
+import type { HostTap } from "./replica-host.ts";
 import type { World } from "./world.ts";
 
 export interface SimulationOptions<S extends Service> {

@@ -18,6 +18,9 @@ test.each([
   for (const { seed, cluster } of randomRuns(protocol, FaultModel.hybrid(n), RUNS)) {
     // A collector whose checkpoint is old refuses shares: nobody's fault.
     const reasons = cluster.world.reports.map(({ reason }) => reason);
-    expect(reasons.filter((reason) => reason !== Misbehaviour.OutsideWatermarks), `seed ${seed}`).toEqual([]);
+    expect(
+      reasons.filter((reason) => reason !== Misbehaviour.OutsideWatermarks),
+      `seed ${seed}`,
+    ).toEqual([]);
   }
 });

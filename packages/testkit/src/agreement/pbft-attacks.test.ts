@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { PbftViewChange, PbftViewChangeForward } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
@@ -14,6 +13,7 @@ import { MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 
 // Numbers are those of pbft.md 12.

@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { proposalClaim, viewChangeClaim } from "@destiny/core/agreement/sbft/claims";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
@@ -15,6 +14,7 @@ import { Certificate, MessageKind, Proposal } from "@destiny/core/wire/messages"
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 
 // Numbers are those of sbft.md 10.

@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
 import { SbftViewChange } from "@destiny/core/agreement/sbft/messages";
@@ -15,6 +14,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { Body } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 
 // What a faulty primary may do to a view change of sbft.md 7, and who takes over from a collector of sbft.md 1 and 8.

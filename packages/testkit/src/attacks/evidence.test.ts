@@ -1,6 +1,6 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster } from "../cluster.ts";
 import { complainedOf, IMPATIENT, instanceAt, SECOND, viewsOf } from "./helpers.ts";

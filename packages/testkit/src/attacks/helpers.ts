@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Reference } from "@destiny/core/ordering/dqbft/order-value";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
@@ -7,6 +6,7 @@ import { type Evidence, MessageKind, type Proposal } from "@destiny/core/wire/me
 import { Request } from "@destiny/core/wire/request";
 import { requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { Cluster, commandOf } from "../cluster.ts";
 
 export const SECOND = 1_000_000;

@@ -1,4 +1,3 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -6,6 +5,7 @@ import type { Parameters } from "@destiny/core/parameters";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { CheckpointProof, CheckpointSig, type Message, MessageKind } from "@destiny/core/wire/messages";
 import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test, vi } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
 import { TESTED_PROTOCOLS } from "../test-scope.ts";

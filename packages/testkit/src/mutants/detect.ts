@@ -1,5 +1,5 @@
-import { editsOf, type PlantedBug } from "./planted-bug.ts";
 import { firstObjection, type Objection } from "./patched-campaign.ts";
+import { editsOf, type PlantedBug } from "./planted-bug.ts";
 import type { TestRunner } from "./test-runner.ts";
 import { assertHealthy, failureIn, type TestRun } from "./verdict.ts";
 

@@ -1,7 +1,7 @@
-import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { present } from "@destiny/core/kernel/invariant";
 import { orderListOf } from "@destiny/core/ordering/dqbft/order-value";
 import { MessageKind, Proposal } from "@destiny/core/wire/messages";
+import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster } from "../cluster.ts";
 
