@@ -1,5 +1,5 @@
 import { rootOfReply } from "@destiny/core/wire/reply";
-import type { CertificateScheme, Claim } from "@destiny/crypto/certificates/scheme";
+import type { CertificateScheme, CertifiedStatement } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test } from "vitest";
@@ -12,11 +12,11 @@ const root = rootOfReply(reply, digestOf) ?? "";
 const forged = new Uint8Array(48);
 
 /** A verifier, and the claims that its scheme got to see. */
-function counted(): { verifier: ProofVerifier; claims: Claim[] } {
-  const claims: Claim[] = [];
+function counted(): { verifier: ProofVerifier; claims: CertifiedStatement[] } {
+  const claims: CertifiedStatement[] = [];
   const scheme: CertificateScheme = Object.create(cluster.scheme, {
     verify: {
-      value: async (asked: readonly Claim[]) => {
+      value: async (asked: readonly CertifiedStatement[]) => {
         claims.push(...asked);
         return asked.map(({ statement, certificate }) => cluster.scheme.verifySync(statement, certificate));
       },

@@ -6,7 +6,7 @@ import type { Hash } from "@destiny/core/wire/value";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme, type SchemeKeys } from "@destiny/crypto/certificates/keys";
-import type { Claim } from "@destiny/crypto/certificates/scheme";
+import type { CertifiedStatement } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -48,7 +48,7 @@ function isApproval({ client, statement, signature }: ClientCheck, preamble: Pre
 }
 
 /** Verifies one certificate with a temporary BLS backend. Throws `ConfigurationError` for invalid keys. */
-export async function isCertificate(keys: SchemeKeys, claim: Claim): Promise<boolean> {
+export async function isCertificate(keys: SchemeKeys, claim: CertifiedStatement): Promise<boolean> {
   const backend = openBls(() => undefined);
   try {
     const scheme = await openScheme(backend, new CheckQueue(backend), keys);

@@ -30,10 +30,10 @@ export class BatchPacer {
   readonly #timer: TimerId;
   readonly #delay: Micros;
   /** Number of items proposed since the proposer was last idle. */
-  #underWay = 0;
+  #inFlight = 0;
   /** The queue length at which an idle proposer proposes without waiting for the delay. */
-  #enough = 1;
-  #timing = false;
+  #targetLength = 1;
+  #isTimerSet = false;
   #overdue = false;
 
   constructor(port: Port, timer: TimerId, delay: Micros) {
@@ -47,15 +47,15 @@ export class BatchPacer {
    * this method after every event.
    */
   ready(waiting: Waiting): boolean {
-    if (waiting.idle && this.#underWay > 0) {
-      this.#enough = this.#underWay + waiting.count;
-      this.#underWay = 0;
+    if (waiting.idle && this.#inFlight > 0) {
+      this.#targetLength = this.#inFlight + waiting.count;
+      this.#inFlight = 0;
     }
     if (waiting.count === 0) return false;
-    const isTime = waiting.full || this.#overdue || (waiting.idle && waiting.count >= this.#enough);
+    const isTime = waiting.full || this.#overdue || (waiting.idle && waiting.count >= this.#targetLength);
     if (isTime && waiting.held !== true) return true;
-    if (!this.#timing) {
-      this.#timing = true;
+    if (!this.#isTimerSet) {
+      this.#isTimerSet = true;
       this.#port.setTimer(this.#timer, this.#delay);
     }
     return false;
@@ -63,16 +63,16 @@ export class BatchPacer {
 
   /** Records a proposal of `count` items and cancels the timer. */
   proposed(count: number): void {
-    this.#underWay += count;
-    this.#enough = Math.max(1, count);
+    this.#inFlight += count;
+    this.#targetLength = Math.max(1, count);
     this.#overdue = false;
-    if (this.#timing) this.#port.cancelTimer(this.#timer);
-    this.#timing = false;
+    if (this.#isTimerSet) this.#port.cancelTimer(this.#timer);
+    this.#isTimerSet = false;
   }
 
   /** Handles the expiry of the pacer's timer. */
   expire(): void {
-    this.#timing = false;
+    this.#isTimerSet = false;
     this.#overdue = true;
   }
 }

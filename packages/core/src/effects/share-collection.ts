@@ -5,18 +5,18 @@ import type { Share } from "./effects.ts";
  * A share as an element of a linked list. Most collections hold two or three shares, for which an array would
  * take three times the memory.
  */
-interface Supporting extends Share {
+interface ShareNode extends Share {
   /** The digest that the share supports. */
   readonly subject: Digest;
   /** The next share in order of arrival. */
-  next: Supporting | null;
+  next: ShareNode | null;
 }
 
 /**
  * Up to this many shares, senders are found by linear search instead of in a set. Most collections hold only
  * this replica's share and the primary's.
  */
-const FEW = 8;
+const LINEAR_SEARCH_MAX = 8;
 
 /**
  * The unverified shares that a collector has received for one statement. Only the first share of each sender
@@ -24,10 +24,10 @@ const FEW = 8;
  * shares must take little memory.
  */
 export class ShareCollection {
-  #first: Supporting | null = null;
-  #last: Supporting | null = null;
+  #first: ShareNode | null = null;
+  #last: ShareNode | null = null;
   #count = 0;
-  /** The senders of all shares. Null until there are more than {@link FEW} shares. */
+  /** The senders of all shares. Null until there are more than {@link LINEAR_SEARCH_MAX} shares. */
   #senders: Set<ReplicaId> | null = null;
   #culprits: Set<ReplicaId> | null = null;
   /** Whether a job that combines these shares is running. */
@@ -41,7 +41,7 @@ export class ShareCollection {
     else this.#last.next = supporting;
     this.#last = supporting;
     this.#count += 1;
-    if (this.#count > FEW) this.#note(from);
+    if (this.#count > LINEAR_SEARCH_MAX) this.#indexSender(from);
     return true;
   }
 
@@ -79,7 +79,7 @@ export class ShareCollection {
   }
 
   /** Adds a sender to `#senders`. The first call builds that set from the list. */
-  #note(sender: ReplicaId): void {
+  #indexSender(sender: ReplicaId): void {
     if (this.#senders !== null) return void this.#senders.add(sender);
     this.#senders = new Set();
     for (let each = this.#first; each !== null; each = each.next) this.#senders.add(each.signer);

@@ -4,10 +4,10 @@
  */
 export function strideOf(places: number, part: number): number {
   let stride = Math.ceil(places * part);
-  while (divisorOf(stride, places) > 1) stride += 1;
+  while (greatestCommonDivisor(stride, places) > 1) stride += 1;
   return stride;
 }
 
-function divisorOf(a: number, b: number): number {
-  return b === 0 ? a : divisorOf(b, a % b);
+function greatestCommonDivisor(a: number, b: number): number {
+  return b === 0 ? a : greatestCommonDivisor(b, a % b);
 }

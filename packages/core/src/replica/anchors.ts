@@ -30,12 +30,12 @@ export class Anchors {
   readonly #openings = new Map<SequenceNumber, Opening>();
   #newest: Anchor | null = null;
   /** The last result of {@link takeCoverage} that was not null. */
-  #given: Coverage | null = null;
+  #lastCoverage: Coverage | null = null;
   /**
    * Whether a checkpoint or an anchor was added since the last {@link takeCoverage}, which runs after every
    * event.
    */
-  #news = false;
+  #hasChanged = false;
 
   constructor(port: Port, hash: Hash) {
     this.#port = port;
@@ -57,7 +57,7 @@ export class Anchors {
    */
   onTaken(seq: SequenceNumber, opening: Opening, proof: CheckpointProof | null): void {
     this.#openings.set(seq, opening);
-    this.#news = true;
+    this.#hasChanged = true;
     if (proof !== null) this.onProof(proof);
   }
 
@@ -78,7 +78,7 @@ export class Anchors {
   recover(anchor: Anchor): void {
     if (anchor.seq <= this.stable) return;
     this.#newest = anchor;
-    this.#news = true;
+    this.#hasChanged = true;
   }
 
   /**
@@ -86,21 +86,21 @@ export class Anchors {
    */
   takeCoverage(): Coverage | null {
     const anchor = this.#newest;
-    if (anchor === null || !this.#news) return null;
-    this.#news = false;
+    if (anchor === null || !this.#hasChanged) return null;
+    this.#hasChanged = false;
     let newest: SequenceNumber = 0;
     for (const seq of this.#openings.keys()) if (seq <= anchor.seq) newest = Math.max(newest, seq);
     for (const seq of this.#openings.keys()) if (seq < newest) this.#openings.delete(seq);
     const opening = this.#openings.get(newest);
     if (opening === undefined) return null;
-    if (this.#given?.seq === newest && this.#given.anchor === anchor) return null;
-    this.#given = { seq: newest, part: opening.part, anchor };
-    return this.#given;
+    if (this.#lastCoverage?.seq === newest && this.#lastCoverage.anchor === anchor) return null;
+    this.#lastCoverage = { seq: newest, part: opening.part, anchor };
+    return this.#lastCoverage;
   }
 
   #adopt(anchor: Anchor): void {
     this.#newest = anchor;
-    this.#news = true;
+    this.#hasChanged = true;
     this.#port.note(0, anchor);
   }
 }

@@ -35,9 +35,9 @@ import { isTreeOnDisk, TreeForm } from "./tree-form.ts";
  */
 const SLICE_BYTES = 131_072;
 /** The slice size for writing changes early, between checkpoints. No timer drives those slices. */
-const RELIEF_BYTES = 524_288;
+const EARLY_WRITE_BYTES = 524_288;
 /** Queued commands of at most this size are proposed even while the disk is behind. */
-const FEW_BYTES = 16_384;
+const SMALL_QUEUE_BYTES = 16_384;
 /** Delay until the next slice, unless another event comes first. */
 const SLICE_DELAY = 1_000;
 
@@ -74,7 +74,7 @@ export interface RestoredCheckpoint {
 }
 
 /** A checkpoint whose digest is not known yet. */
-interface Pending {
+interface PendingCheckpoint {
   readonly seq: SequenceNumber;
   readonly part: Uint8Array;
   readonly taking: Taking;
@@ -83,7 +83,7 @@ interface Pending {
 /**
  * The local checkpoint at the start of a transfer. It stays on the disk, as the new state reuses its nodes.
  */
-interface Base {
+interface TransferBase {
   readonly seq: SequenceNumber;
   readonly root: Branch | null;
 }
@@ -98,8 +98,8 @@ export class Checkpointer {
   readonly #options: CheckpointerOptions;
   readonly #nodes: HotNodes;
   readonly #forms: StateForms;
-  #pending: Pending | null = null;
-  #armed = false;
+  #pending: PendingCheckpoint | null = null;
+  #isTimerSet = false;
   readonly #checkpoints: Checkpoints;
   readonly #anchors: Anchors;
   readonly #snapshots: Snapshots;
@@ -107,15 +107,15 @@ export class Checkpointer {
   readonly #trigger: TransferTrigger;
   #checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null } = { seq: 0, root: null };
   /** The orderer's part of a restored state. `start` hands it to the orderer. */
-  #restored: Uint8Array | null = null;
-  #base: Base | null = null;
+  #restoredPart: Uint8Array | null = null;
+  #base: TransferBase | null = null;
   /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
-  #lost: readonly number[];
+  #orphanIds: readonly number[];
 
   constructor(options: CheckpointerOptions) {
     const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard } = options;
     this.#options = options;
-    this.#lost = options.nodes.left;
+    this.#orphanIds = options.nodes.left;
     this.#nodes = new HotNodes(hash, options.nodes);
     this.#forms = new StateForms(this.#nodes, options);
     this.#anchors = new Anchors(port, hash);
@@ -130,7 +130,7 @@ export class Checkpointer {
       delay: parameters.pullDelay,
       executed: () => orderer().executed,
       abandon: ({ written }) => {
-        this.#lost = written;
+        this.#orphanIds = written;
       },
       isBehind: () => options.nodes.isBehind,
       collect: (anchor, before) => this.#collect(anchor, before),
@@ -180,7 +180,7 @@ export class Checkpointer {
 
   /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */
   holds(bytes: number): boolean {
-    return bytes > FEW_BYTES && this.#options.nodes.isBehind;
+    return bytes > SMALL_QUEUE_BYTES && this.#options.nodes.isBehind;
   }
 
   /** Whether a stable checkpoint proves that peers have executed more slots than this replica. */
@@ -195,18 +195,18 @@ export class Checkpointer {
 
   /** Begins the checkpoint after the executed slot `seq`. `part` is the orderer's part of the state. */
   take(seq: SequenceNumber, part: Uint8Array): void {
-    this.#proceed(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
+    this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     this.#options.history?.onCheckpoint(seq, part);
     const form = this.#forms.at(seq);
-    if (form instanceof TreeForm) form.forget(this.#takeLost());
+    if (form instanceof TreeForm) form.forget(this.#takeOrphanIds());
     this.#pending = { seq, part, taking: form.take(part) };
-    this.#proceed(SLICE_BYTES);
+    this.#hashSlice(SLICE_BYTES);
   }
 
   /** Hashes the next slice of the pending checkpoint. Called when `takingTimer` expires. */
   proceed(): void {
-    this.#armed = false;
-    this.#proceed(SLICE_BYTES);
+    this.#isTimerSet = false;
+    this.#hashSlice(SLICE_BYTES);
   }
 
   /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
@@ -220,7 +220,7 @@ export class Checkpointer {
     this.#snapshots.onSaved(seq, taken.snapshot);
     // The checkpoint at slot 0 is the previous epoch's final state. Its orderer's part is void in this epoch.
     if (seq === 0) return;
-    this.#restored = part;
+    this.#restoredPart = part;
     this.#checkpoint = { seq, root: taken.root };
     this.#anchors.onTaken(seq, { part, ...taken.opening }, null);
   }
@@ -235,8 +235,8 @@ export class Checkpointer {
   start(): Omit<Saved, "records"> {
     const { seq, root } = this.#checkpoint;
     if (root !== null) this.#checkpoints.startFrom(seq, root);
-    const part = this.#restored;
-    this.#restored = null;
+    const part = this.#restoredPart;
+    this.#restoredPart = null;
     return { part, anchor: this.#anchors.newest };
   }
 
@@ -281,9 +281,9 @@ export class Checkpointer {
    */
   settle(): void {
     this.#nodes.check();
-    this.#forms.prepare(this.#options.orderer().executed, RELIEF_BYTES);
-    if (this.#pending === null) this.#forms.current.relieve(RELIEF_BYTES);
-    else this.#proceed(SLICE_BYTES);
+    this.#forms.prepare(this.#options.orderer().executed, EARLY_WRITE_BYTES);
+    if (this.#pending === null) this.#forms.current.relieve(EARLY_WRITE_BYTES);
+    else this.#hashSlice(SLICE_BYTES);
     for (;;) {
       const coverage = this.#anchors.takeCoverage();
       if (coverage === null) break;
@@ -306,11 +306,11 @@ export class Checkpointer {
     return { part: restored.part, taken };
   }
 
-  #proceed(bytes: number): void {
+  #hashSlice(bytes: number): void {
     if (this.#pending === null) return;
     const { seq, part, taking } = this.#pending;
     const taken = taking.advance(bytes);
-    if (taken === null) return this.#arm();
+    if (taken === null) return this.#setTimer();
     this.#pending = null;
     this.#options.history?.onRoot(seq, taken.root);
     this.#save(seq, taken, this.#isFinal(seq));
@@ -322,9 +322,9 @@ export class Checkpointer {
     return seq >= (this.#options.finalSeq?.() ?? Number.POSITIVE_INFINITY);
   }
 
-  #arm(): void {
-    if (this.#armed) return;
-    this.#armed = true;
+  #setTimer(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.takingTimer, SLICE_DELAY);
   }
 
@@ -337,9 +337,9 @@ export class Checkpointer {
     this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...saved, ...nodes, kept, first } });
   }
 
-  #takeLost(): readonly number[] {
-    const lost = this.#lost;
-    this.#lost = [];
+  #takeOrphanIds(): readonly number[] {
+    const lost = this.#orphanIds;
+    this.#orphanIds = [];
     return lost;
   }
 
@@ -350,7 +350,7 @@ export class Checkpointer {
     const own = this.#base?.root ?? null;
     if (this.#forms.current instanceof FlatForm && !this.#forms.isTreeAt(anchor))
       return this.#forms.current.collect(anchor, before);
-    const ids = this.#takeLost();
+    const ids = this.#takeOrphanIds();
     const left = { ids, found: indexLeft(this.#options.nodes, ids, this.#options.hash) };
     return new TreeCollecting({ anchor, before, nodes: this.#nodes, own, left });
   }

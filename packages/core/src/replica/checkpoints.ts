@@ -10,7 +10,7 @@ import { checkpointClaim } from "../wire/checkpoint-claim.ts";
 import { CheckpointProof, CheckpointSig } from "../wire/messages.ts";
 
 /** Distance between consecutive collectors, as a fraction of the cluster size. */
-const HALF = 0.5;
+const COLLECTOR_DISTANCE = 0.5;
 
 export interface CheckpointsOptions {
   readonly self: ReplicaId;
@@ -43,13 +43,13 @@ class Checkpoint {
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
   readonly #pending = new Map<SequenceNumber, Checkpoint>();
-  #taken: SequenceNumber = 0;
+  #newestTaken: SequenceNumber = 0;
   #settled: SequenceNumber = 0;
   /**
    * Collectors that produced no proof in time and have sent no share since. A share that goes to such a
    * collector also goes to the next collector.
    */
-  readonly #silent = new Set<ReplicaId>();
+  readonly #silentCollectors = new Set<ReplicaId>();
   /** The newest known proof. This replica may not have executed the proof's slot yet. */
   #proof: CheckpointProof | null = null;
 
@@ -60,7 +60,7 @@ export class Checkpoints {
 
   constructor(options: CheckpointsOptions) {
     this.#options = options;
-    this.#stride = strideOf(options.faults.n, HALF);
+    this.#stride = strideOf(options.faults.n, COLLECTOR_DISTANCE);
   }
 
   /** The newest stable checkpoint known here. */
@@ -75,13 +75,13 @@ export class Checkpoints {
 
   /** Whether a local checkpoint is not stable yet. */
   get waiting(): boolean {
-    return this.#settled < this.#taken;
+    return this.#settled < this.#newestTaken;
   }
 
   onTaken(seq: SequenceNumber, root: Digest): void {
-    const checkpoint = this.#claim(seq);
+    const checkpoint = this.#obtain(seq);
     checkpoint.root = root;
-    this.#taken = seq;
+    this.#newestTaken = seq;
     if (this.#proof !== null && this.#proof.seq >= seq) return this.#settle(this.#proof);
     const claim = checkpointClaim(this.#options.faults, { seq, root });
     this.#options.jobs.certify(claim, (result) => {
@@ -95,14 +95,14 @@ export class Checkpoints {
 
   onCheckpointSig(from: ReplicaId, message: CheckpointSig): void {
     const { window, port } = this.#options;
-    this.#silent.delete(from);
+    this.#silentCollectors.delete(from);
     if (this.#proof !== null && message.seq <= this.#proof.seq) {
       // The share is late: its checkpoint is already stable, so the sender gets the proof.
       if (message.seq === this.#proof.seq) port.send(from, this.#proof);
       return;
     }
-    if (message.seq > this.#taken + window) return port.report(from, Misbehaviour.OutsideWatermarks);
-    const checkpoint = this.#claim(message.seq);
+    if (message.seq > this.#newestTaken + window) return port.report(from, Misbehaviour.OutsideWatermarks);
+    const checkpoint = this.#obtain(message.seq);
     if (checkpoint.root !== null && checkpoint.root !== message.root)
       port.report(from, Misbehaviour.OtherState);
     checkpoint.shares.add(from, message.root, message.share);
@@ -126,7 +126,7 @@ export class Checkpoints {
       if (seq <= this.#settled || checkpoint.share === null) continue;
       checkpoint.age += 1;
       if (checkpoint.age <= 1) continue;
-      this.#passOver(checkpoint);
+      this.#markSilent(checkpoint);
       this.#sendShare(seq, checkpoint);
     }
   }
@@ -137,7 +137,7 @@ export class Checkpoints {
    */
   onInstalled(proof: CheckpointProof): void {
     const { seq, root } = proof;
-    this.#taken = Math.max(this.#taken, seq);
+    this.#newestTaken = Math.max(this.#newestTaken, seq);
     this.#settled = Math.max(this.#settled, seq);
     for (const pending of this.#pending.keys()) if (pending <= seq) this.#pending.delete(pending);
     if (this.#proof === null || this.#proof.seq < seq) this.#proof = proof;
@@ -150,7 +150,7 @@ export class Checkpoints {
 
   /** Called after a restart from the checkpoint at `seq`. Signs a share for that checkpoint again. */
   startFrom(seq: SequenceNumber, root: Digest): void {
-    this.#taken = seq;
+    this.#newestTaken = seq;
     if (seq > 0) this.onTaken(seq, root);
   }
 
@@ -171,14 +171,15 @@ export class Checkpoints {
       if (collector !== self) port.send(collector, message);
       // A silent collector gets the share but is not counted. Other replicas may still use that collector,
       // and with f replicas down it needs the share of every live replica.
-      if (!this.#silent.has(collector) && !unheard.has(collector)) more -= 1;
+      if (!this.#silentCollectors.has(collector) && !unheard.has(collector)) more -= 1;
       if (more === 0) return;
     }
   }
 
   /** Marks the collectors of a checkpoint as silent, because they produced no proof in time. */
-  #passOver({ collectors }: Checkpoint): void {
-    for (const collector of collectors) if (collector !== this.#options.self) this.#silent.add(collector);
+  #markSilent({ collectors }: Checkpoint): void {
+    for (const collector of collectors)
+      if (collector !== this.#options.self) this.#silentCollectors.add(collector);
   }
 
   /**
@@ -217,18 +218,18 @@ export class Checkpoints {
   #settle(proof: CheckpointProof): void {
     const own = this.#pending.get(proof.seq)?.root ?? proof.root;
     invariant(own === proof.root, `our state at slot ${proof.seq} differs from the proven one`);
-    const covered = Math.min(proof.seq, this.#taken);
+    const covered = Math.min(proof.seq, this.#newestTaken);
     let newest = this.#settled;
     for (const [seq, checkpoint] of this.#pending) {
       if (seq > covered) continue;
       if (checkpoint.root !== null) newest = Math.max(newest, seq);
-      if (seq < proof.seq) this.#passOver(checkpoint);
+      if (seq < proof.seq) this.#markSilent(checkpoint);
       this.#pending.delete(seq);
     }
     this.#settled = newest;
   }
 
-  #claim(seq: SequenceNumber): Checkpoint {
+  #obtain(seq: SequenceNumber): Checkpoint {
     let checkpoint = this.#pending.get(seq);
     if (checkpoint === undefined) {
       checkpoint = new Checkpoint();

@@ -41,22 +41,22 @@ const FLOOR_BYTES = 12;
 export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
   readonly #pages: Map<Digest, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
-  readonly #dirty = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
+  readonly #dirtyPages = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
   /** Clients whose records have changed since the last call of `takeDirty` or `takeRecords`. */
-  readonly #changed = new Set<Digest>();
+  readonly #changedClients = new Set<Digest>();
   readonly #n: number;
   readonly #repliesMax: number;
-  readonly #kept: KeptReplies;
+  readonly #keptReplies: KeptReplies;
   #size = 0;
   #floor = 0;
   /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
-  #advised = 0;
+  #advisedTimestamp = 0;
 
   /** `keptBytesMax` limits the replies of all clients together. It must be the same at every replica. */
   constructor(n: number, repliesMax: number, keptBytesMax?: number) {
     this.#n = n;
     this.#repliesMax = repliesMax;
-    this.#kept = new KeptReplies(keptBytesMax);
+    this.#keptReplies = new KeptReplies(keptBytesMax);
   }
 
   /** Number of clients in the table. */
@@ -75,7 +75,7 @@ export class ClientTable implements PagedState {
 
   /** The timestamp above which the client should sign its next request or assignment. */
   latest(client: Digest): number {
-    return Math.max(this.last(client), this.nonce(client), this.#advised);
+    return Math.max(this.last(client), this.nonce(client), this.#advisedTimestamp);
   }
 
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
@@ -130,13 +130,13 @@ export class ClientTable implements PagedState {
     );
     for (const client of evicted) this.#remove(client);
     this.#floor = Math.max(this.#floor, floor);
-    this.#advised = Math.max(this.#advised, advised);
-    this.#dirty.add(0);
+    this.#advisedTimestamp = Math.max(this.#advisedTimestamp, advised);
+    this.#dirtyPages.add(0);
     return moved;
   }
 
   #remove(client: Digest): void {
-    for (const reply of this.#recordFor(client).replies) this.#kept.forget(reply);
+    for (const reply of this.#recordFor(client).replies) this.#keptReplies.forget(reply);
     this.#pages[pageOf(client)]?.delete(client);
     this.#size -= 1;
   }
@@ -147,7 +147,7 @@ export class ClientTable implements PagedState {
     invariant(reply.timestamp > record.last, "a client's requests execute in the order of their timestamps");
     record.last = reply.timestamp;
     record.replies.push(reply);
-    this.#kept.add(client, reply);
+    this.#keptReplies.add(client, reply);
     record.bytes += resultBytes(reply);
     while (
       record.replies.length > this.#repliesMax ||
@@ -156,14 +156,18 @@ export class ClientTable implements PagedState {
       const forgotten = record.replies.shift();
       if (forgotten === undefined) break;
       record.bytes -= resultBytes(forgotten);
-      this.#kept.forget(forgotten);
+      this.#keptReplies.forget(forgotten);
     }
     this.#forgetOldest();
   }
 
   /** Evicts the oldest replies of all clients until the total size is within its limit. */
   #forgetOldest(): void {
-    for (let oldest = this.#kept.takeExcess(); oldest !== null; oldest = this.#kept.takeExcess()) {
+    for (
+      let oldest = this.#keptReplies.takeExcess();
+      oldest !== null;
+      oldest = this.#keptReplies.takeExcess()
+    ) {
       const { client, reply } = oldest;
       const record = this.#recordFor(client);
       invariant(record.replies[0] === reply, "the oldest of all replies is its client's oldest");
@@ -183,9 +187,9 @@ export class ClientTable implements PagedState {
   }
 
   takeDirty(): readonly number[] {
-    const dirty = [...this.#dirty].sort((a, b) => a - b);
-    this.#dirty.clear();
-    this.#changed.clear();
+    const dirty = [...this.#dirtyPages].sort((a, b) => a - b);
+    this.#dirtyPages.clear();
+    this.#changedClients.clear();
     return dirty;
   }
 
@@ -194,7 +198,7 @@ export class ClientTable implements PagedState {
    * evicted client is null.
    */
   takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array | null])[] {
-    const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changed];
+    const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changedClients];
     const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
       const record = this.#find(client);
       if (record === undefined) return [client, null];
@@ -202,13 +206,15 @@ export class ClientTable implements PagedState {
       writeRecord(client, record, out);
       return [client, out.finish()];
     });
-    this.#changed.clear();
+    this.#changedClients.clear();
     return records;
   }
 
   /** The floor and the advised timestamp; null until the first eviction, so that a table without evictions keeps its digest. */
   floorRecord(): Uint8Array | null {
-    return this.#floor === 0 ? null : new Writer(FLOOR_BYTES).u48(this.#floor).u48(this.#advised).finish();
+    return this.#floor === 0
+      ? null
+      : new Writer(FLOOR_BYTES).u48(this.#floor).u48(this.#advisedTimestamp).finish();
   }
 
   /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
@@ -223,8 +229,8 @@ export class ClientTable implements PagedState {
       this.#pages[pageOf(client)]?.set(client, record);
     }
     this.#size = ofClients.length;
-    this.#kept.load(this.#allReplies());
-    this.#changed.clear();
+    this.#keptReplies.load(this.#allReplies());
+    this.#changedClients.clear();
   }
 
   page(index: number): Uint8Array {
@@ -248,15 +254,15 @@ export class ClientTable implements PagedState {
       input.end();
       this.#pages[index] = page;
       this.#size += page.size;
-      this.#dirty.add(index);
+      this.#dirtyPages.add(index);
     }
-    this.#kept.load(this.#allReplies());
+    this.#keptReplies.load(this.#allReplies());
   }
 
   #loadFloor(record: Uint8Array = new Uint8Array(FLOOR_BYTES)): void {
     const input = new Reader(record);
     this.#floor = input.u48();
-    this.#advised = input.u48();
+    this.#advisedTimestamp = input.u48();
   }
 
   #allReplies(): { readonly client: Digest; readonly reply: KeptReply }[] {
@@ -270,8 +276,8 @@ export class ClientTable implements PagedState {
 
   #recordFor(client: Digest): ClientRecord {
     const index = pageOf(client);
-    this.#dirty.add(index);
-    this.#changed.add(client);
+    this.#dirtyPages.add(index);
+    this.#changedClients.add(client);
     const found = this.#find(client);
     if (found !== undefined) return found;
     const record: ClientRecord = { last: 0, coordinator: null, nonce: 0, replies: [], bytes: 0 };

@@ -37,7 +37,7 @@ export function entriesMaxOf(ordering: OrderingProtocol, n: number, parameters: 
   return Math.max(parameters.orderEntriesMax, n, ordering.entriesMax?.(n, parameters) ?? 0);
 }
 
-const NOBODY: readonly Answered[] = [];
+const NO_REQUESTS: readonly Answered[] = [];
 
 /** The shares and the proof for one entry (one batch of a slot). */
 class Entry {
@@ -50,11 +50,11 @@ class Entry {
   proof: ExecProof | null = null;
   isCombinedHere = false;
   /** Proofs that arrived before this replica executed the entry, by sender. */
-  early: Map<ReplicaId, ExecProof> | null = null;
+  earlyProofs: Map<ReplicaId, ExecProof> | null = null;
   /** The answered requests whose clients get a peer's proof from this replica. */
-  waiting: readonly Answered[] = NOBODY;
+  waiting: readonly Answered[] = NO_REQUESTS;
   /** The peer whose message created this record; null once this replica has executed the entry. */
-  opener: ReplicaId | null = null;
+  creator: ReplicaId | null = null;
   /** The number of ticks without a proof since this replica executed the entry. */
   age = 0;
 }
@@ -62,9 +62,9 @@ class Entry {
 /** The number of entries in a slot that messages can name. */
 export const ENTRIES = 65_536;
 /** Maximum number of entries that are not executed yet and that one peer's messages have created. */
-const OPENED_MAX = 16_384;
+const CREATED_PER_PEER_MAX = 16_384;
 /** Maximum number of unproven entries that one tick handles. */
-const HELPED_PER_TICK = 64;
+const RESENDS_PER_TICK_MAX = 64;
 
 /**
  * Collects proofs of execution (linear-hybster.md 5; paper 4.3.2). After executing an entry, each replica
@@ -75,11 +75,11 @@ const HELPED_PER_TICK = 64;
 export class ExecutionProofs {
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();
-  /** For each peer, the number of entries that have this peer as their `opener`. */
-  readonly #opened = new Map<ReplicaId, number>();
+  /** For each peer, the number of entries that have this peer as their `creator`. */
+  readonly #createdByPeer = new Map<ReplicaId, number>();
   /** Last slot that is known to be completely executed. */
   #executed: SequenceNumber = 0;
-  #unproven = 0;
+  #unprovenCount = 0;
 
   constructor(options: ExecutionProofsOptions) {
     this.#options = options;
@@ -87,7 +87,7 @@ export class ExecutionProofs {
 
   /** Whether an executed entry has no proof yet. */
   get waiting(): boolean {
-    return this.#unproven > 0;
+    return this.#unprovenCount > 0;
   }
 
   proof(seq: SequenceNumber, entry: number): ExecProof | null {
@@ -110,17 +110,17 @@ export class ExecutionProofs {
    * `waiting` are the answered requests whose clients may be connected to this replica and not to the
    * collector.
    */
-  onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NOBODY): void {
-    const entry = this.#claim(delivery.seq, delivery.entry);
+  onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NO_REQUESTS): void {
+    const entry = this.#obtain(delivery.seq, delivery.entry);
     this.#release(entry);
     entry.waiting = waiting;
     this.#executed = delivery.seq - 1; // Later entries of this slot may not have executed yet.
     entry.execution = execution;
     entry.coordinator = delivery.coordinator;
-    this.#unproven += 1;
-    const early = entry.early?.get(delivery.coordinator);
-    if (early !== undefined) this.#consider(entry, delivery.coordinator, early);
-    entry.early = null;
+    this.#unprovenCount += 1;
+    const earlyProofs = entry.earlyProofs?.get(delivery.coordinator);
+    if (earlyProofs !== undefined) this.#acceptProof(entry, delivery.coordinator, earlyProofs);
+    entry.earlyProofs = null;
     const claim = claimOf(delivery.seq, delivery.entry, execution.root);
     this.#options.jobs.certify(claim, (result) => {
       if (result.type === "certified") this.#onCertified(entry, claim, result.share);
@@ -129,9 +129,9 @@ export class ExecutionProofs {
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
     const { port } = this.#options;
-    if (this.#isOutside(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
+    if (this.#isOutsideWindow(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
     this.late?.onExecSig(from, message);
-    const entry = this.#open(from, message);
+    const entry = this.#entryForPeer(from, message);
     if (entry === null) return;
     const again = !entry.shares.add(from, message.root, message.share);
     // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
@@ -144,11 +144,11 @@ export class ExecutionProofs {
 
   /** Handles a peer's proof without verifying it. Clients verify proofs, and also receive a plain reply. */
   onExecProof(from: ReplicaId, message: ExecProof): void {
-    const entry = this.#isOutside(message) ? null : this.#open(from, message);
+    const entry = this.#isOutsideWindow(message) ? null : this.#entryForPeer(from, message);
     if (entry === null) return;
-    if (entry.execution !== null) return this.#consider(entry, from, message);
-    entry.early ??= new Map();
-    entry.early.set(from, message);
+    if (entry.execution !== null) return this.#acceptProof(entry, from, message);
+    entry.earlyProofs ??= new Map();
+    entry.earlyProofs.set(from, message);
   }
 
   /**
@@ -156,16 +156,17 @@ export class ExecutionProofs {
    * to all replicas with exponential back-off.
    */
   tick(): void {
-    let helped = 0;
+    let resends = 0;
     for (const [key, entry] of this.#entries) {
       const { execution, share } = entry;
       if (entry.proof !== null || execution === null || share === null) continue;
-      if (helped === HELPED_PER_TICK) return;
-      helped += 1;
+      if (resends === RESENDS_PER_TICK_MAX) return;
+      resends += 1;
       entry.age += 1;
       const [seq, index] = [Math.floor(key / ENTRIES), key % ENTRIES];
       // The first tick is skipped, because the entry may have executed just before it.
-      if (entry.age > 1) this.#climb(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));
+      if (entry.age > 1)
+        this.#sendToNextCollector(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));
     }
   }
 
@@ -173,7 +174,7 @@ export class ExecutionProofs {
   retire(seq: SequenceNumber): void {
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;
-      if (entry.execution !== null && entry.proof === null) this.#unproven -= 1;
+      if (entry.execution !== null && entry.proof === null) this.#unprovenCount -= 1;
       entry.execution = null; // A running job may still refer to the entry.
       this.#release(entry);
       this.#entries.delete(key);
@@ -193,7 +194,7 @@ export class ExecutionProofs {
     this.#combine(entry, seq, claim.entry);
   }
 
-  #climb(entry: Entry, message: ExecSig): void {
+  #sendToNextCollector(entry: Entry, message: ExecSig): void {
     const { f, n } = this.#options.faults;
     const rank = entry.age - 1;
     if (rank <= f) this.#sendTo((entry.coordinator + rank) % n, message);
@@ -217,7 +218,7 @@ export class ExecutionProofs {
     jobs.combine(claimOf(seq, index, root), shares, (result) => {
       entry.shares.combining = false;
       if (result.type !== "combined") return;
-      this.#blame(entry, result);
+      this.#reportCulprits(entry, result);
       if (entry.proof !== null) return;
       if (result.aggregate === null) return this.#combine(entry, seq, index);
       const proof = new ExecProof({ seq, entry: index, root, aggregate: result.aggregate });
@@ -228,7 +229,7 @@ export class ExecutionProofs {
     });
   }
 
-  #blame(entry: Entry, result: JobResult & { type: "combined" }): void {
+  #reportCulprits(entry: Entry, result: JobResult & { type: "combined" }): void {
     entry.shares.condemn(result.culprits);
     for (const culprit of result.culprits) this.#options.port.report(culprit, Misbehaviour.BadShare);
   }
@@ -237,7 +238,7 @@ export class ExecutionProofs {
    * Accepts a peer's proof only from a collector whose rank has been reached. Proofs are unverified, so any
    * faulty peer could otherwise stop the fallback with a forged one.
    */
-  #consider(entry: Entry, from: ReplicaId, proof: ExecProof): void {
+  #acceptProof(entry: Entry, from: ReplicaId, proof: ExecProof): void {
     const { n } = this.#options.faults;
     const rank = (from - entry.coordinator + n) % n;
     if (entry.proof !== null || rank > Math.max(0, entry.age - 1)) return;
@@ -251,36 +252,36 @@ export class ExecutionProofs {
   #settle(entry: Entry, proof: ExecProof): void {
     entry.proof = proof;
     if (entry.execution === null) return;
-    this.#unproven -= 1;
+    this.#unprovenCount -= 1;
     // Releases the results, which can be large.
     entry.execution = { root: entry.execution.root, answered: [] };
-    entry.waiting = NOBODY;
+    entry.waiting = NO_REQUESTS;
   }
 
-  #isOutside({ seq, entry }: ExecSig | ExecProof): boolean {
+  #isOutsideWindow({ seq, entry }: ExecSig | ExecProof): boolean {
     const { window, entriesMax, executed } = this.#options;
     return entry >= entriesMax || seq > Math.max(this.#executed, executed()) + window;
   }
 
   /** The entry that a peer's message names. Null if the entry is executed and forgotten, or the peer has created too many. */
-  #open(from: ReplicaId, { seq, entry: index }: ExecSig | ExecProof): Entry | null {
+  #entryForPeer(from: ReplicaId, { seq, entry: index }: ExecSig | ExecProof): Entry | null {
     const known = this.#entries.get(seq * ENTRIES + index);
     if (known !== undefined) return known;
-    const opened = this.#opened.get(from) ?? 0;
-    if (seq <= this.#executed || opened >= OPENED_MAX) return null;
-    this.#opened.set(from, opened + 1);
-    const entry = this.#claim(seq, index);
-    entry.opener = from;
+    const created = this.#createdByPeer.get(from) ?? 0;
+    if (seq <= this.#executed || created >= CREATED_PER_PEER_MAX) return null;
+    this.#createdByPeer.set(from, created + 1);
+    const entry = this.#obtain(seq, index);
+    entry.creator = from;
     return entry;
   }
 
   #release(entry: Entry): void {
-    if (entry.opener === null) return;
-    this.#opened.set(entry.opener, (this.#opened.get(entry.opener) ?? 0) - 1);
-    entry.opener = null;
+    if (entry.creator === null) return;
+    this.#createdByPeer.set(entry.creator, (this.#createdByPeer.get(entry.creator) ?? 0) - 1);
+    entry.creator = null;
   }
 
-  #claim(seq: SequenceNumber, index: number): Entry {
+  #obtain(seq: SequenceNumber, index: number): Entry {
     const key = seq * ENTRIES + index;
     let entry = this.#entries.get(key);
     if (entry === undefined) {

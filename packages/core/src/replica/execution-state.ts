@@ -13,11 +13,17 @@ import type { ReadSource } from "./reads/read-source.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
 import type { StateParts } from "./tree-form.ts";
 
-type Passed = "self" | "clientPolicy" | "replies" | "hash" | "service";
-type Optional = "explainsFailures" | "onResults" | "observer" | "evicted" | "taken" | "onScheduledFailure";
+type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
+type OptionalOption =
+  | "explainsFailures"
+  | "onResults"
+  | "observer"
+  | "evicted"
+  | "taken"
+  | "onScheduledFailure";
 
 export interface ExecutionStateOptions
-  extends Pick<ExecutorOptions, Passed | Optional>,
+  extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,
     Pick<EpochStateOptions, "epoch" | "convert"> {
   readonly faults: FaultModel;
   readonly parameters: Parameters;

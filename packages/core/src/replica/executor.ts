@@ -58,7 +58,7 @@ export interface ExecutorOptions extends RequestRunnerOptions {
   readonly evicted?: (moved: readonly Digest[]) => void;
 }
 
-const SHORT_BYTES = 64;
+const CACHED_RESULT_BYTES_MAX = 64;
 
 /** An executed request whose client must be answered. */
 export interface Answered {
@@ -81,6 +81,11 @@ export interface Execution {
 /**
  * Applies ordered entries to the service. Whether a request is skipped depends only on the decided bytes and
  * the replicated state, so all replicas skip the same requests (dqbft.md 4.4).
+ *
+ * `execute` passes each new request of an entry to `RequestRunner`, which runs the request or defers it until
+ * there is an agreed time. `OperationRunner` calls the service for each operation and encodes the outcome.
+ * `execute` then builds a Merkle tree over the outcomes, stores each reply with its path in the
+ * `ClientTable`, and returns the root, for which `ExecutionProofs` collects a proof.
  */
 export class Executor {
   readonly #options: ExecutorOptions;
@@ -180,7 +185,7 @@ export class Executor {
    */
   wants({ client, nonce }: AssignRequest): boolean {
     const isNew = nonce > this.#options.clients.nonce(client);
-    return isNew && this.admits(client) && !this.isTooFarAhead(client, nonce);
+    return isNew && this.maySubmit(client) && !this.isTooFarAhead(client, nonce);
   }
 
   /**
@@ -192,7 +197,7 @@ export class Executor {
   }
 
   /** Whether the client policy lets this client submit requests in the current state. */
-  admits(client: Digest): boolean {
+  maySubmit(client: Digest): boolean {
     const { clientPolicy, clients } = this.#options;
     if (clientPolicy.type === "list") return clientPolicy.clients.has(client);
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
@@ -207,15 +212,15 @@ export class Executor {
     const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
     const requests = requestsOf(delivery.value, hash);
     // Latest timestamp of each client within this batch. A batch of one request needs no such map.
-    const within = requests.length > 1 ? new Map<Digest, number>() : null;
+    const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
       // The results of one entry are limited, as small requests can have large results. The rest can be
       // ordered again.
       if (entry.bytes >= LIMITS.entryResultsBytesMax || this.#hasEnded) break;
-      if (this.#takeOfHost(request, delivery.seq)) continue;
-      const last = within?.get(request.client) ?? lastOrdered(request.client, clients, time);
+      if (this.#executeHostRequest(request, delivery.seq)) continue;
+      const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
       if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
-      within?.set(request.client, request.timestamp);
+      lastInBatch?.set(request.client, request.timestamp);
       this.#run(request, entry);
     }
     if (!this.#hasEnded) this.#runner.endEntry(entry);
@@ -227,7 +232,7 @@ export class Executor {
   }
 
   /** Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it is one of these. */
-  #takeOfHost(request: Request, seq: SequenceNumber): boolean {
+  #executeHostRequest(request: Request, seq: SequenceNumber): boolean {
     const { epoch, taken } = this.#options;
     if (this.#runner.takeReading(request)) return true;
     if (epoch?.isReady(request) !== true) return false;
@@ -253,7 +258,7 @@ export class Executor {
     if (this.isTooFarAhead(request.client, request.timestamp)) return false;
     if (request.valid !== true) return false;
     if (this.isAdmission(request)) return true;
-    if (!this.admits(request.client)) return false;
+    if (!this.maySubmit(request.client)) return false;
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 
@@ -296,7 +301,7 @@ function leafOf(request: Request, results: readonly Uint8Array[], hash: Hash): D
   if (outcome !== null && sameResults(outcome.results, results)) return outcome.leaf;
   const leaf = requestLeaf(request, results, hash);
   // Only a single short result is cached, to keep the memory cost negligible.
-  const short = results.length === 1 && (results[0]?.length ?? 0) <= SHORT_BYTES;
+  const short = results.length === 1 && (results[0]?.length ?? 0) <= CACHED_RESULT_BYTES_MAX;
   request.outcome = short ? { results, leaf } : null;
   return leaf;
 }

@@ -3,7 +3,7 @@ import { PlainDataError } from "../service/canonical-json.ts";
 /** Longest text that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;
 /** Error classes that the JavaScript runtime itself also throws. */
-const OF_RUNTIME = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
+const RUNTIME_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
 
 /**
  * The text that the client of a failed command gets: the message that the service threw. The text becomes
@@ -22,7 +22,7 @@ export function failureText(error: unknown): string {
 function textOf(error: unknown): string {
   if (typeof error === "string") return error;
   if (!(error instanceof Error)) return "";
-  const type = OF_RUNTIME.find((each) => error instanceof each);
+  const type = RUNTIME_ERRORS.find((each) => error instanceof each);
   if (type !== undefined && !(error instanceof PlainDataError)) return `the service threw a ${type.name}`;
   // Node's own errors have a code that starts with `ERR_`, and their messages may differ between versions.
   if ("code" in error && String(error.code).startsWith("ERR_")) return "";

@@ -9,7 +9,7 @@ const REPLY_BYTES = 256;
 const DIGEST_BYTES = 32;
 const RESULT_BYTES = 64;
 /** The queue is compacted when its dead entries outnumber its live entries by more than this. */
-const FORGOTTEN_TURNS = 64;
+const DEAD_ENTRIES_MAX = 64;
 
 /** An executed request's answer, kept for a client that did not get it. */
 export interface KeptReply {
@@ -24,13 +24,13 @@ export interface KeptReply {
   readonly results: readonly Uint8Array[];
 }
 
-interface Kept {
+interface ClientReply {
   readonly client: Digest;
   readonly reply: KeptReply;
 }
 
 /** An entry of the eviction queue. */
-interface Turn {
+interface QueueEntry {
   readonly client: Digest;
   /** Null once the reply is forgotten. */
   reply: KeptReply | null;
@@ -56,9 +56,9 @@ function bytesOf(reply: KeptReply): number {
 export class KeptReplies {
   readonly #bytesMax: number;
   /** The kept replies in the order of execution. */
-  #queue: Turn[] = [];
+  #queue: QueueEntry[] = [];
   #head = 0;
-  readonly #turns = new Map<KeptReply, Turn>();
+  readonly #entryByReply = new Map<KeptReply, QueueEntry>();
   #bytes = 0;
 
   constructor(bytesMax: number = KEPT_BYTES_MAX) {
@@ -76,9 +76,9 @@ export class KeptReplies {
 
   /** Appends the most recently executed reply. */
   add(client: Digest, reply: KeptReply): void {
-    const turn: Turn = { client, reply };
-    this.#queue.push(turn);
-    this.#turns.set(reply, turn);
+    const entry: QueueEntry = { client, reply };
+    this.#queue.push(entry);
+    this.#entryByReply.set(reply, entry);
     this.#bytes += bytesOf(reply);
   }
 
@@ -87,12 +87,12 @@ export class KeptReplies {
    * client.
    */
   forget(reply: KeptReply): void {
-    const turn = this.#turns.get(reply);
-    if (turn === undefined) return;
-    turn.reply = null;
-    this.#turns.delete(reply);
+    const entry = this.#entryByReply.get(reply);
+    if (entry === undefined) return;
+    entry.reply = null;
+    this.#entryByReply.delete(reply);
     this.#bytes -= bytesOf(reply);
-    if (this.#queue.length <= 2 * this.#turns.size + FORGOTTEN_TURNS) return;
+    if (this.#queue.length <= 2 * this.#entryByReply.size + DEAD_ENTRIES_MAX) return;
     this.#queue = this.#queue.filter((each) => each.reply !== null);
     this.#head = 0;
   }
@@ -100,9 +100,9 @@ export class KeptReplies {
   /**
    * Removes and returns the oldest reply if the size limit is exceeded. The newest reply is never removed.
    */
-  takeExcess(): Kept | null {
+  takeExcess(): ClientReply | null {
     while (this.#bytes > this.#bytesMax && this.#head < this.#queue.length - 1) {
-      const { client, reply } = this.#queue[this.#head] as Turn;
+      const { client, reply } = this.#queue[this.#head] as QueueEntry;
       this.#head += 1;
       if (reply === null) continue;
       this.forget(reply);
@@ -112,8 +112,8 @@ export class KeptReplies {
   }
 
   /** Rebuilds the queue from all replies of a loaded state, given in any order. */
-  load(kept: readonly Kept[]): void {
-    this.#turns.clear();
+  load(kept: readonly ClientReply[]): void {
+    this.#entryByReply.clear();
     this.#bytes = 0;
     this.#queue = [];
     this.#head = 0;
@@ -121,6 +121,6 @@ export class KeptReplies {
   }
 }
 
-function inOrderOfExecution({ reply: a }: Kept, { reply: b }: Kept): number {
+function inOrderOfExecution({ reply: a }: ClientReply, { reply: b }: ClientReply): number {
   return a.seq - b.seq || a.entry - b.entry || a.index - b.index;
 }

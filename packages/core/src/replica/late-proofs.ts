@@ -31,7 +31,7 @@ export interface LateProofsOptions {
 }
 
 /** An entry whose proof this replica combines again. */
-interface Asked {
+interface LateProof {
   readonly claim: ExecutionClaim;
   readonly shares: ShareCollection;
   /** The requests that wait for the proof, by client and timestamp. */
@@ -48,7 +48,7 @@ interface Asked {
  */
 export class LateProofs {
   readonly #options: LateProofsOptions;
-  readonly #asked = new BoundedMap<string, Asked>(LATE_PROOFS_MAX);
+  readonly #proofs = new BoundedMap<string, LateProof>(LATE_PROOFS_MAX);
   #budget = LATE_PROOFS_MAX;
   #isUsed = false;
 
@@ -66,42 +66,48 @@ export class LateProofs {
 
     this.#budget -= 1;
     const { timestamp } = kept;
-    const asked = this.#asked.get(nameOf(kept)) ?? this.#begin(client, kept);
+    const late = this.#proofs.get(keyOf(kept)) ?? this.#begin(client, kept);
     const request = { client, timestamp, reply: null };
     // The share is sent again, because a peer drops shares for an entry until the client has asked that peer
     // too.
-    if (asked.own !== null) this.#options.port.broadcast(asked.own);
-    if (asked.proof === null) asked.waiting.set(`${client}${timestamp}`, request);
-    else this.#options.answer(asked.proof, [request]);
+    if (late.own !== null) this.#options.port.broadcast(late.own);
+    if (late.proof === null) late.waiting.set(`${client}${timestamp}`, request);
+    else this.#options.answer(late.proof, [request]);
   }
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
-    const asked = this.#isUsed ? this.#asked.get(nameOf(message)) : undefined;
-    if (asked?.shares.add(from, message.root, message.share) === true) this.#combine(asked);
+    const late = this.#isUsed ? this.#proofs.get(keyOf(message)) : undefined;
+    if (late?.shares.add(from, message.root, message.share) === true) this.#combine(late);
   }
 
-  #begin(client: Digest, kept: KeptReply): Asked {
+  #begin(client: Digest, kept: KeptReply): LateProof {
     const { self, hash, jobs, port } = this.#options;
     const { seq, entry, timestamp, results, path } = kept;
     const leaf = requestLeaf({ client, timestamp }, results, hash);
     const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
     const claim = { type: "execution", seq, entry, root } as const;
-    const asked: Asked = { claim, shares: new ShareCollection(), waiting: new Map(), own: null, proof: null };
-    this.#asked.set(nameOf(kept), asked);
+    const late: LateProof = {
+      claim,
+      shares: new ShareCollection(),
+      waiting: new Map(),
+      own: null,
+      proof: null,
+    };
+    this.#proofs.set(keyOf(kept), late);
     this.#isUsed = true;
     jobs.certify(claim, (result) => {
       if (result.type !== "certified") return;
-      asked.own = new ExecSig({ seq, entry, root, share: result.share });
-      port.broadcast(asked.own);
-      this.onExecSig(self, asked.own);
+      late.own = new ExecSig({ seq, entry, root, share: result.share });
+      port.broadcast(late.own);
+      this.onExecSig(self, late.own);
     });
-    return asked;
+    return late;
   }
 
-  #combine(asked: Asked): void {
+  #combine(late: LateProof): void {
     const { faults, jobs, port, answer } = this.#options;
-    const { claim, shares, waiting } = asked;
-    if (asked.proof !== null || shares.combining) return;
+    const { claim, shares, waiting } = late;
+    if (late.proof !== null || shares.combining) return;
     const supporting = shares.supporting(claim.root, faults.oneCorrect);
     if (supporting.length < faults.oneCorrect) return;
 
@@ -111,14 +117,14 @@ export class LateProofs {
       if (result.type !== "combined") return;
       shares.condemn(result.culprits);
       for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
-      if (result.aggregate === null) return this.#combine(asked);
-      asked.proof = new ExecProof({ ...claim, aggregate: result.aggregate });
-      answer(asked.proof, [...waiting.values()]);
+      if (result.aggregate === null) return this.#combine(late);
+      late.proof = new ExecProof({ ...claim, aggregate: result.aggregate });
+      answer(late.proof, [...waiting.values()]);
       waiting.clear();
     });
   }
 }
 
-function nameOf({ seq, entry }: { readonly seq: number; readonly entry: number }): string {
+function keyOf({ seq, entry }: { readonly seq: number; readonly entry: number }): string {
   return `${seq} ${entry}`;
 }

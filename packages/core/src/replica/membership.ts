@@ -52,9 +52,9 @@ export class Membership implements Members, PagedState {
   readonly pageCount = 1;
   readonly #options: MembershipOptions;
   /** The roster after the last executed slot. */
-  #state: Roster = GENESIS_ROSTER;
-  /** The newest roster that this replica ever executed. After a restart, `#state` can be older. */
-  #known: Roster = GENESIS_ROSTER;
+  #executedRoster: Roster = GENESIS_ROSTER;
+  /** The newest roster that this replica ever executed. After a restart, `#executedRoster` can be older. */
+  #newestRoster: Roster = GENESIS_ROSTER;
   #dirty = true;
   readonly #tables = new Map<Configuration, Digest>();
 
@@ -63,17 +63,17 @@ export class Membership implements Members, PagedState {
   }
 
   get configuration(): Configuration {
-    return this.#known.configuration;
+    return this.#newestRoster.configuration;
   }
 
   get executed(): Configuration {
-    return this.#state.configuration;
+    return this.#executedRoster.configuration;
   }
 
   get ownSince(): Configuration {
     const { self, identities } = this.#options;
     if (identities === null) return 0;
-    const current = this.#known.identity(self, this.configuration);
+    const current = this.#newestRoster.identity(self, this.configuration);
     const { bootEpoch } = current ?? identities.genesis[self] ?? { bootEpoch: -1 };
     if (bootEpoch !== identities.own.bootEpoch) return Number.POSITIVE_INFINITY;
     return current?.configuration ?? 0;
@@ -82,11 +82,11 @@ export class Membership implements Members, PagedState {
   /** The boot epoch of a replica's identity after the last executed slot. */
   epochOf(replica: ReplicaId): number {
     const genesis = this.#options.identities?.genesis[replica]?.bootEpoch ?? 0;
-    return this.#state.identity(replica, this.executed)?.bootEpoch ?? genesis;
+    return this.#executedRoster.identity(replica, this.executed)?.bootEpoch ?? genesis;
   }
 
   since(replica: ReplicaId, configuration: Configuration): Configuration {
-    const identity = this.#known.identity(replica, configuration);
+    const identity = this.#newestRoster.identity(replica, configuration);
     return identity === undefined ? Number.POSITIVE_INFINITY : (identity?.configuration ?? 0);
   }
 
@@ -94,7 +94,7 @@ export class Membership implements Members, PagedState {
     if (configuration > this.configuration) return null;
     const known = this.#tables.get(configuration);
     if (known !== undefined) return known;
-    const table = this.#known.table(configuration, this.#options.hash);
+    const table = this.#newestRoster.table(configuration, this.#options.hash);
     if (table !== null) this.#tables.set(configuration, table);
     return table;
   }
@@ -124,7 +124,7 @@ export class Membership implements Members, PagedState {
     const { replica, predecessor, subsystem, valid } = admission;
     if (valid !== true || this.hostOf(key) !== replica || this.executed >= CONFIGURATION_MAX) return false;
     if (predecessor !== this.epochOf(replica) || subsystem.bootEpoch === predecessor) return false;
-    const member = this.#state.of(replica);
+    const member = this.#executedRoster.of(replica);
     if (member !== null && seq < member.seq + backOff(member.admissions)) return false;
     return !this.#isUsed(subsystem) && this.#hasApproval(admission, key);
   }
@@ -132,20 +132,20 @@ export class Membership implements Members, PagedState {
   /** Executes an admission. Returns whether it succeeded. */
   admit(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
     if (!this.admits(admission, key, seq)) return false;
-    this.#state = this.#state.admit(admission.replica, admission.subsystem, seq);
+    this.#executedRoster = this.#executedRoster.admit(admission.replica, admission.subsystem, seq);
     this.#dirty = true;
-    this.#learn(this.#state);
+    this.#learn(this.#executedRoster);
     return true;
   }
 
   /** Restores a roster from this replica's log. */
   recover(roster: Roster): void {
-    if (roster.configuration > this.configuration) this.#known = roster;
+    if (roster.configuration > this.configuration) this.#newestRoster = roster;
   }
 
   /** After a restart, gives the driver the known keys, which it needs to verify the first message. */
   start(): void {
-    if (this.configuration > 0) this.#options.push({ type: "configure", roster: this.#known });
+    if (this.configuration > 0) this.#options.push({ type: "configure", roster: this.#newestRoster });
   }
 
   takeDirty(): readonly number[] {
@@ -155,21 +155,21 @@ export class Membership implements Members, PagedState {
   }
 
   page(_index: number): Uint8Array {
-    return encodeRoster(this.#state);
+    return encodeRoster(this.#executedRoster);
   }
 
   load(pages: readonly Uint8Array[]): void {
     const [page] = pages;
     if (page === undefined || pages.length !== 1) throw new DecodeError("a roster of another shape");
-    this.#state = decodeRoster(page);
+    this.#executedRoster = decodeRoster(page);
     this.#dirty = true;
-    this.#learn(this.#state);
+    this.#learn(this.#executedRoster);
   }
 
   /** Adopts a newer roster, and persists it before any message certified in the new configuration is sent. */
   #learn(roster: Roster): void {
     if (roster.configuration <= this.configuration) return;
-    this.#known = roster;
+    this.#newestRoster = roster;
     this.#options.push({ type: "persist", record: { instance: ROOT, seq: 0, message: roster } });
     this.#options.push({ type: "configure", roster });
   }
@@ -195,7 +195,7 @@ export class Membership implements Members, PagedState {
    */
   #isUsed(subsystem: SubsystemIdentity): boolean {
     const genesis: readonly Keys[] = this.#options.identities?.genesis ?? [];
-    const admitted: readonly Keys[] = this.#state.members.flatMap(({ identities }) => identities);
+    const admitted: readonly Keys[] = this.#executedRoster.members.flatMap(({ identities }) => identities);
     return [...genesis, ...admitted].some(
       (keys) =>
         sameBytes(keys.identityKey, subsystem.identityKey) || sameBytes(keys.shareKey, subsystem.shareKey),

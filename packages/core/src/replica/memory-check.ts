@@ -47,34 +47,34 @@ export class MemoryCheck implements Outbox {
   /**
    * Whether data of earlier runs is lost and peers may still know a later milestone. The flag is persisted.
    */
-  #lost: boolean;
+  #isDataLost: boolean;
   /** The newest known milestone of each replica. */
   readonly #newest: number[];
   /** For each peer, the newest milestone of this replica that the peer has reported. */
-  readonly #heard = new Map<ReplicaId, number>();
+  readonly #reportedByPeer = new Map<ReplicaId, number>();
   /**
    * The number of statuses from each peer that has sent no milestones. Null if every peer must send
    * milestones.
    */
   readonly #statuses: Map<ReplicaId, number> | null;
   /** The `certify` effects held back until signing is safe; null once they are released. */
-  #withheld: Effect[] | null = [];
-  #isOld = false;
+  #withheldEffects: Effect[] | null = [];
+  #isOldCopy = false;
   /** Whether this replica has signed anything since it started. */
-  #hasSigned = false;
+  #hasSignedSinceStart = false;
   /** Whether this replica has signed anything since it last raised its milestone. */
-  #signed = false;
-  /** Whether the milestones or the `#lost` flag have changes that are not persisted yet. */
-  #changed = false;
+  #hasSignedSinceMilestone = false;
+  /** Whether the milestones or the `#isDataLost` flag have changes that are not persisted yet. */
+  #isDirty = false;
   /** Whether enough peers for a quorum had agreed one status period ago. */
-  #couldDecide = false;
+  #hadQuorum = false;
 
   constructor({ self, faults, parameters, outbox, origin }: MemoryCheckOptions) {
     this.#self = self;
     this.#faults = faults;
     this.#outbox = outbox;
     this.#port = new Port(outbox, ROOT);
-    this.#lost = origin.lost;
+    this.#isDataLost = origin.lost;
     this.#newest = Array.from({ length: faults.n }, () => 0);
     this.#statuses = hasFeature(parameters, "milestones") ? null : new Map();
   }
@@ -84,33 +84,33 @@ export class MemoryCheck implements Outbox {
    * current.
    */
   get withholds(): boolean {
-    return this.#withheld !== null;
+    return this.#withheldEffects !== null;
   }
 
   push(effect: Effect): void {
     if (effect.type !== "certify") return this.#outbox.push(effect);
-    if (this.#withheld !== null) return void this.#withheld.push(effect);
-    if (!this.#hasSigned) this.#announceLife();
-    this.#signed = true;
+    if (this.#withheldEffects !== null) return void this.#withheldEffects.push(effect);
+    if (!this.#hasSignedSinceStart) this.#announceFirstSignature();
+    this.#hasSignedSinceMilestone = true;
     this.#outbox.push(effect);
   }
 
   /** Restores the milestones from this replica's log. */
   recover({ asks, newest }: Milestones): void {
-    this.#lost ||= asks;
+    this.#isDataLost ||= asks;
     for (const [replica, milestone] of newest.entries()) this.#learn(replica, milestone);
-    this.#changed = false;
+    this.#isDirty = false;
   }
 
   /** Starts the check after recovery. Nothing is written to the log before this call. */
   start(): void {
-    if (this.#lost) this.#save();
-    this.#judge();
+    if (this.#isDataLost) this.#save();
+    this.#evaluateReports();
     this.announce();
   }
 
   announce(): void {
-    this.#port.broadcast(this.#message(this.#withheld !== null));
+    this.#port.broadcast(this.#message(this.#withheldEffects !== null));
   }
 
   /**
@@ -118,91 +118,93 @@ export class MemoryCheck implements Outbox {
    * agreed for a whole period.
    */
   renew(): void {
-    if (this.#signed) this.#setMilestone();
-    if (this.#changed) this.#save();
-    const canDecide = this.#agreeing() >= this.#faults.quorumBeside(1);
-    if (canDecide && this.#couldDecide && !this.#isOld) this.#release();
-    this.#couldDecide = canDecide;
+    if (this.#hasSignedSinceMilestone) this.#setMilestone();
+    if (this.#isDirty) this.#save();
+    const hasQuorum = this.#confirmingPeers() >= this.#faults.quorumBeside(1);
+    if (hasQuorum && this.#hadQuorum && !this.#isOldCopy) this.#release();
+    this.#hadQuorum = hasQuorum;
   }
 
   /** Counts the statuses of peers that have sent no milestones. */
   onStatus(from: ReplicaId): void {
-    if (this.#statuses === null || this.#withheld === null || this.#heard.has(from)) return;
+    if (this.#statuses === null || this.#withheldEffects === null || this.#reportedByPeer.has(from)) return;
     this.#statuses.set(from, (this.#statuses.get(from) ?? 0) + 1);
-    this.#judge();
+    this.#evaluateReports();
   }
 
   onMilestones(from: ReplicaId, { asks, newest }: Milestones): void {
     if (newest.length !== this.#faults.n) return this.#port.report(from, Misbehaviour.BadValue);
     this.#learn(from, newest[from] ?? 0);
     this.#statuses?.delete(from);
-    this.#heard.set(from, newest[this.#self] ?? 0);
-    this.#judge();
+    this.#reportedByPeer.set(from, newest[this.#self] ?? 0);
+    this.#evaluateReports();
     if (asks) this.#port.send(from, this.#message(false));
   }
 
-  #judge(): void {
+  #evaluateReports(): void {
     const { n, oneCorrect, available } = this.#faults;
-    const vouched = this.#unknown().sort((a, b) => b - a)[oneCorrect - 1];
-    if (vouched !== undefined && !this.#lost) return this.#refuse();
-    if (vouched !== undefined) this.#learn(this.#self, vouched);
+    const confirmed = this.#laterReports().sort((a, b) => b - a)[oneCorrect - 1];
+    if (confirmed !== undefined && !this.#isDataLost) return this.#refuse();
+    if (confirmed !== undefined) this.#learn(this.#self, confirmed);
     // Counting this replica, all but f replicas know no later milestone, so f + 1 peers can never report one.
-    if (this.#lost && this.#heard.size - this.#unknown().length + 1 >= available) {
-      this.#lost = false;
-      this.#changed = true;
+    if (this.#isDataLost && this.#reportedByPeer.size - this.#laterReports().length + 1 >= available) {
+      this.#isDataLost = false;
+      this.#isDirty = true;
     }
-    if (this.#agreeing() >= Math.min(oneCorrect, n - 1)) this.#release();
+    if (this.#confirmingPeers() >= Math.min(oneCorrect, n - 1)) this.#release();
   }
 
   /** The milestones of this replica, as reported by peers, that are later than its own newest milestone. */
-  #unknown(): number[] {
+  #laterReports(): number[] {
     const own = this.#newest[this.#self] ?? 0;
-    return [...this.#heard.values()].filter((milestone) => milestone > own);
+    return [...this.#reportedByPeer.values()].filter((milestone) => milestone > own);
   }
 
   /** Number of peers whose reports allow this replica to sign. */
-  #agreeing(): number {
+  #confirmingPeers(): number {
     const counts = [...(this.#statuses?.values() ?? [])];
     const withoutMilestones = counts.filter((count) => count >= STATUSES_WITHOUT_MILESTONES).length;
-    return withoutMilestones + this.#heard.size - (this.#lost ? 0 : this.#unknown().length);
+    return (
+      withoutMilestones + this.#reportedByPeer.size - (this.#isDataLost ? 0 : this.#laterReports().length)
+    );
   }
 
   #refuse(): void {
-    if (this.#isOld) return;
-    this.#isOld = true;
-    this.#withheld ??= [];
+    if (this.#isOldCopy) return;
+    this.#isOldCopy = true;
+    this.#withheldEffects ??= [];
     this.#port.report(this.#self, Misbehaviour.OldMemory);
   }
 
   #release(): void {
-    const withheld = this.#withheld ?? [];
-    this.#withheld = null;
+    const withheld = this.#withheldEffects ?? [];
+    this.#withheldEffects = null;
     for (const effect of withheld) this.push(effect);
   }
 
   /** Persists and broadcasts a new milestone, so that peers learn of this run before its first signature. */
-  #announceLife(): void {
-    this.#hasSigned = true;
+  #announceFirstSignature(): void {
+    this.#hasSignedSinceStart = true;
     this.#setMilestone();
     this.#save();
     this.announce();
   }
 
   #setMilestone(): void {
-    this.#signed = false;
+    this.#hasSignedSinceMilestone = false;
     this.#learn(this.#self, (this.#newest[this.#self] ?? 0) + 1);
   }
 
   #learn(replica: ReplicaId, milestone: number): void {
     if (milestone <= (this.#newest[replica] ?? 0)) return;
     this.#newest[replica] = milestone;
-    this.#changed = true;
+    this.#isDirty = true;
   }
 
   /** Persists the milestones before any later message is sent. */
   #save(): void {
-    this.#changed = false;
-    this.#port.persist(0, this.#message(this.#lost));
+    this.#isDirty = false;
+    this.#port.persist(0, this.#message(this.#isDataLost));
   }
 
   #message(asks: boolean): Milestones {

@@ -9,7 +9,7 @@ import type { KeptReply } from "./kept-replies.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
 /** The parts of a replica from which a repeated request is answered. */
-interface Answering {
+interface ReplySources {
   readonly clients: ClientTable;
   readonly proofs: ExecutionProofs;
   readonly time?: AgreedTime;
@@ -21,7 +21,7 @@ interface Answering {
  * Answers a repeated request from the client table: with a proven reply if the proof is known, and with a plain one. Returns the code
  * with which the request must be refused instead, or null.
  */
-export function answerAgain(request: Request, parts: Answering): RefusalCode | null {
+export function answerAgain(request: Request, parts: ReplySources): RefusalCode | null {
   const { clients, proofs, reply, time, epoch } = parts;
   const deferred = time?.deferred
     .of(request.client)
@@ -31,7 +31,7 @@ export function answerAgain(request: Request, parts: Answering): RefusalCode | n
   if (deferred !== undefined)
     return deferred.request.digest === request.digest ? null : RefusalCode.TimestampUsed;
   const kept = clients.reply(request.client, request.timestamp);
-  if (kept === undefined) return fateOf(request, clients);
+  if (kept === undefined) return refusalCodeOf(request, clients);
   if (kept.request !== request.digest) return RefusalCode.TimestampUsed;
 
   // Receipts need a verified proof. So do replies from earlier epochs, whose proofs are gone: browsers accept
@@ -49,7 +49,7 @@ export function answerAgain(request: Request, parts: Answering): RefusalCode | n
  * The refusal code for an old request without a kept reply. `Superseded` is used only if the request certainly never executed, because
  * the client then submits the commands again as a new request.
  */
-function fateOf({ client, timestamp }: Request, clients: ClientTable): RefusalCode {
+function refusalCodeOf({ client, timestamp }: Request, clients: ClientTable): RefusalCode {
   if (clients.hasExpired(client, timestamp)) return RefusalCode.Expired;
   return clients.hasForgotten(client, timestamp) ? RefusalCode.TimestampUsed : RefusalCode.Superseded;
 }

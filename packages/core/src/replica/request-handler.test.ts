@@ -67,7 +67,7 @@ class Stage {
       parameters: defaultParameters(3, { pipeline: 4, intakeBytesMax: 4096, batchBytes: 1000 }),
       clients: this.clients,
       executor: {
-        admits: () => this.admitted,
+        maySubmit: () => this.admitted,
         isAdmission: () => false,
         isTooFarAhead: () => false,
         anyone: true,

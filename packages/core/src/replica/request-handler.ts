@@ -21,7 +21,7 @@ const FORWARDED_SHARE = 4;
  * Maximum bytes of requests forwarded to a new primary at once: 8 MiB. The remaining requests are forwarded
  * when half of their timeout has passed.
  */
-const HANDOVER_BYTES_MAX = 8_388_608;
+const FORWARD_AT_ONCE_BYTES_MAX = 8_388_608;
 
 export interface RequestHandlerOptions {
   readonly self: ReplicaId;
@@ -37,7 +37,7 @@ export interface RequestHandlerOptions {
 }
 
 /**
- * Admits client requests and sends replies (DQBFT 3.2.6; dqbft.md 4.1). An admitted request waits in the
+ * Accepts client requests and sends replies (DQBFT 3.2.6; dqbft.md 4.1). An accepted request waits in the
  * `RequestQueue` until the orderer takes it in a batch. After the `Executor` has run the batch, the reply is sent
  * either directly (`onAnswered`) or once `ExecutionProofs` has a proof (`onProven`). A repeated request is
  * answered from the `ClientTable`.
@@ -81,10 +81,10 @@ export class RequestHandler {
   submit(request: Request): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
-    if (this.#isOfHost(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
+    if (this.#isHostRequest(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (!this.#isNew(request)) return this.#answerAgain(request);
-    const unadmitted = this.#unadmitted(client);
-    if (unadmitted !== null) return this.#refuse(request, unadmitted);
+    const refusal = this.#policyRefusal(client);
+    if (refusal !== null) return this.#refuse(request, refusal);
     if (this.#options.executor.isAdmission(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (this.#options.executor.isTooFarAhead(client, timestamp))
       return this.#refuse(request, RefusalCode.TooFarAhead);
@@ -113,7 +113,7 @@ export class RequestHandler {
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
     if (this.#options.executor.isAdmission(request)) return this.#onAdmission(request);
     if (!this.#isNew(request) || !this.#coordinates(client)) return;
-    if (this.#unadmitted(client) === null) this.#queue.add(request, true);
+    if (this.#policyRefusal(client) === null) this.#queue.add(request, true);
   }
 
   /**
@@ -126,7 +126,7 @@ export class RequestHandler {
       this.#isNew(request) &&
       executor.wouldAdmit(request, (epoch?.slotsBefore ?? 0) + orderer.executed + 1)
     )
-      this.#holdOfHost(request);
+      this.#queueHostRequest(request);
   }
 
   /**
@@ -134,21 +134,21 @@ export class RequestHandler {
    * because replicas that wait for the reading would otherwise suspect a correct primary.
    */
   onReading(request: Request): void {
-    if (this.#isNew(request) && this.#holdOfHost(request)) this.#readings += 1;
+    if (this.#isNew(request) && this.#queueHostRequest(request)) this.#readings += 1;
   }
 
   /** Queues an authentic request if it is the awaited `Ready` of a member of the next epoch. */
   onReady(request: Request): void {
     if (!this.#isReady(request) || !this.#isNew(request)) return;
     this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
-    this.#holdOfHost(request);
+    this.#queueHostRequest(request);
   }
 
   /**
    * Queues a request that a replica has signed with its host key, or waits for the request's coordinator to
    * propose it. Returns whether the request was added to the queue.
    */
-  #holdOfHost(request: Request): boolean {
+  #queueHostRequest(request: Request): boolean {
     const { client, timestamp } = request;
     // Readings, readmissions and `Ready` requests share the host key but number their timestamps separately.
     // A `Ready` that is no longer awaited never executes, so it is dropped if it occupies this request's
@@ -206,12 +206,12 @@ export class RequestHandler {
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
     const may = (request: Request): boolean =>
-      this.#isOfHost(request)
+      this.#isHostRequest(request)
         ? this.#mayPropose(request)
-        : this.#coordinates(request.client) && executor.admits(request.client);
+        : this.#coordinates(request.client) && executor.maySubmit(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
       const coordinator = this.coordinatorOf(request.client);
-      if (coordinator === self) continue; // The client is no longer admitted.
+      if (coordinator === self) continue; // The client policy no longer allows this client.
       orderer.routing.expect(request, coordinator);
       this.#forward(request);
     }
@@ -225,15 +225,17 @@ export class RequestHandler {
     const { executor, epoch } = this.#options;
     if (epoch?.hasEnded === true) return false;
     const waiting = this.#queue.of(client).filter((request) => this.#isNew(request));
-    const ofHost = waiting.some((request) => executor.isAdmission(request) || this.#isOfHost(request));
-    if (this.#unadmitted(client) !== null && !ofHost) return false;
+    const hasHostRequest = waiting.some(
+      (request) => executor.isAdmission(request) || this.#isHostRequest(request),
+    );
+    if (this.#policyRefusal(client) !== null && !hasHostRequest) return false;
     for (const request of waiting) this.#forward(request);
     return waiting.length > 0;
   }
 
   /** Queues again the requests of a local proposal that a view change dropped or replaced (dqbft.md 4.1). */
   onDropped(requests: readonly Request[]): void {
-    for (const { client } of requests) this.#queue.settle(client, this.#settledOf(client));
+    for (const { client } of requests) this.#queue.settle(client, this.#lastSettled(client));
     this.onDelivered(requests);
   }
 
@@ -246,7 +248,7 @@ export class RequestHandler {
     if (routing.partitioned) return;
     const isOurs = (client: Digest): boolean => this.#coordinates(client);
     this.#queue.adoptParked(isOurs);
-    let room = HANDOVER_BYTES_MAX;
+    let room = FORWARD_AT_ONCE_BYTES_MAX;
     for (const request of this.#queue.yield(isOurs)) {
       room -= request.bytes.length;
       if (room >= 0) this.#forward(request);
@@ -260,7 +262,7 @@ export class RequestHandler {
   onInstalled(): void {
     const { orderer } = this.#options;
     this.#queue.settleAll((client) => {
-      const last = this.#settledOf(client);
+      const last = this.#lastSettled(client);
       orderer.routing.served(client, last);
       return last;
     });
@@ -324,7 +326,8 @@ export class RequestHandler {
 
   #mayPropose(request: Request): boolean {
     const { executor, orderer } = this.#options;
-    const anyone = orderer.routing.partitioned && (executor.isAdmission(request) || this.#isOfHost(request));
+    const anyone =
+      orderer.routing.partitioned && (executor.isAdmission(request) || this.#isHostRequest(request));
     return anyone || this.#coordinates(request.client);
   }
 
@@ -339,7 +342,7 @@ export class RequestHandler {
   /**
    * Whether the request is a clock reading or a `Ready`. Replicas submit these requests, and get no reply.
    */
-  #isOfHost(request: Request): boolean {
+  #isHostRequest(request: Request): boolean {
     return this.#isReading(request) || this.#isReady(request);
   }
 
@@ -355,7 +358,7 @@ export class RequestHandler {
   }
 
   /** The timestamp up to which held requests under this key are dropped. A host repeats a request that is dropped too early. */
-  #settledOf(client: Digest): number {
+  #lastSettled(client: Digest): number {
     const { clients, time } = this.#options;
     return Math.max(lastOrdered(client, clients, time), time?.lastReading(client) ?? 0);
   }
@@ -364,9 +367,9 @@ export class RequestHandler {
     return this.coordinatorOf(client) === this.#options.self;
   }
 
-  #unadmitted(client: Digest): RefusalCode | null {
+  #policyRefusal(client: Digest): RefusalCode | null {
     const { executor } = this.#options;
-    if (executor.admits(client)) return null;
+    if (executor.maySubmit(client)) return null;
     return executor.anyone ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
   }
 

@@ -29,7 +29,7 @@ export interface RootHandlers {
   readonly reads: CertifiedReads;
 }
 
-const PLAIN: readonly (abstract new (...args: never[]) => Message)[] = [
+const UNCHECKED_KINDS: readonly (abstract new (...args: never[]) => Message)[] = [
   ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
   ...[HandoverShare, FetchAnchor],
@@ -43,11 +43,11 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   if (message instanceof CheckpointProof) return [checkpointCheck(faults, message)];
   if (message instanceof Anchor) return [anchorCheck(faults, message)];
   if (message instanceof Forward) return forwardChecks(message);
-  // The messages in `PLAIN` need no check on arrival. A share is verified when it is combined, a proof of
+  // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
   // execution by the client, and a piece of a state against the certified root. For the rest, the
   // authenticated link suffices.
-  const plain = PLAIN.some((kind) => message instanceof kind);
-  return plain ? [] : null;
+  const isUnchecked = UNCHECKED_KINDS.some((kind) => message instanceof kind);
+  return isUnchecked ? [] : null;
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */

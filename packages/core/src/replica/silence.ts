@@ -11,23 +11,23 @@ export class Silence {
   /** Peers that have sent no status for two periods. Only this class changes the set. */
   readonly unheard: Set<ReplicaId> = new Set();
   /** The entries of `silent` that this class added. A status removes only these entries. */
-  readonly #ours = new Set<ReplicaId>();
+  readonly #addedToSilent = new Set<ReplicaId>();
   /**
    * The peers that sent a status in this period and in the previous one. At the start, the previous one has
    * all peers.
    */
-  #heard = new Set<ReplicaId>();
-  #heardBefore: Set<ReplicaId>;
+  #heardThisPeriod = new Set<ReplicaId>();
+  #heardLastPeriod: Set<ReplicaId>;
 
   constructor(peers: readonly ReplicaId[]) {
     this.#peers = peers;
-    this.#heardBefore = new Set(peers);
+    this.#heardLastPeriod = new Set(peers);
   }
 
   onStatus(from: ReplicaId): void {
-    this.#heard.add(from);
+    this.#heardThisPeriod.add(from);
     this.unheard.delete(from);
-    if (this.#ours.delete(from)) this.silent.delete(from);
+    if (this.#addedToSilent.delete(from)) this.silent.delete(from);
   }
 
   /**
@@ -36,13 +36,13 @@ export class Silence {
    */
   renew(): void {
     for (const peer of this.#peers) {
-      if (this.#heard.has(peer) || this.#heardBefore.has(peer)) continue;
+      if (this.#heardThisPeriod.has(peer) || this.#heardLastPeriod.has(peer)) continue;
       this.unheard.add(peer);
       if (this.silent.has(peer)) continue;
       this.silent.add(peer);
-      this.#ours.add(peer);
+      this.#addedToSilent.add(peer);
     }
-    this.#heardBefore = this.#heard;
-    this.#heard = new Set();
+    this.#heardLastPeriod = this.#heardThisPeriod;
+    this.#heardThisPeriod = new Set();
   }
 }

@@ -50,8 +50,8 @@ export class StatusExchange {
   readonly #progress = new Map<ReplicaId, PeerProgress>();
   readonly #faults: FaultModel;
   /** The last executed slot that each peer has reported, in this status period and in the previous one. */
-  #said = new Map<ReplicaId, SequenceNumber>();
-  #saidBefore: ReadonlyMap<ReplicaId, SequenceNumber> = new Map();
+  #executedByPeer = new Map<ReplicaId, SequenceNumber>();
+  #earlierExecutedByPeer: ReadonlyMap<ReplicaId, SequenceNumber> = new Map();
   /**
    * The limit on pulls per peer and period. Computed on first use, as the orderer is not ready during
    * construction.
@@ -72,10 +72,10 @@ export class StatusExchange {
    * reported lately that the other replicas could form a quorum.
    */
   get lag(): number | null {
-    const said = new Map([...this.#saidBefore, ...this.#said]);
-    const ahead = Math.max(0, ...said.values()) - this.#orderer.executed;
+    const reported = new Map([...this.#earlierExecutedByPeer, ...this.#executedByPeer]);
+    const ahead = Math.max(0, ...reported.values()) - this.#orderer.executed;
     if (ahead > 0) return ahead;
-    return said.size + 1 >= this.#faults.inEveryQuorum ? 0 : null;
+    return reported.size + 1 >= this.#faults.inEveryQuorum ? 0 : null;
   }
 
   /** The progress that each peer last reported. */
@@ -87,8 +87,8 @@ export class StatusExchange {
   renew(): void {
     this.#silence.renew();
     this.#pulls.clear();
-    this.#saidBefore = this.#said;
-    this.#said = new Map();
+    this.#earlierExecutedByPeer = this.#executedByPeer;
+    this.#executedByPeer = new Map();
   }
 
   announce(): void {
@@ -102,7 +102,7 @@ export class StatusExchange {
   onStatus(from: ReplicaId, status: Status): void {
     this.#silence.onStatus(from);
     this.#progress.set(from, { peer: from, executed: status.executed, stable: status.stable });
-    this.#said.set(from, status.executed);
+    this.#executedByPeer.set(from, status.executed);
     const { newest } = this.#anchors;
     if (newest !== null && status.stable < newest.seq) this.#port.send(from, newest);
     this.#orderer.pursue(from, status);

@@ -18,12 +18,12 @@ import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
 import { TreeSnapshot } from "./state-transfer/tree-snapshot.ts";
 import {
   ClientPart,
+  type CopiedPart,
   type DirectPart,
   findPart,
   PagedPart,
   Part,
   partKey,
-  type ToldPart,
 } from "./tree-parts.ts";
 
 /** A saved checkpoint has two pages: the orderer's part, and a record with the id of the tree's root. */
@@ -31,7 +31,7 @@ const OWN_PAGES = 2;
 /** Leaves under a checkpoint's root: the orderer's part and the tree. The flat form has many more. */
 export const TREE_LEAVES = 2;
 /** The first four bytes of page 1. In the flat form they hold the page count, which is never 0. */
-const MARK = 0;
+const TREE_MARK = 0;
 /**
  * Changed nodes are written to the disk ahead of the next checkpoint once they exceed this size: 64 MiB. A
  * higher limit takes more memory, but fewer branches are written twice.
@@ -56,7 +56,7 @@ export interface StateParts {
 export class TreeForm implements StateForm {
   readonly #nodes: HotNodes;
   readonly #tree: StateTree;
-  readonly #parts: readonly ToldPart[];
+  readonly #parts: readonly CopiedPart[];
   readonly #direct: readonly DirectPart[];
   readonly #service: PagedState;
   /** The part of the tree that holds the service's entries, if the service's state is a map. */
@@ -66,9 +66,9 @@ export class TreeForm implements StateForm {
   /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
   #replaced: readonly Replaced[] = [];
   /** Ids of nodes that are on the disk but in no tree. */
-  #lost: readonly number[] = [];
+  #orphanIds: readonly number[] = [];
   /** The running early write of changes, ahead of the next checkpoint. */
-  #relief: Sealing | null = null;
+  #earlyWrite: Sealing | null = null;
 
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
   constructor(nodes: HotNodes, { clients, members, service, direct = [] }: StateParts, isNext = false) {
@@ -77,7 +77,7 @@ export class TreeForm implements StateForm {
     this.#direct = direct;
     this.#service = service;
     this.#map = new PartEntries(this.#tree, Part.Map);
-    const parts: ToldPart[] = [
+    const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
       new PagedPart(Part.Members, members, this.#tree),
     ];
@@ -104,18 +104,20 @@ export class TreeForm implements StateForm {
   }
 
   take(part: Uint8Array): Taking {
-    this.#relief = null;
-    for (const each of this.#parts) each.tell(this.#saved === null);
+    this.#earlyWrite = null;
+    for (const each of this.#parts) each.copyToTree(this.#saved === null);
     for (const each of this.#direct) each.flush?.();
     const root = this.#capture();
     const replaced = this.#replaced;
     this.#replaced = [];
-    const lost = this.#lost;
-    this.#lost = [];
+    const orphanIds = this.#orphanIds;
+    this.#orphanIds = [];
     const sealing = new Sealing(root, this.#nodes);
     return {
       advance: (bytes) =>
-        sealing.advance(bytes) ? this.#taken(part, root, { dropped: idsOf(replaced).concat(lost) }) : null,
+        sealing.advance(bytes)
+          ? this.#takenState(part, root, { dropped: idsOf(replaced).concat(orphanIds) })
+          : null,
     };
   }
 
@@ -123,14 +125,14 @@ export class TreeForm implements StateForm {
    * Writes about `bytes` bytes of changes to the disk, once the changes have exceeded `CHANGED_BYTES_MAX`.
    */
   relieve(bytes: number): void {
-    if (this.#relief === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
-      this.#relief = new Sealing(this.#capture(), this.#nodes);
-    if (this.#relief?.advance(bytes) === true) this.#relief = null;
+    if (this.#earlyWrite === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
+      this.#earlyWrite = new Sealing(this.#capture(), this.#nodes);
+    if (this.#earlyWrite?.advance(bytes) === true) this.#earlyWrite = null;
   }
 
   /** Marks unreferenced nodes on the disk, so that the next checkpoint drops them. */
   forget(ids: readonly number[]): void {
-    this.#lost = [...this.#lost, ...ids];
+    this.#orphanIds = [...this.#orphanIds, ...ids];
   }
 
   restore(pages: readonly Uint8Array[]): RestoredState {
@@ -139,7 +141,7 @@ export class TreeForm implements StateForm {
       throw new DecodeError("a state that is no tree");
     const root = this.#nodes.rootAt(rootIn(record));
     this.#adopt(root);
-    return { part, taken: this.#taken(part, root, { dropped: [] }) };
+    return { part, taken: this.#takenState(part, root, { dropped: [] }) };
   }
 
   recall({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
@@ -151,11 +153,11 @@ export class TreeForm implements StateForm {
   install({ part }: Anchor, collected: Collecting): TakenState {
     invariant(collected instanceof TreeCollecting, "a state that is a tree");
     const { root } = collected;
-    this.#relief = null;
+    this.#earlyWrite = null;
     this.#replaced = [];
-    this.#lost = [];
+    this.#orphanIds = [];
     this.#adopt(root);
-    return this.#taken(part, root, allBut(collected, this.#nodes));
+    return this.#takenState(part, root, keepOnly(collected, this.#nodes));
   }
 
   #capture(): Branch {
@@ -174,7 +176,7 @@ export class TreeForm implements StateForm {
     for (const each of this.#direct) each.open(new PartEntries(this.#tree, each.part));
   }
 
-  #taken(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {
+  #takenState(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {
     invariant(root.digest !== null, "a tree that is sealed");
     const tree = new MerkleTree([pageLeaf(0, part, this.#nodes.hash), root.digest], this.#nodes.hash);
     this.#saved = root;
@@ -189,7 +191,7 @@ export class TreeForm implements StateForm {
 
 /** Builds the data that the disk must save for a checkpoint whose tree has the root `rootId`. */
 export function savedTree(part: Uint8Array, rootId: number, nodes: SavedNodes): TakenState["saved"] {
-  const pages = [part, new Writer(10).u32(MARK).u48(rootId).finish()];
+  const pages = [part, new Writer(10).u32(TREE_MARK).u48(rootId).finish()];
   return { pages: pages.map((bytes, index) => ({ index, bytes })), pageCount: OWN_PAGES, nodes };
 }
 
@@ -204,7 +206,7 @@ export function savedTransfer(
   before: Branch | null,
   nodes: HotNodes,
 ): TakenState["saved"] {
-  const gone = before === null ? allBut(collected, nodes) : { dropped: unusedBy(collected, before, nodes) };
+  const gone = before === null ? keepOnly(collected, nodes) : { dropped: unusedBy(collected, before, nodes) };
   return savedTree(part, collected.root.id, { end: nodes.end, ...gone });
 }
 
@@ -225,19 +227,19 @@ function unusedBy({ root, written }: TreeCollecting, before: Branch, nodes: HotN
 }
 
 /** Tells the disk to keep only the nodes of the fetched tree. */
-function allBut({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<SavedNodes, "dropped" | "only"> {
+function keepOnly({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<SavedNodes, "dropped" | "only"> {
   return { dropped: [], only: numbers ?? idsBelow(nodes, root) };
 }
 
 /** Whether the pages of a saved checkpoint are in the tree form, and not in the flat form. */
 export function isTreeOnDisk([, record]: readonly Uint8Array[]): boolean {
-  return record !== undefined && record.length >= 4 && new Reader(record).u32() === MARK;
+  return record !== undefined && record.length >= 4 && new Reader(record).u32() === TREE_MARK;
 }
 
 /** Reads the id of the tree's root from page 1 of a saved checkpoint. Throws {@link DecodeError}. */
 export function rootIn(record: Uint8Array): number {
   const input = new Reader(record);
-  if (input.u32() !== MARK) throw new DecodeError("a state that is no tree");
+  if (input.u32() !== TREE_MARK) throw new DecodeError("a state that is no tree");
   const id = input.u48();
   input.end();
   return id;

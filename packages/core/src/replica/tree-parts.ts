@@ -32,7 +32,7 @@ export function partKey(part: Part, key: Uint8Array): Uint8Array {
 const PIECE_BYTES = 65_536;
 
 /** Stores the values of one part of the state, each split into entries of at most `PIECE_BYTES`. */
-class CutEntries {
+class SplitValues {
   readonly #entries: Entries;
   readonly #part: Part;
 
@@ -72,15 +72,15 @@ class CutEntries {
 }
 
 /** The reassembled values of one part of the state, by name. */
-export type Found = ReadonlyMap<string, Uint8Array>;
+export type ValuesByName = ReadonlyMap<string, Uint8Array>;
 
 /** A part of the state that lives outside the tree and is copied into the tree before each checkpoint. */
-export interface ToldPart {
+export interface CopiedPart {
   readonly part: Part;
   /** Writes the changed values to the tree, or all values if `all` is set. */
-  tell(all: boolean): void;
+  copyToTree(all: boolean): void;
   /** Replaces the part's contents with the values read from the tree. Throws DecodeError. */
-  load(found: Found): void;
+  load(found: ValuesByName): void;
 }
 
 /** A part of the state that reads and writes its entries in the tree directly. A part without entries leaves the state's digest as it is. */
@@ -93,30 +93,30 @@ export interface DirectPart {
 }
 
 /** Copies a state that consists of numbered pages into the tree, as one value for each page. */
-export class PagedPart implements ToldPart {
+export class PagedPart implements CopiedPart {
   readonly part: Part;
   readonly #state: PagedState;
-  readonly #entries: CutEntries;
+  readonly #entries: SplitValues;
 
   constructor(part: Part, state: PagedState, entries: Entries) {
     this.part = part;
     this.#state = state;
-    this.#entries = new CutEntries(entries, part);
+    this.#entries = new SplitValues(entries, part);
   }
 
-  tell(all: boolean): void {
+  copyToTree(all: boolean): void {
     const { pageCount } = this.#state;
     const dirty = this.#state.takeDirty();
     for (const index of all ? Array.from({ length: pageCount }, (_, each) => each) : dirty) {
-      if (index < pageCount) this.#entries.put(numbered(index), this.#state.page(index));
+      if (index < pageCount) this.#entries.put(pageName(index), this.#state.page(index));
     }
-    for (let index = pageCount; this.#entries.delete(numbered(index)); ) index += 1;
+    for (let index = pageCount; this.#entries.delete(pageName(index)); ) index += 1;
   }
 
-  load(found: Found): void {
+  load(found: ValuesByName): void {
     const pages: Uint8Array[] = [];
     for (let index = 0; index < found.size; index += 1) {
-      const page = found.get(nameOf(numbered(index)));
+      const page = found.get(nameOf(pageName(index)));
       if (page === undefined) throw new DecodeError("a state that lacks a page");
       pages.push(page);
     }
@@ -128,17 +128,17 @@ export class PagedPart implements ToldPart {
 const FLOOR_NAME = new Uint8Array(0);
 
 /** Copies the client table into the tree, as one value for each client. */
-export class ClientPart implements ToldPart {
+export class ClientPart implements CopiedPart {
   readonly part: Part = Part.Clients;
   readonly #clients: ClientTable;
-  readonly #entries: CutEntries;
+  readonly #entries: SplitValues;
 
   constructor(clients: ClientTable, entries: Entries) {
     this.#clients = clients;
-    this.#entries = new CutEntries(entries, Part.Clients);
+    this.#entries = new SplitValues(entries, Part.Clients);
   }
 
-  tell(all: boolean): void {
+  copyToTree(all: boolean): void {
     for (const [client, record] of this.#clients.takeRecords(all)) {
       if (record === null) this.#entries.delete(fromDigest(client));
       else this.#entries.put(fromDigest(client), record);
@@ -147,13 +147,15 @@ export class ClientPart implements ToldPart {
     if (floor !== null) this.#entries.put(FLOOR_NAME, floor);
   }
 
-  load(found: Found): void {
+  load(found: ValuesByName): void {
     this.#clients.loadRecords([...found.values()]);
   }
 }
 
-/** Reassembles the values of a {@link ToldPart} from its entries in the tree. */
-export function findPart(entries: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>): Found {
+/** Reassembles the values of a {@link CopiedPart} from its entries in the tree. */
+export function findPart(
+  entries: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
+): ValuesByName {
   const names = new Map<string, Uint8Array[]>();
   for (const { key, value } of entries) {
     if (key.length < 3) throw new DecodeError("an entry of no part of the state");
@@ -180,7 +182,7 @@ function join(pieces: readonly (Uint8Array | undefined)[]): Uint8Array {
   return bytes;
 }
 
-function numbered(index: number): Uint8Array {
+function pageName(index: number): Uint8Array {
   return Uint8Array.of(index >>> 24, index >>> 16, index >>> 8, index);
 }
 

@@ -120,7 +120,7 @@ function encodeEvent(events: Declarations["events"], type: string, data: unknown
   }
   const subject = `emit ${type}`;
   const schema = events.get(type);
-  return naming(subject, () => {
+  return withSubjectInError(subject, () => {
     if (schema === undefined) return encodeJson(data ?? null);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects lack the inherited members that a schema may use.
@@ -147,13 +147,13 @@ function encodeScheduled(commands: Declarations["commands"], name: string, args:
   const command = commands.get(name);
   if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
   const subject = `schedule ${name}`;
-  const call = naming(subject, () => encodeJson(args === undefined ? [name] : [name, args]));
+  const call = withSubjectInError(subject, () => encodeJson(args === undefined ? [name] : [name, args]));
   if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
   return call;
 }
 
 /** Runs `encode`. If it throws a `PlainDataError`, the error's message is prefixed with `subject`. */
-function naming(subject: string, encode: () => Uint8Array): Uint8Array {
+function withSubjectInError(subject: string, encode: () => Uint8Array): Uint8Array {
   try {
     return encode();
   } catch (error) {

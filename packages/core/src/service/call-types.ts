@@ -20,18 +20,24 @@ export type Name<Functions> = keyof Functions & string;
 /** What a client passes to a function: the function's parameters without the state and the context. */
 export type Arguments<Function> = Function extends (state: never, ...args: infer Args) => unknown
   ? 2 extends Args["length"]
-    ? Only<Args[0]>
+    ? ArgumentList<Args[0]>
     : Args
   : never;
 /**
  * The client's argument list for a function with a context, whose second parameter has the type `Value`. The
  * list is empty for `never`, which is the type of an unannotated placeholder, as in `(state, _, context)`.
  */
-type Only<Value> = [Value] extends [never] ? [] : undefined extends Value ? [args?: Value] : [args: Value];
+type ArgumentList<Value> = [Value] extends [never]
+  ? []
+  : undefined extends Value
+    ? [args?: Value]
+    : [args: Value];
 
 /** The result type that a client sees: the function's return type, with null in place of undefined. */
-export type Answer<Function> = Function extends (...args: never) => infer Result ? Told<Result> : never;
-type Told<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
+export type Answer<Function> = Function extends (...args: never) => infer Result
+  ? UndefinedAsNull<Result>
+  : never;
+type UndefinedAsNull<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
 
 /** Makes a function that returns a promise a type error. */
 export type Synchronous<Functions> = NoInfer<{

@@ -21,7 +21,7 @@ const DEPTH_MAX = 64;
  * for any value that is not {@link Json}.
  */
 export function encodeJson(value: unknown): Uint8Array {
-  return encodeUtf8(spell(value, 0));
+  return encodeUtf8(stringify(value, 0));
 }
 
 /** Parses JSON, which need not be canonical, into plain data. Throws {@link DecodeError}. */
@@ -88,14 +88,14 @@ export function checkKey(key: string): string {
   return key;
 }
 
-function spell(value: unknown, depth: number): string {
+function stringify(value: unknown, depth: number): string {
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(checkScalar(value));
   if (typeof value !== "object" || value === null) return JSON.stringify(checkScalar(value));
   checkContainer(value, depth);
-  if (Array.isArray(value)) return `[${Array.from(value, (item) => spell(item, depth + 1)).join(",")}]`;
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => stringify(item, depth + 1)).join(",")}]`;
   let text = "";
   for (const key of keysOf(value)) {
-    const member = spell((value as Record<string, unknown>)[key], depth + 1);
+    const member = stringify((value as Record<string, unknown>)[key], depth + 1);
     text += `${text === "" ? "" : ","}${JSON.stringify(key)}:${member}`;
   }
   return `{${text}}`;

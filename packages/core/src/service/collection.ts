@@ -117,39 +117,39 @@ class StoredCollection implements Collection<Json> {
   }
 
   get(key: string): Json | undefined {
-    const place = this.#placeOf(key);
+    const entryName = this.#entryNameOf(key);
     const { open } = this.#values;
-    const known = open?.get(place);
+    const known = open?.get(entryName);
     if (known !== undefined) return known;
-    const bytes = this.#values.bytes(place);
+    const bytes = this.#values.bytes(entryName);
     if (bytes === undefined) return undefined;
     const value = decodeJson(bytes);
-    if (typeof value !== "object" || open === null || !open.admit(bytes.length)) return freeze(value);
+    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return freeze(value);
     const before = new Uint8Array(bytes);
-    open.set(place, value, () => this.#save(place, value, before));
+    open.set(entryName, value, () => this.#save(entryName, value, before));
     return value;
   }
 
   has(key: string): boolean {
-    return this.#values.has(this.#placeOf(key));
+    return this.#values.has(this.#entryNameOf(key));
   }
 
   set(key: string, value: Json): void {
-    const place = this.#placeOf(key);
+    const entryName = this.#entryNameOf(key);
     const bytes = this.#encode(value);
-    const isNew = !this.#values.has(place);
+    const isNew = !this.#values.has(entryName);
     if (isNew) this.#checkKey(key);
-    this.#values.set(place, bytes);
-    this.#values.open?.set(place, value, () => this.#save(place, value, bytes));
+    this.#values.set(entryName, bytes);
+    this.#values.open?.set(entryName, value, () => this.#save(entryName, value, bytes));
     if (isNew) this.#index.add(key);
   }
 
   delete(key: string): boolean {
     this.#values.checkWritable();
-    const place = this.#placeOf(key);
-    if (!this.#values.has(place)) return false;
-    this.#values.delete(place);
-    this.#values.open?.delete(place);
+    const entryName = this.#entryNameOf(key);
+    if (!this.#values.has(entryName)) return false;
+    this.#values.delete(entryName);
+    this.#values.open?.delete(entryName);
     this.#index.remove(key);
     return true;
   }
@@ -175,13 +175,13 @@ class StoredCollection implements Collection<Json> {
     return bytes;
   }
 
-  #save(place: string, value: Json, before: Uint8Array): void {
+  #save(entryName: string, value: Json, before: Uint8Array): void {
     const bytes = this.#encode(value);
-    if (!sameBytes(bytes, before)) this.#values.set(place, bytes);
+    if (!sameBytes(bytes, before)) this.#values.set(entryName, bytes);
   }
 
   /** The name of a key's entry in the map that all collections share. */
-  #placeOf(key: string): string {
+  #entryNameOf(key: string): string {
     if (typeof key !== "string")
       throw new PlainDataError(`a key in ${this.#name} is text, not ${typeof key}`);
     return `${this.#name}:${key}`;

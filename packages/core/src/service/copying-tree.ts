@@ -13,7 +13,7 @@ interface Tree {
 }
 
 /** Maps each draft to the container that it wraps. */
-const BEHIND = new WeakMap<object, object>();
+const CONTAINER_OF_DRAFT = new WeakMap<object, object>();
 
 /**
  * How commands change the state at feature levels 1 and 2; `transaction.ts` serves later levels. Old logs
@@ -81,7 +81,7 @@ class Node implements Place {
   }
 
   own(value: unknown): Json {
-    return ownedCopy(value, this.#depth + 1, (object) => BEHIND.get(object) ?? object);
+    return ownedCopy(value, this.#depth + 1, (object) => CONTAINER_OF_DRAFT.get(object) ?? object);
   }
 
   show(value: Json | undefined): unknown {
@@ -98,7 +98,7 @@ function draftOf(container: Container, tree: Tree, depth: number): object {
     ? new Proxy(container, new ListDraft(node))
     : new Proxy(container, new ObjectDraft(node));
   tree.drafts.set(container, draft);
-  BEHIND.set(draft, container);
+  CONTAINER_OF_DRAFT.set(draft, container);
   return draft;
 }
 

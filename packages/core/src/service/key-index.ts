@@ -4,7 +4,7 @@ import type { CollectionChanges } from "./collection-changes.ts";
 /** Encoded size above which a node is split. */
 const NODE_BYTES_MAX = 1_024;
 /** A node with fewer keys than this is never split, however long the keys are. */
-const DIVIDED_MIN = 4;
+const SPLIT_KEYS_MIN = 4;
 
 /**
  * A leaf is a sorted list of keys. A branch lists, for each child, the lower bound of its keys and its id.
@@ -34,7 +34,7 @@ interface Step {
 }
 
 /** A leaf and the path from the root to the leaf. */
-interface Found {
+interface LeafPath {
   readonly steps: readonly Step[];
   readonly id: number;
   readonly leaf: Leaf;
@@ -107,7 +107,7 @@ export class KeyIndex {
       left = branch;
     }
     this.#write(below, left);
-    this.#change({ size: size - 1, next, ...this.#lowered(top) });
+    this.#change({ size: size - 1, next, ...this.#collapseRoot(top) });
   }
 
   /**
@@ -157,7 +157,7 @@ export class KeyIndex {
   }
 
   /** Finds the last leaf whose lower bound satisfies `isBefore`, or else the first leaf. */
-  #find(isBefore: (first: string) => boolean): Found {
+  #find(isBefore: (first: string) => boolean): LeafPath {
     const { root, height } = this.#head;
     const steps: Step[] = [];
     let id = root;
@@ -195,7 +195,7 @@ export class KeyIndex {
    */
   #store(id: number, node: Leaf | Branch, next: number): string | null {
     const bytes = this.#write(id, node);
-    if (bytes <= NODE_BYTES_MAX || node.length < DIVIDED_MIN) return null;
+    if (bytes <= NODE_BYTES_MAX || node.length < SPLIT_KEYS_MIN) return null;
     const half = node.splice(node.length >> 1);
     this.#write(id, node);
     this.#write(next, half);
@@ -204,13 +204,13 @@ export class KeyIndex {
   }
 
   /** Removes root branches that have a single child, and returns the resulting root and height. */
-  #lowered({ root, height }: Pick<Head, "root" | "height">): Pick<Head, "root" | "height"> {
+  #collapseRoot({ root, height }: Pick<Head, "root" | "height">): Pick<Head, "root" | "height"> {
     if (height === 0) return { root, height };
     const branch = this.#read<Branch>(root);
     if (branch.length > 1) return { root, height };
     this.#values.delete(this.#prefix + root);
     const [[, child]] = branch as [[string, number]];
-    return this.#lowered({ root: child, height: height - 1 });
+    return this.#collapseRoot({ root: child, height: height - 1 });
   }
 }
 

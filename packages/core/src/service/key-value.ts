@@ -28,6 +28,11 @@ export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
 /**
  * The built-in service: values under keys. A key is any well-formed text, a value any bytes. Ranges, transactions and leases need an
  * invocation and a state tree. A store in which nobody has used them holds nothing but its keys and values.
+ *
+ * While the store keeps no revisions, a plain put or delete changes the map directly. Every other write runs
+ * on a `StoreDraft`, which updates the ordered index and the leases and buffers all changes in
+ * `PendingWrites`. The draft's `commit` emits the events and applies the changes, so an operation that throws
+ * changes nothing.
  */
 export class KeyValue implements Service {
   readonly id: ServiceId = KEY_VALUE;

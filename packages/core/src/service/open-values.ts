@@ -23,7 +23,7 @@ export class OpenValues {
   }
 
   /** Counts a value that was read, and says whether the value is within {@link OPEN_BYTES_MAX}. */
-  admit(bytes: number): boolean {
+  countRead(bytes: number): boolean {
     this.#bytesRead += bytes;
     return this.#bytesRead <= OPEN_BYTES_MAX;
   }

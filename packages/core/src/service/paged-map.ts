@@ -89,7 +89,7 @@ export class PagedMap implements PagedState {
     const page = this.#pages[index] as Map<string, Uint8Array>;
     const before = page.size;
     page.set(text, value.length < value.buffer.byteLength ? value.slice() : value);
-    this.#copyOf(index)?.put(bytesOf(key), value);
+    this.#copyTargetFor(index)?.put(bytesOf(key), value);
     this.#dirty[index] = 1;
     const existed = page.size === before;
     if (!existed) this.#size += 1;
@@ -103,7 +103,7 @@ export class PagedMap implements PagedState {
     const index = pageIndex(text, this.pageCount);
     const existed = (this.#pages[index] as Map<string, Uint8Array>).delete(text);
     if (existed) {
-      this.#copyOf(index)?.delete(bytesOf(key));
+      this.#copyTargetFor(index)?.delete(bytesOf(key));
       this.#dirty[index] = 1;
       this.#size -= 1;
     }
@@ -120,7 +120,7 @@ export class PagedMap implements PagedState {
 
   /** The page's entries, each a key and a value after their lengths, in the order of the keys' bytes. */
   page(index: number): Uint8Array {
-    const page = this.#entries === null ? this.#pages[index] : this.#found(this.#entries, index);
+    const page = this.#entries === null ? this.#pages[index] : this.#rebuildPage(this.#entries, index);
     invariant(page !== undefined, "a page of the map");
     let size = 0;
     for (const [key, value] of page) size += 8 + key.length + value.length;
@@ -156,7 +156,7 @@ export class PagedMap implements PagedState {
   /**
    * The target of the copy in progress, if the copy has reached this page and so needs the page's changes.
    */
-  #copyOf(index: number): Entries | undefined {
+  #copyTargetFor(index: number): Entries | undefined {
     return this.#copy !== null && index <= this.#copy.page ? this.#copy.entries : undefined;
   }
 
@@ -172,7 +172,7 @@ export class PagedMap implements PagedState {
   }
 
   /** Reconstructs a page after `moveInto`, by scanning all entries. */
-  #found(entries: Entries, index: number): Map<string, Uint8Array> {
+  #rebuildPage(entries: Entries, index: number): Map<string, Uint8Array> {
     const page = new Map<string, Uint8Array>();
     for (const entry of entries.entries()) {
       if (!isOfUser(entry)) continue;

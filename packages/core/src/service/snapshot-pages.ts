@@ -22,7 +22,7 @@ export class SnapshotPages implements PagedState {
   readonly #state: Snapshotted;
   #current: Uint8Array | null = null;
   /** The snapshot at the last call of `takeDirty`; null if all pages count as dirty. */
-  #taken: Uint8Array | null = null;
+  #lastSnapshot: Uint8Array | null = null;
 
   constructor(state: Snapshotted) {
     this.#state = state;
@@ -42,21 +42,22 @@ export class SnapshotPages implements PagedState {
     const bytes = this.#bytes();
     const dirty: number[] = [];
     for (let index = 0; index < this.pageCount; index += 1) {
-      if (this.#taken === null || !samePage(cut(bytes, index), cut(this.#taken, index))) dirty.push(index);
+      if (this.#lastSnapshot === null || !samePage(pageAt(bytes, index), pageAt(this.#lastSnapshot, index)))
+        dirty.push(index);
     }
-    this.#taken = bytes;
+    this.#lastSnapshot = bytes;
     return dirty;
   }
 
   page(index: number): Uint8Array {
-    return cut(this.#bytes(), index);
+    return pageAt(this.#bytes(), index);
   }
 
   /** Throws {@link DecodeError}, and leaves the state as it was, unless these are the pages of a state. */
   load(pages: readonly Uint8Array[]): void {
     this.#state.restore(joinPages(pages));
     this.#current = null;
-    this.#taken = null;
+    this.#lastSnapshot = null;
   }
 
   #bytes(): Uint8Array {
@@ -65,7 +66,7 @@ export class SnapshotPages implements PagedState {
   }
 }
 
-function cut(bytes: Uint8Array, index: number): Uint8Array {
+function pageAt(bytes: Uint8Array, index: number): Uint8Array {
   return bytes.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES);
 }
 

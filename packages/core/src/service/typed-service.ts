@@ -36,7 +36,7 @@ interface ParsedCall {
 export class TypedService<State> implements Service {
   readonly id: ServiceId;
   readonly state: PagedState;
-  readonly #held: HeldState<State>;
+  readonly #heldState: HeldState<State>;
   readonly #parts: ServiceParts<State>;
   #refusesPromises = true;
   #hasApplications = true;
@@ -48,24 +48,24 @@ export class TypedService<State> implements Service {
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
     this.#parts = parts;
-    this.#held = this.#provisionalState();
-    this.#held.plainReferences = true;
-    this.state = this.#held.pages;
+    this.#heldState = this.#provisionalState();
+    this.#heldState.plainReferences = true;
+    this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
     const call = parseCall(operation, this.#parts.commands);
-    if (this.#awaitsFounding) this.#found(undefined);
+    if (this.#awaitsFounding) this.#makeFirstState(undefined);
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
-    return this.#held.change((state) => this.#run(call, state, invocation, this.#parts));
+    return this.#heldState.change((state) => this.#run(call, state, invocation, this.#parts));
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     const call = parseCall(question, this.#parts.queries);
-    if (this.#awaitsFounding) this.#found(undefined);
-    return this.#held.read((state) => this.#run(call, state, invocation, null));
+    if (this.#awaitsFounding) this.#makeFirstState(undefined);
+    return this.#heldState.read((state) => this.#run(call, state, invocation, null));
   }
 
   describe(): ServiceDescription {
@@ -124,11 +124,11 @@ export class TypedService<State> implements Service {
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
     this.#hasApplications = hasFeature({ featureLevel }, "applications");
-    this.#held.plainReferences = hasFeature({ featureLevel }, "plainReferences");
+    this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
-    else if (this.#awaitsFounding || (this.#held.plainReferences && this.#isProvisional))
-      this.#found(founding);
+    else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))
+      this.#makeFirstState(founding);
     this.#isProvisional = false;
   }
 
@@ -149,7 +149,7 @@ export class TypedService<State> implements Service {
    * Makes the first state from the founding data. `initial` runs with plain references, as a command does,
    * and under any guard against clocks and randomness that the caller has set up.
    */
-  #found(founding: Json | undefined): void {
+  #makeFirstState(founding: Json | undefined): void {
     const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;

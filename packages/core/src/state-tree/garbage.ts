@@ -17,9 +17,9 @@ interface Dropped {
 }
 
 /** Marker in place of a sequence number: no checkpoint needs the listed nodes. */
-const NOBODY = 0;
+const FREE_LIST = 0;
 /** Marker in place of a sequence number: the list holds the loose nodes, as first and last id of each run. */
-const LOOSE = COUNTER_MAX;
+const LOOSE_LIST = COUNTER_MAX;
 
 /**
  * Tracks nodes on disk that the newest checkpoint no longer contains, until no retained checkpoint needs
@@ -37,7 +37,7 @@ export class NodeGarbage {
     while (input.remaining > 0) {
       const seq = input.u48();
       const ids = Array.from({ length: input.u32() }, () => input.u48());
-      if (seq === LOOSE) garbage.#loose = inRuns(ids);
+      if (seq === LOOSE_LIST) garbage.#loose = inRuns(ids);
       else dropped.push({ seq, ids });
     }
     garbage.#dropped = dropped;
@@ -57,7 +57,11 @@ export class NodeGarbage {
    */
   encode(free: readonly number[] = []): Uint8Array {
     const out = new Writer(1_024);
-    const dropped = [...this.#dropped, { seq: NOBODY, ids: free }, { seq: LOOSE, ids: runsOf(this.#loose) }];
+    const dropped = [
+      ...this.#dropped,
+      { seq: FREE_LIST, ids: free },
+      { seq: LOOSE_LIST, ids: runsOf(this.#loose) },
+    ];
     for (const { seq, ids } of dropped) {
       if (ids.length === 0) continue;
       out.u48(seq).u32(ids.length);

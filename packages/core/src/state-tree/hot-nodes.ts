@@ -67,7 +67,7 @@ export class HotNodes {
     if (page.bytes !== null) return page.bytes;
     const bytes = this.peek(page);
     page.bytes = bytes;
-    this.#hold(page);
+    this.#addToCache(page);
     return bytes;
   }
 
@@ -80,7 +80,7 @@ export class HotNodes {
     if (node instanceof Branch && node.cells !== null) return encodeBranch(node.cells, node.depth);
     const record = this.#read(node.id);
     const bytes = node instanceof Page ? record : encodedIn(record);
-    if (this.hash(bytes) !== node.digest) throw this.#damaged(node.id);
+    if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
     return bytes;
   }
 
@@ -96,7 +96,7 @@ export class HotNodes {
     if (branch.cells !== null) return branch.cells;
     const cells = this.peekCells(branch);
     branch.cells = cells;
-    this.#hold(branch);
+    this.#addToCache(branch);
     return cells;
   }
 
@@ -104,7 +104,7 @@ export class HotNodes {
   peekCells(branch: Branch): Node[] {
     if (branch.cells !== null) return branch.cells;
     const { encoded, cells } = this.#open(branch.id, branch.depth);
-    if (this.hash(encoded) !== branch.digest) throw this.#damaged(branch.id);
+    if (this.hash(encoded) !== branch.digest) throw this.#damageError(branch.id);
     return cells;
   }
 
@@ -115,7 +115,7 @@ export class HotNodes {
     root.digest = this.hash(encoded);
     root.id = id;
     measure(root, cells);
-    this.#hold(root);
+    this.#addToCache(root);
     return root;
   }
 
@@ -142,7 +142,7 @@ export class HotNodes {
 
   #save(node: Node, record: Uint8Array): void {
     this.#write(node, record);
-    this.#hold(node);
+    this.#addToCache(node);
   }
 
   #write(node: Node, record: Uint8Array): void {
@@ -152,9 +152,9 @@ export class HotNodes {
     this.#store.write(node.id, record, node instanceof Page ? node.former : 0);
   }
 
-  #hold(node: Node): void {
+  #addToCache(node: Node): void {
     this.#ring.push(node);
-    this.#bytes += weigh(node);
+    this.#bytes += estimatedBytes(node);
     // The last remaining node is never evicted, whatever the limit is: the caller needs the node just added.
     while (this.#bytes > this.#bytesMax && this.#ring.length > 1) this.#sweep();
   }
@@ -170,7 +170,7 @@ export class HotNodes {
     }
     const last = this.#ring.pop() as Node;
     if (last !== node) this.#ring[this.#hand] = last;
-    this.#bytes -= weigh(node);
+    this.#bytes -= estimatedBytes(node);
     if (node instanceof Page) node.bytes = null;
     else node.cells = null;
   }
@@ -180,7 +180,7 @@ export class HotNodes {
     try {
       return decodeRecord(record, depth);
     } catch (error) {
-      throw this.#damaged(id, error);
+      throw this.#damageError(id, error);
     }
   }
 
@@ -189,13 +189,13 @@ export class HotNodes {
     try {
       bytes = this.#store.read(id);
     } catch (error) {
-      throw this.#damaged(id, error);
+      throw this.#damageError(id, error);
     }
-    if (bytes === undefined) throw this.#damaged(id);
+    if (bytes === undefined) throw this.#damageError(id);
     return bytes;
   }
 
-  #damaged(id: number, cause?: unknown): DamagedStateError {
+  #damageError(id: number, cause?: unknown): DamagedStateError {
     this.#damage ??= new DamagedStateError(
       `Node ${id} of the replicated state is damaged or missing on the disk. Move the replica's data folder aside, check the disk, and ` +
         "start the replica again: it gets the state from its peers.",
@@ -218,6 +218,6 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
   }
 }
 
-function weigh(node: Node): number {
+function estimatedBytes(node: Node): number {
   return node instanceof Page ? node.length + PAGE_OVERHEAD : BRANCH_OVERHEAD;
 }

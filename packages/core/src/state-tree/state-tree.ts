@@ -95,7 +95,7 @@ export class StateTree implements Entries {
     this.#nodes = nodes;
     this.#root = this.#branch(0);
     for (const cell of [0, CELLS / 2])
-      this.#plant(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE, former: 0 });
+      this.#storeSplitting(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE, former: 0 });
   }
 
   /** Total size of the pages created since the last capture. These pages cannot be evicted from memory. */
@@ -195,14 +195,14 @@ export class StateTree implements Entries {
    * Replaces a page's content. Splits the page if it is too large, or merges it with siblings if they fit.
    */
   #replace(path: Digest, page: Page, bytes: Uint8Array): void {
-    const trail = this.#open(path);
+    const trail = this.#writablePath(path);
     const { depth } = page;
     const branch = trail.at(-1) as Branch;
     const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, depth) - 1);
     this.#release(page);
     const part = { depth, bytes, former: page.owner === this.#owner ? 0 : page.id || page.former };
-    if (fits(bytes)) this.#settle(trail, path, part);
-    else this.#plant(branch, cell, part);
+    if (fits(bytes)) this.#storeMerging(trail, path, part);
+    else this.#storeSplitting(branch, cell, part);
   }
 
   /** Accounts for a node that was removed from the tree. */
@@ -212,8 +212,8 @@ export class StateTree implements Entries {
   }
 
   /** Makes the branches on a path writable, copying them if necessary, and returns them, root first. */
-  #open(path: Digest): Branch[] {
-    let branch = this.#own(this.#root);
+  #writablePath(path: Digest): Branch[] {
+    let branch = this.#writableBranch(this.#root);
     this.#root = branch;
     const trail = [branch];
     for (;;) {
@@ -221,7 +221,7 @@ export class StateTree implements Entries {
       const cell = cellOf(path, branch.depth);
       const next = cells[cell];
       if (!(next instanceof Branch)) return trail;
-      const own = this.#own(next);
+      const own = this.#writableBranch(next);
       cells[cell] = own;
       trail.push(own);
       branch = own;
@@ -229,14 +229,14 @@ export class StateTree implements Entries {
   }
 
   /** Returns a writable branch: the branch itself if no capture contains it, otherwise a copy. */
-  #own(branch: Branch): Branch {
+  #writableBranch(branch: Branch): Branch {
     if (branch.owner === this.#owner) return branch;
     this.#release(branch);
     return new Branch(branch.depth, this.#nodes.cellsOf(branch).slice(), this.#owner);
   }
 
   /** Stores entries as one page, or splits them recursively by the next bit of their paths until they fit. */
-  #plant(branch: Branch, cell: number, part: Part): void {
+  #storeSplitting(branch: Branch, cell: number, part: PageContent): void {
     const { depth, bytes, former } = part;
     if (fits(bytes)) return place(branch.cells as Node[], branch.depth, cell, this.#page(part));
     const isFull = depth === branch.depth + BRANCH_BITS;
@@ -244,12 +244,16 @@ export class StateTree implements Entries {
     if (isFull) (branch.cells as Node[])[cell] = parent;
     const first = isFull ? 0 : cell;
     const [zeros, ones] = pageBytes.divide(bytes, (key) => bitOf(this.#pathOf(key), depth) === 1);
-    this.#plant(parent, first, { depth: depth + 1, bytes: zeros, former });
-    this.#plant(parent, first + spanOf(parent.depth, depth + 1), { depth: depth + 1, bytes: ones, former });
+    this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros, former });
+    this.#storeSplitting(parent, first + spanOf(parent.depth, depth + 1), {
+      depth: depth + 1,
+      bytes: ones,
+      former,
+    });
   }
 
   /** Stores a page, after merging it with its sibling repeatedly while the result fits into one page. */
-  #settle(trail: readonly Branch[], path: Digest, part: Part): void {
+  #storeMerging(trail: readonly Branch[], path: Digest, part: PageContent): void {
     let { depth, bytes } = part;
     const { former } = part;
     let level = trail.length - 1;
@@ -270,7 +274,7 @@ export class StateTree implements Entries {
     place(branch.cells as Node[], branch.depth, cell, this.#page({ depth, bytes, former }));
   }
 
-  #page({ depth, bytes, former }: Part): Page {
+  #page({ depth, bytes, former }: PageContent): Page {
     this.#changedBytes += bytes.length;
     const page = new Page({ depth, bytes, length: bytes.length, owner: this.#owner });
     page.former = former;
@@ -283,7 +287,7 @@ export class StateTree implements Entries {
 }
 
 /** The content of a page that is about to be inserted into the tree. */
-interface Part {
+interface PageContent {
   readonly depth: number;
   readonly bytes: Uint8Array;
   /** See {@link Page.former}. */

@@ -84,7 +84,7 @@ export function encodeAdmission({ replica, predecessor, subsystem, approved }: A
   return out.finish();
 }
 
-const found = new WeakMap<Request, Admission | null>();
+const admissionCache = new WeakMap<Request, Admission | null>();
 
 /**
  * The admission in a request, parsed once and cached; null if the request is not a well-formed admission. An
@@ -93,10 +93,10 @@ const found = new WeakMap<Request, Admission | null>();
 export function admissionOf(request: Request): Admission | null {
   const [operation] = request.operations;
   if (request.operations.length !== 1 || operation?.[0] !== ADMIT) return null;
-  const known = found.get(request);
+  const known = admissionCache.get(request);
   if (known !== undefined) return known;
   const admission = parse(operation);
-  found.set(request, admission);
+  admissionCache.set(request, admission);
   return admission;
 }
 

@@ -73,13 +73,13 @@ export function readChange(input: Reader): ApprovedChange {
 /** A stand-in for the hash function that `Field.read` takes. Reading a change computes no digest. */
 const NO_HASH: Hash = () => "";
 
-const found = new WeakMap<Request, ApprovedChange | null>();
+const changeCache = new WeakMap<Request, ApprovedChange | null>();
 
 /** The change that a request proposes, parsed once and cached; null for any other request. */
 export function changeOf(request: Request): ApprovedChange | null {
   const operation = request.operations[0];
   if (operation?.[0] !== PROPOSE || request.operations.length !== 1) return null;
-  const known = found.get(request);
+  const known = changeCache.get(request);
   if (known !== undefined) return known;
   const approved = unlessMalformed(() => {
     const input = new Reader(operation.subarray(1));
@@ -87,7 +87,7 @@ export function changeOf(request: Request): ApprovedChange | null {
     input.end();
     return read;
   });
-  found.set(request, approved);
+  changeCache.set(request, approved);
   return approved;
 }
 

@@ -23,7 +23,7 @@ export class FrameParser {
   #headerLength = 0;
   #body: Uint8Array | undefined;
   #bodyLength = 0;
-  #announced = 0;
+  #announcedLength = 0;
   #stopped = false;
 
   constructor(frameBytesMax: number, onFrame: (frame: Uint8Array) => void) {
@@ -33,7 +33,7 @@ export class FrameParser {
 
   /** The announced length of the frame that has arrived in part; 0 if there is none. */
   get pendingBytes(): number {
-    return this.#body === undefined ? 0 : this.#announced;
+    return this.#body === undefined ? 0 : this.#announcedLength;
   }
 
   /**
@@ -44,8 +44,9 @@ export class FrameParser {
     let at = 0;
     while (at < chunk.length && !this.#stopped) {
       if (this.#body !== undefined) at = this.#fill(this.#body, chunk, at);
-      else if (this.#headerLength === 0 && chunk.length - at >= HEADER_BYTES) at = this.#cut(chunk, at);
-      else at = this.#gather(chunk, at);
+      else if (this.#headerLength === 0 && chunk.length - at >= HEADER_BYTES)
+        at = this.#parseInChunk(chunk, at);
+      else at = this.#readHeaderByte(chunk, at);
     }
     return !this.#stopped;
   }
@@ -59,7 +60,7 @@ export class FrameParser {
   /**
    * Parses a header that lies entirely in the chunk, and the body if it does too. Returns the next offset.
    */
-  #cut(chunk: Uint8Array, at: number): number {
+  #parseInChunk(chunk: Uint8Array, at: number): number {
     const length = readLength(chunk, at);
     const start = at + HEADER_BYTES;
     if (!this.#accepts(length)) return start;
@@ -72,7 +73,7 @@ export class FrameParser {
   }
 
   /** Consumes one byte of a header that spans chunks. This case is rare, so speed does not matter. */
-  #gather(chunk: Uint8Array, at: number): number {
+  #readHeaderByte(chunk: Uint8Array, at: number): number {
     this.#header[this.#headerLength] = chunk[at] ?? 0;
     this.#headerLength += 1;
     if (this.#headerLength < HEADER_BYTES) return at + 1;
@@ -88,7 +89,7 @@ export class FrameParser {
   }
 
   #begin(length: number): void {
-    this.#announced = length;
+    this.#announcedLength = length;
     this.#body = new Uint8Array(Math.min(length, FIRST_BUFFER_BYTES));
     this.#bodyLength = 0;
   }
@@ -97,11 +98,11 @@ export class FrameParser {
     const count = Math.min(body.length - this.#bodyLength, chunk.length - at);
     body.set(chunk.subarray(at, at + count), this.#bodyLength);
     this.#bodyLength += count;
-    if (this.#bodyLength === this.#announced) {
+    if (this.#bodyLength === this.#announcedLength) {
       this.#body = undefined;
       this.#onFrame(body);
     } else if (this.#bodyLength === body.length) {
-      this.#body = new Uint8Array(Math.min(this.#announced, 2 * body.length));
+      this.#body = new Uint8Array(Math.min(this.#announcedLength, 2 * body.length));
       this.#body.set(body);
     }
     return at + count;

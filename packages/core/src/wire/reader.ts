@@ -44,17 +44,17 @@ export class Reader {
   }
 
   u16(): number {
-    return this.#little(this.#consume(2));
+    return this.#readU16At(this.#consume(2));
   }
 
   u32(): number {
     const at = this.#consume(4);
-    return this.#little(at) + this.#little(at + 2) * 0x1_0000;
+    return this.#readU16At(at) + this.#readU16At(at + 2) * 0x1_0000;
   }
 
   u48(): number {
     const at = this.#consume(6);
-    return this.#little(at) + this.#little(at + 2) * 0x1_0000 + this.#little(at + 4) * 0x1_0000_0000;
+    return this.#readU16At(at) + this.#readU16At(at + 2) * 0x1_0000 + this.#readU16At(at + 4) * 0x1_0000_0000;
   }
 
   /** Reads 0 or 1. Any other byte is rejected as non-canonical. */
@@ -100,7 +100,7 @@ export class Reader {
   }
 
   /** Reads 16 bits, little-endian. Creating a DataView would take longer than reading most messages. */
-  #little(at: number): number {
+  #readU16At(at: number): number {
     return (this.#bytes[at] as number) | ((this.#bytes[at + 1] as number) << 8);
   }
 

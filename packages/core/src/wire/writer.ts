@@ -42,21 +42,21 @@ export class Writer {
 
   u16(value: number): this {
     invariant(Number.isInteger(value) && value >= 0 && value <= 0xffff, "a 16-bit field");
-    this.#little(value, 2);
+    this.#writeLittleEndian(value, 2);
     return this;
   }
 
   u32(value: number): this {
     invariant(Number.isInteger(value) && value >= 0 && value <= 0xffff_ffff, "a 32-bit field");
-    this.#little(value, 4);
+    this.#writeLittleEndian(value, 4);
     return this;
   }
 
   /** Writes an integer of 48 bits, as used for views, sequence numbers and timestamps. */
   u48(value: number): this {
     invariant(Number.isInteger(value) && value >= 0 && value < 2 ** 48, "a 48-bit field");
-    this.#little(value | 0, 4);
-    this.#little(Math.floor(value / 0x1_0000_0000), 2);
+    this.#writeLittleEndian(value | 0, 4);
+    this.#writeLittleEndian(Math.floor(value / 0x1_0000_0000), 2);
     return this;
   }
 
@@ -84,7 +84,7 @@ export class Writer {
    * Writes the lowest `count` bytes of an integer, little-endian. Creating a DataView would take longer than
    * writing most messages.
    */
-  #little(value: number, count: number): void {
+  #writeLittleEndian(value: number, count: number): void {
     const at = this.#reserve(count); // Must come first, because `#reserve` may replace the buffer.
     for (let i = 0; i < count; i += 1) this.#bytes[at + i] = value >>> (8 * i);
   }

@@ -10,7 +10,7 @@ const BATCH_COST_MAX = 64;
 /** Maximum concurrent batches (lanes). libuv has four threads, and file I/O needs one of them. */
 const LANES_MAX = 3;
 
-interface Waiting {
+interface QueuedCheck {
   readonly check: Check;
   readonly cost: number;
   readonly resolve: (signature: Uint8Array | undefined) => void;
@@ -26,7 +26,7 @@ interface Waiting {
 export class CheckQueue {
   readonly #backend: BlsBackend;
   readonly #lanesMax: number;
-  #waiting: Waiting[] = [];
+  #waiting: QueuedCheck[] = [];
   #lanes = 0;
   #scheduled = false;
 
@@ -60,7 +60,7 @@ export class CheckQueue {
     }
   }
 
-  #take(): Waiting[] {
+  #take(): QueuedCheck[] {
     let cost = 0;
     let count = 0;
     for (const { cost: next } of this.#waiting) {
@@ -73,7 +73,7 @@ export class CheckQueue {
     return batch;
   }
 
-  async #run(batch: readonly Waiting[]): Promise<void> {
+  async #run(batch: readonly QueuedCheck[]): Promise<void> {
     try {
       const signatures = await this.#backend.check(batch.map(({ check }) => check));
       for (const [i, { resolve }] of batch.entries()) resolve(signatures[i]);

@@ -26,7 +26,7 @@ const WEIGHT_BYTES = 8;
  * A decoded check. The signature and the statement's hash are multiplied by the same random weight for
  * batching.
  */
-interface Weighted {
+interface WeightedCheck {
   readonly item: number;
   readonly key: Uint8Array;
   readonly signature: Signature;
@@ -39,7 +39,7 @@ interface Weighted {
  */
 export function checkAll(checks: readonly Check[]): (Uint8Array | undefined)[] {
   const results: (Uint8Array | undefined)[] = checks.map(() => undefined);
-  const weighted: Weighted[] = [];
+  const weighted: WeightedCheck[] = [];
   for (const [item, check] of checks.entries()) {
     const signature = attempt(() => signatureOf(check));
     if (signature === undefined) continue;
@@ -48,7 +48,7 @@ export function checkAll(checks: readonly Check[]): (Uint8Array | undefined)[] {
     const hash = hashToCurve(check.domain, check.statement).multiplyUnsafe(weight);
     weighted.push({ item, key: check.key, signature: signature.multiplyUnsafe(weight), hash });
   }
-  for (const item of findFalse(weighted)) results[item] = undefined;
+  for (const item of findInvalid(weighted)) results[item] = undefined;
   return results;
 }
 
@@ -128,10 +128,10 @@ function signatureOf({ kind, points, signers }: Check): Signature | undefined {
  * Whether all signatures are valid, by one equation with a pairing for each distinct key and one for the
  * signatures.
  */
-function holds(claims: readonly Weighted[]): boolean {
+function isBatchValid(checks: readonly WeightedCheck[]): boolean {
   let signatures: Signature = G1.ZERO;
   const hashes = new Map<Uint8Array, Signature>();
-  for (const { key, signature, hash } of claims) {
+  for (const { key, signature, hash } of checks) {
     signatures = signatures.add(signature);
     hashes.set(key, (hashes.get(key) ?? G1.ZERO).add(hash));
   }
@@ -143,11 +143,11 @@ function holds(claims: readonly Weighted[]): boolean {
 }
 
 /** Finds the invalid items of a batch by bisection. */
-function findFalse(claims: readonly Weighted[]): number[] {
-  if (claims.length === 0 || holds(claims)) return [];
-  if (claims.length === 1) return claims.map(({ item }) => item);
-  const half = claims.length >> 1;
-  return [...findFalse(claims.slice(0, half)), ...findFalse(claims.slice(half))];
+function findInvalid(checks: readonly WeightedCheck[]): number[] {
+  if (checks.length === 0 || isBatchValid(checks)) return [];
+  if (checks.length === 1) return checks.map(({ item }) => item);
+  const half = checks.length >> 1;
+  return [...findInvalid(checks.slice(0, half)), ...findInvalid(checks.slice(half))];
 }
 
 function same(a: Uint8Array, b: Uint8Array): boolean {

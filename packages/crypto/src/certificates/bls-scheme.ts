@@ -2,7 +2,13 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { type BlsBackend, CheckKind, Domain, SIGNATURE_BYTES } from "../bls/backend.ts";
 import type { CheckQueue } from "../bls/check-queue.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
-import { type CertificateScheme, type Claim, type Combined, SHARE_BYTES, type Share } from "./scheme.ts";
+import {
+  type CertificateScheme,
+  type CertifiedStatement,
+  type Combined,
+  SHARE_BYTES,
+  type Share,
+} from "./scheme.ts";
 
 /** Capacity of the LRU cache of aggregate public keys. An entry takes 192 bytes plus the bitmap. */
 const SUMS_MAX = 1024;
@@ -69,17 +75,17 @@ class BlsScheme implements CertificateScheme {
   readonly threshold: number;
   readonly certificateBytes: number;
   readonly #queue: CheckQueue;
-  readonly #own: BlsKind;
+  readonly #parameters: BlsKind;
 
-  constructor(queue: CheckQueue, own: BlsKind) {
-    this.kind = own.kind;
-    this.threshold = own.threshold;
-    this.certificateBytes = own.bitmapBytes + SIGNATURE_BYTES;
+  constructor(queue: CheckQueue, parameters: BlsKind) {
+    this.kind = parameters.kind;
+    this.threshold = parameters.threshold;
+    this.certificateBytes = parameters.bitmapBytes + SIGNATURE_BYTES;
     this.#queue = queue;
-    this.#own = own;
+    this.#parameters = parameters;
   }
 
-  verify(claims: readonly Claim[]): Promise<boolean[]> {
+  verify(claims: readonly CertifiedStatement[]): Promise<boolean[]> {
     return Promise.all(claims.map((claim) => this.#verifyOne(claim)));
   }
 
@@ -89,12 +95,12 @@ class BlsScheme implements CertificateScheme {
    */
   async combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined> {
     const signers = new Set(shares.map(({ signer }) => signer));
-    const known = shares.every(({ signer }) => this.#own.keys[signer] !== undefined);
+    const known = shares.every(({ signer }) => this.#parameters.keys[signer] !== undefined);
     invariant(known && signers.size === shares.length, "shares of distinct signers of the group");
     invariant(shares.length >= this.threshold, "enough shares to combine");
     const chosen = shares.slice(0, this.threshold);
     if (chosen.every(({ share }) => share.length === SHARE_BYTES)) {
-      const certificate = await this.#attempt(statement, chosen);
+      const certificate = await this.#tryCombine(statement, chosen);
       if (certificate !== undefined) return { certificate };
     }
     const verdicts = await Promise.all(
@@ -103,7 +109,7 @@ class BlsScheme implements CertificateScheme {
     const culprits = shares.filter((_, i) => verdicts[i] !== true).map(({ signer }) => signer);
     const good = shares.filter((_, i) => verdicts[i] === true).slice(0, this.threshold);
     if (good.length < this.threshold) return { culprits };
-    const certificate = await this.#attempt(statement, good);
+    const certificate = await this.#tryCombine(statement, good);
     // Valid shares fail to combine only if their signers' keys sum to zero, which requires all these signers
     // to collude.
     if (certificate === undefined) return { culprits: [...culprits, ...good.map(({ signer }) => signer)] };
@@ -111,24 +117,24 @@ class BlsScheme implements CertificateScheme {
   }
 
   async verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean> {
-    const key = this.#own.keys[signer];
+    const key = this.#parameters.keys[signer];
     if (key === undefined || share.length !== SHARE_BYTES) return false;
     return (await this.#check(CheckKind.Share, { statement, points: share, key })) !== undefined;
   }
 
-  async #verifyOne({ statement, certificate }: Claim): Promise<boolean> {
+  async #verifyOne({ statement, certificate }: CertifiedStatement): Promise<boolean> {
     if (certificate.length !== this.certificateBytes) return false;
-    const { bitmapBytes: at } = this.#own;
-    const key = this.#own.keyOf(certificate.subarray(0, at));
+    const { bitmapBytes: at } = this.#parameters;
+    const key = this.#parameters.keyOf(certificate.subarray(0, at));
     if (key === undefined) return false;
     const points = certificate.subarray(at);
     return (await this.#check(CheckKind.Certificate, { statement, points, key })) !== undefined;
   }
 
   /** The certificate of exactly `threshold` shares, if it verifies. */
-  async #attempt(statement: Uint8Array, shares: readonly Share[]): Promise<Uint8Array | undefined> {
+  async #tryCombine(statement: Uint8Array, shares: readonly Share[]): Promise<Uint8Array | undefined> {
     const signers = shares.map(({ signer }) => signer);
-    const { bitmapBytes: at, keys, keyOf, combination } = this.#own;
+    const { bitmapBytes: at, keys, keyOf, combination } = this.#parameters;
     const certificate = new Uint8Array(this.certificateBytes);
     if (at > 0) certificate.set(encodeBitmap(signers, keys.length));
     const key = keyOf(certificate.subarray(0, at));
@@ -145,6 +151,6 @@ class BlsScheme implements CertificateScheme {
     what: { readonly statement: Uint8Array; readonly points: Uint8Array; readonly key: Uint8Array },
     signers: readonly number[] = [],
   ): Promise<Uint8Array | undefined> {
-    return this.#queue.check({ kind, domain: this.#own.domain, signers, ...what });
+    return this.#queue.check({ kind, domain: this.#parameters.domain, signers, ...what });
   }
 }

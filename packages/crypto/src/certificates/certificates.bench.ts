@@ -16,7 +16,7 @@ import {
   type SchemeKeys,
 } from "./keys.ts";
 import { LIST_SIGNERS_MAX } from "./list.ts";
-import type { CertificateScheme, Claim, Share, ShareSigner } from "./scheme.ts";
+import type { CertificateScheme, CertifiedStatement, Share, ShareSigner } from "./scheme.ts";
 
 // `npm run bench:crypto` compares the kinds of certificate for these pairs of n and threshold, and measures
 // Ed25519. Times are 10th percentiles in microseconds, which approximate the cost on an idle core.
@@ -89,12 +89,12 @@ async function measure(group: Group, rounds: number): Promise<Row> {
     return { statement, shares: sharesOf(group, statement) };
   });
   const job = (i: number): (typeof jobs)[number] => present(jobs[i % BATCH], "a job");
-  const claims: Claim[] = [];
+  const claims: CertifiedStatement[] = [];
   for (const { statement, shares } of jobs) {
     const { certificate } = await scheme.combine(statement, shares);
     claims.push({ statement, certificate: present(certificate, "a certificate") });
   }
-  const claim = (i: number): Claim => present(claims[i % BATCH], "a claim");
+  const claim = (i: number): CertifiedStatement => present(claims[i % BATCH], "a claim");
   const spoil = (i: number): Share[] => {
     const [first, ...rest] = job(i).shares;
     return [

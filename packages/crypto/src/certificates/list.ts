@@ -2,11 +2,11 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { openEd25519, SIGNATURE_BYTES } from "../signatures/ed25519.ts";
 import { SignatureVerifier } from "../signatures/verifier.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
-import type { CertificateScheme, Claim, Combined, Share } from "./scheme.ts";
+import type { CertificateScheme, CertifiedStatement, Combined, Share } from "./scheme.ts";
 
 /** Maximum group size for list certificates, which grow by 64 bytes with each required signer. */
 export const LIST_SIGNERS_MAX = 32;
-const NOBODY: Uint8Array = new Uint8Array(0);
+const NO_KEY: Uint8Array = new Uint8Array(0);
 
 /**
  * A certificate is a bitmap of exactly `threshold` signers, followed by their Ed25519 signatures of 64 bytes
@@ -28,7 +28,7 @@ export class ListScheme implements CertificateScheme {
     this.certificateBytes = this.#bitmapBytes + threshold * SIGNATURE_BYTES;
   }
 
-  verify(claims: readonly Claim[]): Promise<boolean[]> {
+  verify(claims: readonly CertifiedStatement[]): Promise<boolean[]> {
     return Promise.all(claims.map((claim) => this.#verifyOne(claim)));
   }
 
@@ -52,7 +52,7 @@ export class ListScheme implements CertificateScheme {
     return good === true;
   }
 
-  async #verifyOne({ statement, certificate }: Claim): Promise<boolean> {
+  async #verifyOne({ statement, certificate }: CertifiedStatement): Promise<boolean> {
     if (certificate.length !== this.certificateBytes) return false;
     const signers = decodeBitmap(certificate.subarray(0, this.#bitmapBytes), this.#keys.length);
     if (signers === undefined || signers.length !== this.threshold) return false;
@@ -67,7 +67,7 @@ export class ListScheme implements CertificateScheme {
     const others = shares.filter(({ own }) => own !== true);
     const verdicts = await this.#signatures.verifyMany(
       others.map(({ signer, share }) => ({
-        publicKey: this.#keys[signer] ?? NOBODY,
+        publicKey: this.#keys[signer] ?? NO_KEY,
         message,
         signature: share,
       })),

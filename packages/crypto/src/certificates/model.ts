@@ -3,7 +3,7 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { bitmapBytes, encodeBitmap } from "./bitmap.ts";
 import {
   type CertificateScheme,
-  type Claim,
+  type CertifiedStatement,
   type Combined,
   SHARE_BYTES,
   type Share,
@@ -100,7 +100,7 @@ export class ModelScheme implements CertificateScheme {
     return culprits.length === 0 ? { certificate } : { certificate, culprits };
   }
 
-  async verify(claims: readonly Claim[]): Promise<boolean[]> {
+  async verify(claims: readonly CertifiedStatement[]): Promise<boolean[]> {
     return claims.map(({ statement, certificate }) => this.verifySync(statement, certificate));
   }
 

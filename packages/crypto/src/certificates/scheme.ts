@@ -3,7 +3,7 @@ import type { SchemeKind, ShareSigner } from "@destiny/signer/cryptography";
 export type { SchemeKind, ShareSigner };
 
 /** A statement and an unverified certificate for that statement. */
-export interface Claim {
+export interface CertifiedStatement {
   readonly statement: Uint8Array;
   readonly certificate: Uint8Array;
 }
@@ -35,7 +35,7 @@ export interface CertificateScheme {
   /** Exact length of every certificate. */
   readonly certificateBytes: number;
   /** Returns one verdict per claim. Never throws for malformed bytes. */
-  verify(claims: readonly Claim[]): Promise<boolean[]>;
+  verify(claims: readonly CertifiedStatement[]): Promise<boolean[]>;
   /**
    * Combines shares into a certificate. BLS schemes verify only the combined result, and check single shares
    * only if that result is invalid. The caller must pass shares of at least `threshold` distinct signers, all

@@ -18,7 +18,7 @@ interface PreparedKey {
 }
 
 /** A key gets a table at its eighth use: building a table costs as much as seven verifications save. */
-const USES_BEFORE = 8;
+const USES_BEFORE_TABLE = 8;
 /** Maximum number of keys whose uses are counted. At this limit all counts are reset. */
 const COUNTED_MAX = 4_096;
 /**
@@ -91,7 +91,7 @@ class PreparedKeys {
     if (this.#uses.size >= COUNTED_MAX) this.#uses.clear();
     const uses = (this.#uses.get(name) ?? 0) + 1;
     this.#uses.set(name, uses);
-    const table = uses < USES_BEFORE ? undefined : this.#addon.prepareKey(publicKey);
+    const table = uses < USES_BEFORE_TABLE ? undefined : this.#addon.prepareKey(publicKey);
     if (table === undefined) return undefined;
     const key = { table, used: true };
     this.#uses.delete(name);

@@ -5,7 +5,7 @@ import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Sign
 /** Time spent verifying signatures before yielding to the event loop, in milliseconds. */
 const SLICE_MILLIS = 2;
 /** Up to this many signatures are verified inline, because the round trip to the thread costs more. */
-const FEW = 8;
+const INLINE_MAX = 8;
 /** The maximum number of signatures in one batch for the worker thread, which takes about 10 ms for them. */
 const BATCH_MAX = 256;
 /** Maximum batches in the thread: one being verified and one queued. */
@@ -20,7 +20,7 @@ export interface PackedSigned {
   readonly ends: Uint32Array;
 }
 
-interface Waiting {
+interface QueuedSignature {
   readonly signed: Signed;
   readonly resolve: (good: boolean) => void;
 }
@@ -33,7 +33,7 @@ interface Waiting {
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
   readonly #thread: Thread<PackedSigned, Uint8Array> | undefined;
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: QueuedSignature[] = [];
   #scheduled = false;
 
   /**
@@ -52,7 +52,7 @@ export class SignatureVerifier {
       let left = items.length;
       if (left === 0) resolve(verdicts);
       for (const [index, signed] of items.entries()) {
-        this.#ask(signed, (good) => {
+        this.#enqueue(signed, (good) => {
           verdicts[index] = good;
           left -= 1;
           if (left === 0) resolve(verdicts);
@@ -63,27 +63,27 @@ export class SignatureVerifier {
 
   /** Like {@link verifyMany}, for one signature. */
   verify(signed: Signed): Promise<boolean> {
-    return new Promise((resolve) => this.#ask(signed, resolve));
+    return new Promise((resolve) => this.#enqueue(signed, resolve));
   }
 
   async close(): Promise<void> {
     await this.#thread?.close();
   }
 
-  #ask(signed: Signed, resolve: Waiting["resolve"]): void {
+  #enqueue(signed: Signed, resolve: QueuedSignature["resolve"]): void {
     this.#waiting.push({ signed, resolve });
     if (this.#scheduled) return;
     this.#scheduled = true;
-    queueMicrotask(this.#turn);
+    queueMicrotask(this.#drain);
   }
 
-  readonly #turn = (): void => {
+  readonly #drain = (): void => {
     const thread = this.#thread;
-    if (thread !== undefined && this.#waiting.length > FEW && thread.busy < BATCHES_MAX) {
+    if (thread !== undefined && this.#waiting.length > INLINE_MAX && thread.busy < BATCHES_MAX) {
       void this.#send(thread, this.#waiting.splice(0, BATCH_MAX));
     } else this.#verifySlice();
     this.#scheduled = this.#waiting.length > 0;
-    if (this.#scheduled) setImmediate(this.#turn);
+    if (this.#scheduled) setImmediate(this.#drain);
   };
 
   #verifySlice(): void {
@@ -92,12 +92,12 @@ export class SignatureVerifier {
     for (const { signed, resolve } of this.#waiting) {
       resolve(this.#ed25519.verify(signed));
       done += 1;
-      if (done % FEW === 0 && performance.now() > end) break;
+      if (done % INLINE_MAX === 0 && performance.now() > end) break;
     }
     this.#waiting.splice(0, done);
   }
 
-  async #send(thread: Thread<PackedSigned, Uint8Array>, batch: readonly Waiting[]): Promise<void> {
+  async #send(thread: Thread<PackedSigned, Uint8Array>, batch: readonly QueuedSignature[]): Promise<void> {
     try {
       const verdicts = await thread.ask(pack(batch));
       for (const [i, { resolve }] of batch.entries()) resolve(verdicts[i] === 1);
@@ -126,7 +126,7 @@ export function verifyPacked(ed25519: Ed25519, { bytes, ends }: PackedSigned): U
  * Packs a batch for the worker thread. A key or signature of the wrong length is replaced by zeros, which
  * fail too.
  */
-function pack(batch: readonly Waiting[]): PackedSigned {
+function pack(batch: readonly QueuedSignature[]): PackedSigned {
   const ends = new Uint32Array(batch.length);
   let length = 0;
   for (const [i, { signed }] of batch.entries()) {

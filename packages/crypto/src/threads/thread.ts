@@ -2,18 +2,18 @@ import { Worker } from "node:worker_threads";
 import { invariant } from "@destiny/core/kernel/invariant";
 
 /** A request to a worker thread. The answer carries the same `id`. */
-export interface Asked<Job> {
+export interface JobMessage<Job> {
   readonly id: number;
   readonly job: Job;
 }
 
 /** A worker thread's answer to the request with this `id`. */
-export interface Answered<Result> {
+export interface ResultMessage<Result> {
   readonly id: number;
   readonly result: Result;
 }
 
-interface Waiting<Result> {
+interface PendingJob<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (reason: Error) => void;
 }
@@ -24,7 +24,7 @@ interface Waiting<Result> {
  */
 export class Thread<Job, Result> {
   readonly #file: URL;
-  readonly #waiting = new Map<number, Waiting<Result>>();
+  readonly #waiting = new Map<number, PendingJob<Result>>();
   #worker: Worker | undefined;
   #nextId = 0;
   #ended: Error | undefined;
@@ -47,7 +47,7 @@ export class Thread<Job, Result> {
     const worker = this.#worker ?? this.#start();
     const id = this.#nextId;
     this.#nextId += 1;
-    const asked: Asked<Job> = { id, job };
+    const asked: JobMessage<Job> = { id, job };
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
       worker.ref();
@@ -62,7 +62,7 @@ export class Thread<Job, Result> {
 
   #start(): Worker {
     const worker = new Worker(this.#file, { execArgv: [] });
-    worker.on("message", ({ id, result }: Answered<Result>) => {
+    worker.on("message", ({ id, result }: ResultMessage<Result>) => {
       const waiting = this.#waiting.get(id);
       invariant(waiting !== undefined, "an answer to what was asked");
       this.#waiting.delete(id);

@@ -50,7 +50,7 @@ interface Call {
   readonly reject: (reason: SignerUnavailable) => void;
 }
 
-interface Asked {
+interface QueuedRequest {
   readonly call: Call;
   /** The index of this request's outcome in `call.outcomes`. */
   readonly position: number;
@@ -58,7 +58,7 @@ interface Asked {
 }
 
 /** The callbacks for a frame that awaits its answer. */
-interface Sent {
+interface SentFrame {
   answer(payload: Uint8Array): void;
   reject(reason: SignerUnavailable): void;
 }
@@ -96,7 +96,12 @@ async function open(path: string, patience: AbortSignal): Promise<SignerConnecti
   }
 }
 
-/** The host's side of the protocol with a signer, over any socket. */
+/**
+ * The host's side of the protocol with a signer, over any socket. `certify` queues its requests. At the end
+ * of the event loop's iteration, the queued requests are packed into frames and sent in one write. The signer
+ * answers frames in order, so each answer belongs to the oldest unanswered frame. A call of `certify`
+ * resolves when all its requests have outcomes. If the connection ends, all pending calls reject.
+ */
 export class SignerConnection implements TrustedSubsystem, RecordKeeper {
   /** Whether a host was connected to this signer before, as the signer's hello reports. */
   readonly hasServed: boolean;
@@ -108,10 +113,10 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
   readonly #socket: Socket;
   readonly #cutter: FrameCutter;
   description: SubsystemDescription;
-  readonly #sent: Sent[] = [];
-  #asked: Asked[] = [];
+  readonly #unansweredFrames: SentFrame[] = [];
+  #queuedRequests: QueuedRequest[] = [];
   /** The frames that are sent in one write at the end of this iteration of the event loop. */
-  #leaving: Uint8Array[] = [];
+  #outgoingFrames: Uint8Array[] = [];
   #isScheduled = false;
   #unansweredBytes = 0;
   #failure: SignerUnavailable | undefined;
@@ -143,7 +148,7 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
 
   /** Identifies the frame that is answered next; undefined if none awaits an answer. */
   get oldestUnanswered(): object | undefined {
-    return this.#sent[0];
+    return this.#unansweredFrames[0];
   }
 
   /**
@@ -168,7 +173,7 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     }
     return new Promise((resolve, reject) => {
       const call: Call = { outcomes: [], left: requests.length, resolve, reject };
-      for (const [position, request] of requests.entries()) this.#ask({ call, position, request });
+      for (const [position, request] of requests.entries()) this.#enqueue({ call, position, request });
       if (requests.length === 0) resolve([]);
     });
   }
@@ -221,10 +226,10 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
   }
 
   /** Queues a request. An invalid request is refused locally, because it may not even be encodable. */
-  #ask(asked: Asked): void {
+  #enqueue(asked: QueuedRequest): void {
     const refusal = objection(asked.request, this.description.instances);
     if (refusal !== undefined) return settle(asked, { ok: false, refusal });
-    this.#asked.push(asked);
+    this.#queuedRequests.push(asked);
     this.#schedule();
     this.#unansweredBytes += bytesOf(asked);
   }
@@ -236,16 +241,16 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     setImmediate(() => {
       this.#isScheduled = false;
       this.#flush();
-      const frames = this.#leaving;
-      this.#leaving = [];
+      const frames = this.#outgoingFrames;
+      this.#outgoingFrames = [];
       if (this.#failure === undefined && frames.length > 0) this.#socket.write(encodeFrames(frames));
     });
   }
 
   /** Packs the queued requests into as few frames as possible. */
   #flush(): void {
-    const asked = this.#asked;
-    this.#asked = [];
+    const asked = this.#queuedRequests;
+    this.#queuedRequests = [];
     let first = 0;
     while (first < asked.length) {
       const end = endOfFrame(asked, first);
@@ -254,7 +259,7 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     }
   }
 
-  #sendRequests(asked: readonly Asked[]): void {
+  #sendRequests(asked: readonly QueuedRequest[]): void {
     this.#send(encodeCertify(asked.map(({ request }) => request)), {
       answer: (payload) => {
         const outcomes = decodeCertified(payload, asked.length);
@@ -269,20 +274,20 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     });
   }
 
-  #send(payload: Uint8Array, sent: Sent): void {
+  #send(payload: Uint8Array, sent: SentFrame): void {
     if (this.#failure !== undefined) return sent.reject(this.#failure);
-    this.#sent.push(sent);
-    this.#leaving.push(payload);
+    this.#unansweredFrames.push(sent);
+    this.#outgoingFrames.push(payload);
     this.#schedule();
   }
 
   #receive(chunk: Uint8Array): void {
     try {
       for (const payload of this.#cutter.cut(chunk)) {
-        const sent = this.#sent[0];
+        const sent = this.#unansweredFrames[0];
         if (sent === undefined) throw new SignerUnavailable("the signer spoke out of turn");
         sent.answer(payload);
-        this.#sent.shift();
+        this.#unansweredFrames.shift();
       }
     } catch (cause) {
       this.giveUp("sent what is not an answer", cause);
@@ -293,18 +298,18 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
     this.#socket.destroy();
-    for (const sent of this.#sent.splice(0)) sent.reject(failure);
-    for (const { call } of this.#asked.splice(0)) call.reject(failure);
+    for (const sent of this.#unansweredFrames.splice(0)) sent.reject(failure);
+    for (const { call } of this.#queuedRequests.splice(0)) call.reject(failure);
   }
 }
 
-function settle({ call, position }: Asked, outcome: CertifyOutcome): void {
+function settle({ call, position }: QueuedRequest, outcome: CertifyOutcome): void {
   call.outcomes[position] = outcome;
   call.left -= 1;
   if (call.left === 0) call.resolve(call.outcomes);
 }
 
-function bytesOf({ request }: Asked): number {
+function bytesOf({ request }: QueuedRequest): number {
   return REQUEST_BYTES + request.message.length;
 }
 
@@ -327,11 +332,11 @@ function* inFrames(records: readonly KeptRecord[]): Generator<readonly KeptRecor
 }
 
 /** Index after the last request that fits into one frame with the one at `first`. */
-function endOfFrame(asked: readonly Asked[], first: number): number {
+function endOfFrame(asked: readonly QueuedRequest[], first: number): number {
   let bytes = 8;
   let end = first;
   while (end < asked.length && end - first < REQUESTS_PER_FRAME) {
-    bytes += bytesOf(asked[end] as Asked);
+    bytes += bytesOf(asked[end] as QueuedRequest);
     if (bytes > FRAME_BYTES_MAX) break;
     end += 1;
   }

@@ -18,7 +18,7 @@ const SIGNER_ANSWER_MILLIS = 10_000;
 /** The time allowed for the connection, the TLS handshake and the signer's hello together. */
 const GREETING_MILLIS = 5_000;
 /** The number of times per {@link SIGNER_ANSWER_MILLIS} that the oldest unanswered request is checked. */
-const LOOKS = 10;
+const CHECKS_PER_TIMEOUT = 10;
 
 /** How a host reaches its external signer. */
 export interface ExternalSignerOptions {
@@ -54,9 +54,9 @@ export async function connectExternalSigner(
   const { address, keyPem: key, certPem: cert, signal, answerMillis = SIGNER_ANSWER_MILLIS } = options;
   const { host, port } = address;
   const name = `the external signer at ${host.includes(":") ? `[${host}]` : host}:${port}`;
-  const patience = new AbortController();
-  const giveUp = (): void => patience.abort();
-  const late = new Countdown(GREETING_MILLIS, giveUp);
+  const attempt = new AbortController();
+  const giveUp = (): void => attempt.abort();
+  const deadline = new Countdown(GREETING_MILLIS, giveUp);
   signal?.addEventListener("abort", giveUp);
   if (signal?.aborted) giveUp();
   // The certificate is not verified against authorities, because it is compared with the pinned fingerprint
@@ -65,26 +65,26 @@ export async function connectExternalSigner(
   socket.on("error", () => {}); // Each step below has its own listener.
   let isPinned = false;
   try {
-    await once(socket, "secureConnect", { signal: patience.signal });
+    await once(socket, "secureConnect", { signal: attempt.signal });
     socket.setNoDelay(true);
     isPinned = fingerprintOf(socket) === options.fingerprint;
     if (!isPinned) throw new ForeignCertificate();
-    const connection = await SignerConnection.greet(socket, patience.signal, name);
+    const connection = await SignerConnection.greet(socket, attempt.signal, name);
     watch(connection, answerMillis);
     return connection;
   } catch (cause) {
     socket.destroy();
-    const reason = patience.signal.aborted ? SILENT : reasonOf(cause, isPinned);
+    const reason = attempt.signal.aborted ? NO_ANSWER_REASON : reasonOf(cause, isPinned);
     throw new SignerUnavailable(`${name} ${reason}`, { cause });
   } finally {
-    late.stop();
+    deadline.stop();
     signal?.removeEventListener("abort", giveUp);
   }
 }
 
 class ForeignCertificate extends Error {}
 
-const SILENT = `has not answered within ${GREETING_MILLIS / 1_000} s: check its machine and the firewall`;
+const NO_ANSWER_REASON = `has not answered within ${GREETING_MILLIS / 1_000} s: check its machine and the firewall`;
 
 function reasonOf(error: unknown, isPinned: boolean): string {
   if (error instanceof ForeignCertificate)
@@ -117,5 +117,5 @@ function watch(connection: SignerConnection, answerMillis: number): void {
     const now = runningMillis();
     if (connection.oldestUnanswered !== awaited) [awaited, since] = [connection.oldestUnanswered, now];
     else if (now - since >= answerMillis) connection.giveUp(`has not answered for ${answerMillis / 1_000} s`);
-  }, answerMillis / LOOKS).unref();
+  }, answerMillis / CHECKS_PER_TIMEOUT).unref();
 }

@@ -11,7 +11,7 @@ import { prepareSocketPath } from "./socket-path.ts";
 const READY = "ready\n";
 
 async function main(): Promise<void> {
-  const { directory, socket, parented, birth } = settings();
+  const { directory, socket, hasParent, birth } = settings();
   // The socket acts as the journal's lock, so wait for any previous signer before opening the journal.
   await prepareSocketPath(socket, log);
   const cryptography = signerCryptographyOf(openBls(log));
@@ -27,8 +27,8 @@ async function main(): Promise<void> {
   };
   // Terminals and service managers signal all processes of a replica at once. A child signer ignores these
   // signals and stops when its standard input closes, so that it outlives its parent.
-  for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, parented ? () => {} : stop);
-  if (parented) process.stdin.on("end", stop).on("close", stop).on("error", stop).resume();
+  for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, hasParent ? () => {} : stop);
+  if (hasParent) process.stdin.on("end", stop).on("close", stop).on("error", stop).resume();
   process.stdout.on("error", () => {}); // The parent need not listen.
   process.stdout.write(READY);
 }
@@ -36,7 +36,7 @@ async function main(): Promise<void> {
 function settings(): {
   directory: string;
   socket: string;
-  parented: boolean;
+  hasParent: boolean;
   birth: SignerBirth | undefined;
 } {
   const { values } = parseArgs({
@@ -54,7 +54,7 @@ function settings(): {
     throw new ConfigurationError("usage: main.js --dir DIRECTORY --socket PATH [--exit-with-stdin]");
   }
   const birth = values.birth === undefined ? undefined : (JSON.parse(values.birth) as SignerBirth);
-  return { directory: dir, socket, parented: values["exit-with-stdin"], birth };
+  return { directory: dir, socket, hasParent: values["exit-with-stdin"], birth };
 }
 
 function log(line: string): void {
@@ -69,8 +69,8 @@ function die(cause: unknown): never {
 /** Formats an error: only the message for configuration and system errors, the stack trace for bugs. */
 function describe(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
-  const isTheirs = cause instanceof ConfigurationError || "syscall" in cause;
-  return isTheirs ? cause.message : (cause.stack ?? cause.message);
+  const isOperatorError = cause instanceof ConfigurationError || "syscall" in cause;
+  return isOperatorError ? cause.message : (cause.stack ?? cause.message);
 }
 
 main().catch(die);

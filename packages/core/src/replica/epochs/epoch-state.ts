@@ -61,7 +61,7 @@ export class EpochState implements PagedState {
   /** Whether the state is that of the previous epoch's end, and no slot of this epoch has been finished. */
   #isOpening = false;
   #isEntering = false;
-  #hasNews = false;
+  #hasUncheckpointedChange = false;
 
   constructor(options: EpochStateOptions) {
     this.#options = options;
@@ -98,11 +98,11 @@ export class EpochState implements PagedState {
 
   /** Whether a checkpoint is due after the slot that is executing: after a change is accepted, at the end, and after an epoch's first slot. */
   get isCheckpointDue(): boolean {
-    return this.#hasNews || this.#isOpening;
+    return this.#hasUncheckpointedChange || this.#isOpening;
   }
 
   onCheckpoint(): void {
-    this.#hasNews = false;
+    this.#hasUncheckpointedChange = false;
     this.#isOpening = false;
   }
 
@@ -130,8 +130,8 @@ export class EpochState implements PagedState {
     const approved = changeOf(request) as ApprovedChange;
     const { serial, required } = approved.change;
     this.#serial = serial;
-    this.#hasNews = true;
-    this.#set(
+    this.#hasUncheckpointedChange = true;
+    this.#setPending(
       required.length === 0 ? null : { ...approved, readiness: required.map(() => Readiness.Awaited) },
     );
   }
@@ -150,18 +150,18 @@ export class EpochState implements PagedState {
    */
   awaits(request: Request): boolean {
     const ready = readyOf(request);
-    if (ready?.serial !== 0) return this.#placeOf(request) >= 0;
+    if (ready?.serial !== 0) return this.#awaitedIndexOf(request) >= 0;
     const { hostKeys = [] } = this.#options;
     return this.#isOpening && ready.epoch === this.number && hostKeys.includes(request.client);
   }
 
   /** Executes an authentic `Ready`. The last required one ends the epoch. */
   executeReady(request: Request, slot: SequenceNumber): void {
-    const pending = this.#mark(this.#placeOf(request), Readiness.Ready);
+    const pending = this.#setReadiness(this.#awaitedIndexOf(request), Readiness.Ready);
     if (pending?.readiness.every((each) => each === Readiness.Ready) !== true) return;
 
-    this.#hasNews = true;
-    if (this.#options.convert?.(pending.change) === false) this.#set(null);
+    this.#hasUncheckpointedChange = true;
+    if (this.#options.convert?.(pending.change) === false) this.#setPending(null);
     else this.#finalSlot = slot;
   }
 
@@ -170,7 +170,7 @@ export class EpochState implements PagedState {
    * pending change.
    */
   onReadmitted(hostKey: Digest): void {
-    this.#mark(this.#pending?.change.required.indexOf(hostKey) ?? -1, Readiness.Readmitted);
+    this.#setReadiness(this.#pending?.change.required.indexOf(hostKey) ?? -1, Readiness.Readmitted);
   }
 
   /** Runs `restore`, which loads the final state of the previous epoch. That epoch's roster and change are left out. */
@@ -215,24 +215,24 @@ export class EpochState implements PagedState {
   /**
    * The index in `change.required` of the member that sent this `Ready`; -1 if the `Ready` is not awaited.
    */
-  #placeOf(request: Request): number {
+  #awaitedIndexOf(request: Request): number {
     const pending = this.#pending;
     if (pending === null || readyOf(request)?.change !== pending.digest) return -1;
-    const place = pending.change.required.indexOf(request.client);
-    return pending.readiness[place] === Readiness.Awaited ? place : -1;
+    const index = pending.change.required.indexOf(request.client);
+    return pending.readiness[index] === Readiness.Awaited ? index : -1;
   }
 
   /**
-   * Sets the readiness of the required member at index `place`. Returns the new pending change; null if
-   * `place` is -1.
+   * Sets the readiness of the required member at `index`. Returns the new pending change; null if
+   * `index` is -1.
    */
-  #mark(place: number, readiness: Readiness): PendingChange | null {
-    if (this.#pending === null || place < 0) return null;
-    this.#set({ ...this.#pending, readiness: this.#pending.readiness.with(place, readiness) });
+  #setReadiness(index: number, readiness: Readiness): PendingChange | null {
+    if (this.#pending === null || index < 0) return null;
+    this.#setPending({ ...this.#pending, readiness: this.#pending.readiness.with(index, readiness) });
     return this.#pending;
   }
 
-  #set(pending: PendingChange | null): void {
+  #setPending(pending: PendingChange | null): void {
     this.#pending = pending;
     this.#isDirty = true;
   }

@@ -44,7 +44,7 @@ export class Epochs {
   readonly #options: EpochsOptions;
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
-  #told: Digest | null = null;
+  #reportedChange: Digest | null = null;
   #ready: Request | null = null;
 
   constructor(options: EpochsOptions) {
@@ -85,8 +85,8 @@ export class Epochs {
   poll(): void {
     const { epoch, tell } = this.#options;
     const pending = epoch.pending?.digest ?? null;
-    if (pending !== this.#told) {
-      this.#told = pending;
+    if (pending !== this.#reportedChange) {
+      this.#reportedChange = pending;
       tell({ type: "change", pending: epoch.pending });
     }
     this.#end.poll();
@@ -106,11 +106,11 @@ export class Epochs {
    */
   renew(): void {
     if (this.#ready !== null) this.#send(this.#ready);
-    if (this.#options.epoch.isOpening) this.#open();
+    if (this.#options.epoch.isOpening) this.#requestFirstSlot();
   }
 
   /** Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot. */
-  #open(): void {
+  #requestFirstSlot(): void {
     const { self, hostKeys, epoch } = this.#options;
     const hostKey = hostKeys?.[self];
     if (hostKey === undefined) return;

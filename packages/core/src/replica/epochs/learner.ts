@@ -36,7 +36,7 @@ import { TreeSnapshot } from "../state-transfer/tree-snapshot.ts";
 import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../tree-form.ts";
 
 /** A joining machine that has fetched this many checkpoints counts as caught up, even if the members write faster than it fetches. */
-const ROUNDS_MAX = 4;
+const TRANSFERS_MAX = 4;
 /** Status periods for which a joining machine waits for a newer checkpoint after a long transfer. */
 const IDLE_PERIODS_MAX = 5;
 const NOTHING: Uint8Array = new Uint8Array(0);
@@ -95,9 +95,9 @@ export class Learner implements Driven {
   /**
    * The slot of the checkpoint that the saved tree represents; -1 if the tree is no checkpoint of this epoch.
    */
-  #held: SequenceNumber = -1;
-  #left: readonly number[];
-  #rounds = 0;
+  #savedSeq: SequenceNumber = -1;
+  #orphanIds: readonly number[];
+  #transferCount = 0;
   /** Status periods since the running transfer began, or since the last one ended. */
   #periods = 0;
   /** Whether the last transfer ended within two status periods. */
@@ -111,7 +111,7 @@ export class Learner implements Driven {
     const port = new Port(outbox, ROOT);
     this.#port = port;
     this.#store = outbox.nodes ?? new MemoryNodes();
-    this.#left = this.#store.left;
+    this.#orphanIds = this.#store.left;
     this.#nodes = new HotNodes(hash, this.#store);
     this.#newest = firstState === null ? null : firstAnchor(firstState);
     // The first anchor has no certificate, so it must not be offered to peers.
@@ -120,7 +120,7 @@ export class Learner implements Driven {
       ...{ self, port, timer: TRANSFER_TIMER, delay: parameters.pullDelay },
       // Only members can fetch from the machines that have left, because guests have links to members only.
       n: faults.n + (role === "member" ? leavers : 0),
-      executed: () => this.#held,
+      executed: () => this.#savedSeq,
       newest: () => this.#newest,
       isBehind: () => this.#store.isBehind,
       collect: (anchor, before) => this.#collect(anchor, before),
@@ -130,7 +130,7 @@ export class Learner implements Driven {
 
   /** The newest checkpoint that is complete here, and the transfer that is running. */
   status(): { readonly held: SequenceNumber | null; readonly transfer: TransferProgress | null } {
-    return { held: this.#held < 0 ? null : this.#held, transfer: this.#transfer.progress };
+    return { held: this.#savedSeq < 0 ? null : this.#savedSeq, transfer: this.#transfer.progress };
   }
 
   /** Sends a `Ready` to the members, now and in every status period. */
@@ -182,7 +182,7 @@ export class Learner implements Driven {
     const root = rootOf(saved, this.#nodes);
     this.#root = root;
     if (root === null || (saved.seq === 0 && root.digest !== this.#options.firstState)) return;
-    this.#held = saved.seq;
+    this.#savedSeq = saved.seq;
     // A joining machine does not serve the tree: it deletes the tree after the next transfer, and no member
     // needs it.
     if (this.#options.role === "joining") return;
@@ -218,8 +218,9 @@ export class Learner implements Driven {
       if (newest > 0) this.#finish({ type: "leave" });
       return;
     }
-    if (this.#held >= 0 && (role === "member" || this.#isRecent(newest))) this.#finish({ type: "caught-up" });
-    if (role === "joining" || this.#held < 0) this.#transfer.start();
+    if (this.#savedSeq >= 0 && (role === "member" || this.#isRecent(newest)))
+      this.#finish({ type: "caught-up" });
+    if (role === "joining" || this.#savedSeq < 0) this.#transfer.start();
   }
 
   /**
@@ -227,8 +228,8 @@ export class Learner implements Driven {
    * the machine fetches the writes since its checkpoint, so a long transfer is followed by another one first.
    */
   #isRecent(newest: SequenceNumber): boolean {
-    if (this.#rounds >= ROUNDS_MAX) return true;
-    return newest <= this.#held && (this.#wasQuick || this.#periods >= IDLE_PERIODS_MAX);
+    if (this.#transferCount >= TRANSFERS_MAX) return true;
+    return newest <= this.#savedSeq && (this.#wasQuick || this.#periods >= IDLE_PERIODS_MAX);
   }
 
   #finish(news: EpochNews): void {
@@ -238,8 +239,8 @@ export class Learner implements Driven {
   }
 
   #collect(anchor: Anchor, before: Collecting | null): Collecting {
-    const ids = this.#left;
-    this.#left = [];
+    const ids = this.#orphanIds;
+    this.#orphanIds = [];
     if (before === null) this.#periods = 0;
     const left = { ids, found: indexLeft(this.#store, ids, this.#options.hash) };
     return new TreeCollecting({ anchor, before, nodes: this.#nodes, own: this.#root, left });
@@ -259,8 +260,8 @@ export class Learner implements Driven {
     // is durable.
     this.#port.persist(0, anchor.seq > 0 ? anchor : this.#noMilestones(memory?.lost === true));
     this.#root = collected.root;
-    this.#held = anchor.seq;
-    this.#rounds += 1;
+    this.#savedSeq = anchor.seq;
+    this.#transferCount += 1;
     this.#wasQuick = this.#periods <= 1;
     this.#periods = 0;
     this.announce();

@@ -35,8 +35,8 @@ const START: Mark = { count: 0, bytes: 0 };
 /** The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new ones come. */
 export class EventLog implements DirectPart {
   readonly part: Part = Part.Events;
-  readonly #kept: Mark;
-  readonly #stored: Mark;
+  readonly #retentionLimit: Mark;
+  readonly #storageLimit: Mark;
   /** The log's entries in the state tree; null while the state is not a tree. */
   #entries: Entries | null = null;
   #end = START;
@@ -53,9 +53,12 @@ export class EventLog implements DirectPart {
   constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept">) {
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
-    this.#kept = { count, bytes };
+    this.#retentionLimit = { count, bytes };
     // The factor is exact in binary, so all replicas compute the same products.
-    this.#stored = { count: Math.ceil(count * STORED_PER_KEPT), bytes: Math.ceil(bytes * STORED_PER_KEPT) };
+    this.#storageLimit = {
+      count: Math.ceil(count * STORED_PER_KEPT),
+      bytes: Math.ceil(bytes * STORED_PER_KEPT),
+    };
   }
 
   /** The number of the newest event; 0 if there is none. */
@@ -76,7 +79,9 @@ export class EventLog implements DirectPart {
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
   get capacity(): number {
     const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expired.bytes];
-    return count === 0 ? this.#kept.count : Math.min(this.#kept.count, (this.#kept.bytes * count) / bytes);
+    return count === 0
+      ? this.#retentionLimit.count
+      : Math.min(this.#retentionLimit.count, (this.#retentionLimit.bytes * count) / bytes);
   }
 
   open(entries: Entries): void {
@@ -128,8 +133,8 @@ export class EventLog implements DirectPart {
   }
 
   #trim(entries: Entries): void {
-    while (this.#exceeds(this.#expired, this.#kept)) this.#expired = this.#next(this.#expired);
-    while (this.#exceeds(this.#deleted, this.#stored)) {
+    while (this.#exceeds(this.#expired, this.#retentionLimit)) this.#expired = this.#next(this.#expired);
+    while (this.#exceeds(this.#deleted, this.#storageLimit)) {
       const next = this.#next(this.#deleted);
       const length = HEADER_BYTES + next.bytes - this.#deleted.bytes;
       for (let at = 0; at < length; at += PIECE_BYTES) entries.delete(keyOf(next.count, at / PIECE_BYTES));

@@ -34,7 +34,7 @@ export type EventQuestion =
 export interface LogFacts {
   /** The name of the cluster's service; empty if the service has none. */
   readonly service: string;
-  /** Whether every admitted client may read every event. */
+  /** Whether every client of the cluster may read every event. */
   readonly isPublic: boolean;
 }
 

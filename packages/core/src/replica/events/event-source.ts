@@ -32,7 +32,7 @@ export class EventSource implements ReadSource {
    * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
    * all readers then ask for the same next page, which is certified once.
    */
-  #cut = 0;
+  #newestPageEnd = 0;
 
   constructor(log: EventLog, service: Pick<Service, "id" | "mayReadEvents">) {
     this.#log = log;
@@ -53,7 +53,7 @@ export class EventSource implements ReadSource {
   resolve(request: Uint8Array): Uint8Array | null {
     const { filter, after } = decodeEventRequest(request);
     const question =
-      after === null ? { type: "facts" as const, last: this.#log.count } : this.#after(filter, after);
+      after === null ? { type: "facts" as const, last: this.#log.count } : this.#questionAfter(filter, after);
     return question && encodeEventQuestion(question);
   }
 
@@ -80,13 +80,13 @@ export class EventSource implements ReadSource {
     return Math.floor(read / EVENTS_PER_UNIT);
   }
 
-  #after(filter: EventFilter, after: number): EventQuestion | null {
+  #questionAfter(filter: EventFilter, after: number): EventQuestion | null {
     const { count, expired, deleted } = this.#log;
     if (after < deleted) return { type: "expired", last: expired };
     const needed = this.#lastNeeded(filter, after);
     if (needed > count) return null;
-    if (needed > this.#cut) this.#cut = count;
-    let last = Math.min(this.#cut, after + PAGE_EVENTS_MAX);
+    if (needed > this.#newestPageEnd) this.#newestPageEnd = count;
+    let last = Math.min(this.#newestPageEnd, after + PAGE_EVENTS_MAX);
     while (!this.#fits(after, last)) last = after + Math.ceil((last - after) / 2);
     return { type: "page", filter, after, last };
   }

@@ -54,7 +54,7 @@ export interface InvocationOptions {
 
 const ID_PREFIX = encodeUtf8("destiny operation id");
 const SEED_PREFIX = encodeUtf8("destiny operation seed");
-const NOBODY: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
+const NO_OCCASION: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
 /** The error is created once and reused, because capturing a stack trace costs more than most commands. */
 const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
 
@@ -64,7 +64,7 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
  */
 export class RunningInvocation implements Invocation {
   readonly #options: InvocationOptions;
-  #occasion: Occasion = NOBODY;
+  #occasion: Occasion = NO_OCCASION;
   #index = 0;
   #isInCommand = false;
   #needsTime = false;

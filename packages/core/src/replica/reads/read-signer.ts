@@ -17,8 +17,8 @@ const PEER_UNITS_PER_TICK = 192;
  * The maximum number of one peer's questions that wait for execution or for the peer's budget. Further
  * questions are dropped, and the peer repeats them.
  */
-const HELD_PER_PEER_MAX = 128;
-const HELD_TICKS_MAX = 40;
+const WAITING_PER_PEER_MAX = 128;
+const WAITING_TICKS_MAX = 40;
 const SHARES_KEPT = 1_024;
 
 export interface ReadSignerOptions {
@@ -28,7 +28,7 @@ export interface ReadSignerOptions {
   readonly sources: ReadonlyMap<number, ReadSource>;
 }
 
-interface Held {
+interface WaitingQuestion {
   readonly source: ReadSource;
   readonly question: Uint8Array;
   age: number;
@@ -38,7 +38,7 @@ interface Held {
 export class ReadSigner {
   readonly #options: ReadSignerOptions;
   readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
-  readonly #held = new Map<ReplicaId, Map<Digest, Held>>();
+  readonly #waitingByPeer = new Map<ReplicaId, Map<Digest, WaitingQuestion>>();
   readonly #shares = new BoundedMap<Digest, ReadShare>(SHARES_KEPT);
 
   constructor(options: ReadSignerOptions) {
@@ -46,34 +46,34 @@ export class ReadSigner {
   }
 
   get isIdle(): boolean {
-    return this.#held.size === 0 && this.#budget.isIdle;
+    return this.#waitingByPeer.size === 0 && this.#budget.isIdle;
   }
 
   onAsk(from: ReplicaId, { topic, question }: ReadAsk): void {
     const source = this.#options.sources.get(topic);
     if (source === undefined) return;
     const subject = subjectOf(topic, question, this.#options.hash);
-    const held = this.#held.get(from) ?? new Map<Digest, Held>();
-    if (held.has(subject)) return;
+    const waiting = this.#waitingByPeer.get(from) ?? new Map<Digest, WaitingQuestion>();
+    if (waiting.has(subject)) return;
 
     const asked = { source, question, age: 0 };
-    if (this.#serve(from, subject, asked) || held.size >= HELD_PER_PEER_MAX) return;
-    this.#held.set(from, held.set(subject, asked));
+    if (this.#serve(from, subject, asked) || waiting.size >= WAITING_PER_PEER_MAX) return;
+    this.#waitingByPeer.set(from, waiting.set(subject, asked));
   }
 
   /** Tries the held questions again, after this replica has executed more. */
   retry(): void {
-    for (const [peer, held] of this.#held) {
-      for (const [subject, asked] of held) {
-        if (asked.age > HELD_TICKS_MAX || this.#serve(peer, subject, asked)) held.delete(subject);
+    for (const [peer, waiting] of this.#waitingByPeer) {
+      for (const [subject, asked] of waiting) {
+        if (asked.age > WAITING_TICKS_MAX || this.#serve(peer, subject, asked)) waiting.delete(subject);
       }
-      if (held.size === 0) this.#held.delete(peer);
+      if (waiting.size === 0) this.#waitingByPeer.delete(peer);
     }
   }
 
   tick(): void {
     this.#budget.tick();
-    for (const held of this.#held.values()) for (const asked of held.values()) asked.age += 1;
+    for (const waiting of this.#waitingByPeer.values()) for (const asked of waiting.values()) asked.age += 1;
     this.retry();
   }
 
@@ -81,7 +81,7 @@ export class ReadSigner {
    * Sends the peer a share for the answer, or drops an unanswerable question. Returns false if the question
    * must wait.
    */
-  #serve(peer: ReplicaId, subject: Digest, { source, question }: Held): boolean {
+  #serve(peer: ReplicaId, subject: Digest, { source, question }: WaitingQuestion): boolean {
     const { port, jobs, hash } = this.#options;
     if (!this.#budget.allows(peer)) return false;
     const known = this.#shares.get(subject);

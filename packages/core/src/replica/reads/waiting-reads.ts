@@ -50,13 +50,13 @@ export class WaitingReads {
   readonly #counts = new Map<Digest, number>();
   readonly #groups = new Map<Digest, Group>();
   /** The groups that are resolved next, in this order. */
-  readonly #due = new Set<Group>();
+  readonly #dueGroups = new Set<Group>();
   /** The groups that are due, but whose client has used up its budget. */
-  readonly #deferred = new Set<Group>();
-  readonly #total = new ReadBudget<null>(UNITS_PER_TICK);
-  readonly #byClient = new ReadBudget<Digest>(CLIENT_UNITS_PER_TICK);
-  #hasNews = false;
-  #resolved = 0;
+  readonly #overBudgetGroups = new Set<Group>();
+  readonly #totalBudget = new ReadBudget<null>(UNITS_PER_TICK);
+  readonly #clientBudget = new ReadBudget<Digest>(CLIENT_UNITS_PER_TICK);
+  #hasNewData = false;
+  #resolvedThisTick = 0;
   #ticks = 0;
 
   constructor(collector: ReadCollector, hash: Hash) {
@@ -65,7 +65,12 @@ export class WaitingReads {
   }
 
   get isIdle(): boolean {
-    return this.#reads.size === 0 && this.#resolved === 0 && this.#total.isIdle && this.#byClient.isIdle;
+    return (
+      this.#reads.size === 0 &&
+      this.#resolvedThisTick === 0 &&
+      this.#totalBudget.isIdle &&
+      this.#clientBudget.isIdle
+    );
   }
 
   add(read: ClientRead, source: ReadSource): void {
@@ -76,7 +81,7 @@ export class WaitingReads {
 
     const name = subjectOf(topic, request, this.#hash);
     const group = this.#groups.get(name) ?? { name, source, request, reads: new Set(), isCertifying: false };
-    if (group.reads.size === 0) this.#due.add(group);
+    if (group.reads.size === 0) this.#dueGroups.add(group);
     this.#groups.set(name, group);
     group.reads.add(read);
     this.#reads.set(read, { group, endTick: this.#ticks + WAIT_TICKS });
@@ -94,28 +99,28 @@ export class WaitingReads {
     group.reads.delete(read);
     if (group.reads.size > 0) return;
     this.#groups.delete(group.name);
-    this.#due.delete(group);
-    this.#deferred.delete(group);
+    this.#dueGroups.delete(group);
+    this.#overBudgetGroups.delete(group);
   }
 
   /** Called after execution, when the sources may have new data for the waiting reads. */
   onNews(): void {
-    this.#hasNews = true;
+    this.#hasNewData = true;
     this.#resolveDue();
   }
 
   tick(): void {
     this.#ticks += 1;
-    this.#resolved = 0;
-    this.#total.tick();
-    this.#byClient.tick();
+    this.#resolvedThisTick = 0;
+    this.#totalBudget.tick();
+    this.#clientBudget.tick();
     for (const [read, { endTick }] of this.#reads) {
       if (endTick > this.#ticks) break;
       this.#end(read, ReadRefusal.Nothing);
     }
-    for (const group of this.#deferred) this.#due.add(group);
-    this.#deferred.clear();
-    this.#hasNews ||= this.#ticks % RESOLVE_ALL_TICKS === 0;
+    for (const group of this.#overBudgetGroups) this.#dueGroups.add(group);
+    this.#overBudgetGroups.clear();
+    this.#hasNewData ||= this.#ticks % RESOLVE_ALL_TICKS === 0;
     this.#resolveDue();
   }
 
@@ -124,20 +129,20 @@ export class WaitingReads {
    * so that no group starves.
    */
   #resolveDue(): void {
-    if (!(this.#resolveWithinBudget() && this.#hasNews)) return;
-    this.#hasNews = false;
+    if (!(this.#resolveWithinBudget() && this.#hasNewData)) return;
+    this.#hasNewData = false;
     for (const group of this.#groups.values()) {
-      if (!(group.isCertifying || this.#deferred.has(group))) this.#due.add(group);
+      if (!(group.isCertifying || this.#overBudgetGroups.has(group))) this.#dueGroups.add(group);
     }
     this.#resolveWithinBudget();
   }
 
   /** Resolves due groups until this tick's budget is spent. Returns whether all due groups were resolved. */
   #resolveWithinBudget(): boolean {
-    for (const group of this.#due) {
-      if (this.#resolved >= RESOLVED_PER_TICK_MAX || !this.#total.allows(null)) return false;
-      this.#due.delete(group);
-      this.#resolved += 1;
+    for (const group of this.#dueGroups) {
+      if (this.#resolvedThisTick >= RESOLVED_PER_TICK_MAX || !this.#totalBudget.allows(null)) return false;
+      this.#dueGroups.delete(group);
+      this.#resolvedThisTick += 1;
       this.#resolve(group);
     }
     return true;
@@ -147,7 +152,7 @@ export class WaitingReads {
     const { source, request, reads } = group;
     const [payer] = reads;
     if (payer === undefined) return;
-    if (!this.#byClient.allows(payer.client)) return void this.#deferred.add(group);
+    if (!this.#clientBudget.allows(payer.client)) return void this.#overBudgetGroups.add(group);
     const resolved = unlessMalformed(() => ({ question: source.resolve(request) }));
     if (resolved === null) return this.#endAll(group, ReadRefusal.Malformed);
     if (resolved.question === null) return;
@@ -155,8 +160,8 @@ export class WaitingReads {
     group.isCertifying = true;
     const done = (read: CertifiedRead | null): void => this.#endAll(group, read ?? ReadRefusal.Unavailable);
     const units = this.#collector.certify(source, resolved.question, done);
-    this.#total.spend(null, units);
-    this.#byClient.spend(payer.client, units);
+    this.#totalBudget.spend(null, units);
+    this.#clientBudget.spend(payer.client, units);
   }
 
   #endAll({ source, request, reads }: Group, outcome: CertifiedRead | ReadRefusal): void {

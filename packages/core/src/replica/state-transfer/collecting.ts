@@ -34,7 +34,7 @@ export interface Collecting {
   /** Whether all data that the task asks for has been received. */
   has(task: Task): boolean;
   /** Whether the task may be requested from this source. */
-  mayCome(task: Task, from: ReplicaId): boolean;
+  mayRequestFrom(task: Task, from: ReplicaId): boolean;
   /** Gives up on a source. Returns the tasks that were reserved for that source and must start over. */
-  forsake(source: ReplicaId): readonly Task[];
+  dropSource(source: ReplicaId): readonly Task[];
 }

@@ -33,9 +33,9 @@ export class FlatCollecting implements Collecting {
   readonly #manifest: Manifest;
   readonly #gathering: Gathering;
   /** Whether the tasks for all digests have been created. */
-  #surveyed = false;
+  #hasDigestTasks = false;
   /** Whether the tasks for all pages have been created. */
-  #planned = false;
+  #hasPageTasks = false;
 
   constructor({ anchor, hash, own, before }: FlatCollectingOptions) {
     this.#own = own;
@@ -44,11 +44,11 @@ export class FlatCollecting implements Collecting {
   }
 
   get complete(): boolean {
-    return this.#planned && this.#gathering.complete;
+    return this.#hasPageTasks && this.#gathering.complete;
   }
 
   get progress(): Progress {
-    return this.#planned ? this.#gathering.progress : { done: 0, of: 0 };
+    return this.#hasPageTasks ? this.#gathering.progress : { done: 0, of: 0 };
   }
 
   /** All pages, in their order. Only when {@link complete}. */
@@ -77,23 +77,23 @@ export class FlatCollecting implements Collecting {
     return !("first" in task) && this.#gathering.has(task);
   }
 
-  mayCome(task: FlatTask, from: ReplicaId): boolean {
-    return "first" in task || this.#gathering.mayCome(task, from);
+  mayRequestFrom(task: FlatTask, from: ReplicaId): boolean {
+    return "first" in task || this.#gathering.mayRequestFrom(task, from);
   }
 
-  forsake(source: ReplicaId): readonly FlatTask[] {
-    return this.#gathering.forsake(source);
+  dropSource(source: ReplicaId): readonly FlatTask[] {
+    return this.#gathering.dropSource(source);
   }
 
   /** The next tasks: the remaining subtrees of digests, and the pages once all digests have arrived. */
   #plan(): readonly FlatTask[] {
-    if (this.#planned) return [];
+    if (this.#hasPageTasks) return [];
     if (this.#manifest.complete) {
-      this.#planned = true;
+      this.#hasPageTasks = true;
       return this.#gathering.aim(this.#manifest, this.#own);
     }
-    if (this.#surveyed) return [];
-    this.#surveyed = true;
+    if (this.#hasDigestTasks) return [];
+    this.#hasDigestTasks = true;
     return this.#manifest.missing().map((first) => ({ first }));
   }
 }

@@ -84,21 +84,21 @@ test("one that does not fit together from several is then sent by one alone, unt
   const gathering = new Gathering(digestOf);
   const [a, b] = gathering.aim(manifestOf(state), nothing) as [Chunk, Chunk];
   const wrong = state.pieces(a.pieces).map((bytes) => bytes.fill(8));
-  expect(gathering.mayCome(a, 4) && gathering.mayCome(b, 1)).toBe(true);
+  expect(gathering.mayRequestFrom(a, 4) && gathering.mayRequestFrom(b, 1)).toBe(true);
   gathering.take(a, wrong, 4);
   const { culprit, again } = gathering.take(b, state.pieces(b.pieces), 1);
   expect([culprit, again]).toEqual([null, [a, b]]);
 
-  expect(gathering.mayCome(a, 4)).toBe(true);
-  expect(gathering.mayCome(b, 1)).toBe(false);
+  expect(gathering.mayRequestFrom(a, 4)).toBe(true);
+  expect(gathering.mayRequestFrom(b, 1)).toBe(false);
   expect(gathering.take(b, state.pieces(b.pieces), 1)).toEqual({ culprit: null, again: [] }); // Late: it does not count.
   gathering.take(a, wrong, 4);
   expect(gathering.take(b, state.pieces(b.pieces), 4)).toEqual({ culprit: 4, again: [a, b] });
 
-  expect(gathering.mayCome(a, 2)).toBe(true);
+  expect(gathering.mayRequestFrom(a, 2)).toBe(true);
   gathering.take(a, state.pieces(a.pieces), 2);
-  expect(gathering.forsake(2)).toEqual([a, b]);
-  expect(gathering.mayCome(b, 3)).toBe(true);
+  expect(gathering.dropSource(2)).toEqual([a, b]);
+  expect(gathering.mayRequestFrom(b, 3)).toBe(true);
   takeAll(gathering, state, [a, b], 3);
   expect(gathering.complete).toBe(true);
 });

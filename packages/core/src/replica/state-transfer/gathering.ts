@@ -39,9 +39,9 @@ export class Gathering {
   readonly #hash: Hash;
   #manifest: Manifest | null = null;
   #pages = new Map<Digest, Uint8Array>();
-  #large = new Map<number, LargePage>();
-  #lacking = 0;
-  #wanted = 0;
+  #largePages = new Map<number, LargePage>();
+  #missingCount = 0;
+  #wantedCount = 0;
 
   constructor(hash: Hash) {
     this.#hash = hash;
@@ -49,11 +49,11 @@ export class Gathering {
 
   /** The number of pages that have arrived (`done`), and the number that must be fetched in total (`of`). */
   get progress(): { readonly done: number; readonly of: number } {
-    return { done: this.#wanted - this.#lacking, of: this.#wanted };
+    return { done: this.#wantedCount - this.#missingCount, of: this.#wantedCount };
   }
 
   get complete(): boolean {
-    return this.#manifest !== null && this.#lacking === 0;
+    return this.#manifest !== null && this.#missingCount === 0;
   }
 
   /**
@@ -61,18 +61,18 @@ export class Gathering {
    */
   aim(manifest: Manifest, own: (index: number) => Uint8Array | null): Chunk[] {
     const before = this.#pages;
-    const begun = this.#begun(manifest);
+    const begun = this.#reusableLargePages(manifest);
     this.#manifest = manifest;
     this.#pages = new Map();
-    this.#large = begun;
+    this.#largePages = begun;
     const lacking: Piece[] = [];
     for (const [index, digest] of manifest.leaves.entries()) {
-      const known = before.get(digest) ?? this.#known(manifest, index, own);
+      const known = before.get(digest) ?? this.#localPage(manifest, index, own);
       if (known === null) lacking.push({ index, offset: 0, length: manifest.lengths[index] ?? 0 });
       else this.#pages.set(digest, known);
     }
-    this.#lacking = lacking.length;
-    this.#wanted = lacking.length;
+    this.#missingCount = lacking.length;
+    this.#wantedCount = lacking.length;
     return this.#plan(lacking).filter((chunk) => !this.has(chunk));
   }
 
@@ -80,9 +80,9 @@ export class Gathering {
   clear(): void {
     this.#manifest = null;
     this.#pages = new Map();
-    this.#large = new Map();
-    this.#lacking = 0;
-    this.#wanted = 0;
+    this.#largePages = new Map();
+    this.#missingCount = 0;
+    this.#wantedCount = 0;
   }
 
   /** Whether all pieces of the chunk have been received. */
@@ -90,7 +90,7 @@ export class Gathering {
     return pieces.every(({ index, offset }) => {
       const digest = this.#manifest?.leaves[index];
       const isHere = digest !== undefined && this.#pages.has(digest);
-      return isHere || this.#large.get(index)?.parts.has(offset) === true;
+      return isHere || this.#largePages.get(index)?.parts.has(offset) === true;
     });
   }
 
@@ -98,7 +98,7 @@ export class Gathering {
    * Whether the chunk may be requested from this source. The first source to ask for an exclusive page
    * becomes its owner.
    */
-  mayCome(chunk: Chunk, from: ReplicaId): boolean {
+  mayRequestFrom(chunk: Chunk, from: ReplicaId): boolean {
     const page = this.#largeOf(chunk);
     if (page === undefined || !page.exclusive) return true;
     page.owner ??= from;
@@ -118,9 +118,9 @@ export class Gathering {
   }
 
   /** Gives up on a source. Returns the chunks that were reserved for that source and must start over. */
-  forsake(source: ReplicaId): Chunk[] {
+  dropSource(source: ReplicaId): Chunk[] {
     const again: Chunk[] = [];
-    for (const page of this.#large.values()) {
+    for (const page of this.#largePages.values()) {
       if (page.owner !== source) continue;
       page.owner = null;
       page.parts.clear();
@@ -135,7 +135,11 @@ export class Gathering {
     return leaves.map((digest) => present(this.#pages.get(digest), "a page that has come"));
   }
 
-  #known(manifest: Manifest, index: number, own: (index: number) => Uint8Array | null): Uint8Array | null {
+  #localPage(
+    manifest: Manifest,
+    index: number,
+    own: (index: number) => Uint8Array | null,
+  ): Uint8Array | null {
     if (index === 0) return manifest.anchor.part;
     if (index === SHAPE_PAGE) return encodeShape(manifest.lengths);
     if (manifest.lengths[index] === 0) return NOTHING;
@@ -151,7 +155,7 @@ export class Gathering {
     let bytes = 0;
     for (const piece of lacking) {
       if (piece.length > CHUNK_BYTES_MAX) {
-        chunks.push(...this.#cut(piece));
+        chunks.push(...this.#splitLargePage(piece));
         continue;
       }
       if (pieces.length === PIECES_MAX || bytes + piece.length > CHUNK_BYTES_MAX) {
@@ -167,24 +171,24 @@ export class Gathering {
   }
 
   /** The partly fetched large pages that are unchanged in the new manifest. */
-  #begun(manifest: Manifest): Map<number, LargePage> {
+  #reusableLargePages(manifest: Manifest): Map<number, LargePage> {
     const leaves = this.#manifest?.leaves ?? [];
-    return new Map([...this.#large].filter(([index]) => leaves[index] === manifest.leaves[index]));
+    return new Map([...this.#largePages].filter(([index]) => leaves[index] === manifest.leaves[index]));
   }
 
-  #cut({ index, length }: Piece): readonly Chunk[] {
-    const begun = this.#large.get(index);
+  #splitLargePage({ index, length }: Piece): readonly Chunk[] {
+    const begun = this.#largePages.get(index);
     if (begun !== undefined) return begun.chunks;
     const chunks: Chunk[] = [];
     for (let offset = 0; offset < length; offset += CHUNK_BYTES_MAX) {
       chunks.push({ pieces: [{ index, offset, length: Math.min(CHUNK_BYTES_MAX, length - offset) }] });
     }
-    this.#large.set(index, { chunks, parts: new Map(), exclusive: false, owner: null });
+    this.#largePages.set(index, { chunks, parts: new Map(), exclusive: false, owner: null });
     return chunks;
   }
 
   #largeOf({ pieces }: Chunk): LargePage | undefined {
-    return pieces.length === 1 ? this.#large.get(pieces[0]?.index ?? 0) : undefined;
+    return pieces.length === 1 ? this.#largePages.get(pieces[0]?.index ?? 0) : undefined;
   }
 
   #takePart(page: LargePage, chunk: Chunk, bytes: Uint8Array, from: ReplicaId): Taken {
@@ -195,7 +199,7 @@ export class Gathering {
     const whole = page.chunks.map(({ pieces }) => page.parts.get(pieces[0]?.offset ?? 0)?.bytes ?? NOTHING);
     const senders = new Set([...page.parts.values()].map((part) => part.from));
     if (this.#keep(index, join(whole))) {
-      this.#large.delete(index);
+      this.#largePages.delete(index);
       return DONE;
     }
     page.parts.clear();
@@ -210,7 +214,7 @@ export class Gathering {
     if (this.#pages.has(digest)) return true;
     if (pageLeaf(index, bytes, this.#hash) !== digest) return false;
     this.#pages.set(digest, bytes);
-    this.#lacking -= 1;
+    this.#missingCount -= 1;
     return true;
   }
 }

@@ -35,7 +35,7 @@ export interface Snapshot {
   answer(from: ReplicaId, request: Request, port: Port): boolean;
 }
 
-interface Held {
+interface SavedSnapshot {
   readonly seq: SequenceNumber;
   readonly snapshot: Snapshot;
 }
@@ -45,8 +45,8 @@ interface Pin {
   readonly seq: SequenceNumber;
   /** The peers that are fetching the checkpoint. */
   readonly users: Set<ReplicaId>;
-  idle: number;
-  left: number;
+  idlePeriods: number;
+  periodsLeft: number;
 }
 
 export interface SnapshotsOptions {
@@ -62,12 +62,12 @@ export interface SnapshotsOptions {
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #held = new Map<SequenceNumber, Held>();
+  readonly #saved = new Map<SequenceNumber, SavedSnapshot>();
   readonly #requests = new Map<ReplicaId, number>();
   #pin: Pin | null = null;
   /** Peers that wait for the pin, each with the checkpoint that it requested. */
   readonly #waiting = new Map<ReplicaId, SequenceNumber>();
-  #waited = 0;
+  #unpinnedPeriods = 0;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
@@ -83,24 +83,24 @@ export class Snapshots {
     base: SequenceNumber | null = null,
   ): readonly SequenceNumber[] {
     const kept = this.#worthKeeping();
-    if (base !== null && this.#held.has(base)) kept.add(base);
-    for (const held of this.#held.keys()) if (!kept.has(held)) this.#held.delete(held);
-    this.#held.set(seq, { seq, snapshot });
+    if (base !== null && this.#saved.has(base)) kept.add(base);
+    for (const held of this.#saved.keys()) if (!kept.has(held)) this.#saved.delete(held);
+    this.#saved.set(seq, { seq, snapshot });
     return [...kept].sort((a, b) => a - b);
   }
 
   /** The snapshot of the checkpoint after slot `seq`; null if this replica does not hold that checkpoint. */
   at(seq: SequenceNumber): Snapshot | null {
-    return this.#held.get(seq)?.snapshot ?? null;
+    return this.#saved.get(seq)?.snapshot ?? null;
   }
 
   onFetch(from: ReplicaId, request: Request): void {
     const requests = (this.#requests.get(from) ?? 0) + 1;
     this.#requests.set(from, requests);
     if (requests > REQUESTS_MAX) return this.#options.port.report(from, Misbehaviour.TooManyPulls);
-    const held = this.#held.get(request.seq);
+    const held = this.#saved.get(request.seq);
     if (held === undefined) return this.#decline(from, request);
-    this.#grant(from, held);
+    this.#pinFor(from, held);
     if (held.snapshot.answer(from, request, this.#options.port)) return;
     this.#options.port.report(from, Misbehaviour.NotForUs);
   }
@@ -112,14 +112,14 @@ export class Snapshots {
   tick(): void {
     this.#requests.clear();
     if (this.#pin === null) {
-      this.#waited += 1;
-      if (this.#waited > IDLE_PERIODS_MAX) this.#waiting.clear();
+      this.#unpinnedPeriods += 1;
+      if (this.#unpinnedPeriods > IDLE_PERIODS_MAX) this.#waiting.clear();
       return;
     }
-    this.#pin.idle += 1;
-    this.#pin.left -= 1;
-    if (this.#pin.idle > IDLE_PERIODS_MAX || this.#pin.left <= 0) this.#pin = null;
-    this.#waited = 0;
+    this.#pin.idlePeriods += 1;
+    this.#pin.periodsLeft -= 1;
+    if (this.#pin.idlePeriods > IDLE_PERIODS_MAX || this.#pin.periodsLeft <= 0) this.#pin = null;
+    this.#unpinnedPeriods = 0;
   }
 
   /**
@@ -127,10 +127,10 @@ export class Snapshots {
    */
   #worthKeeping(): Set<SequenceNumber> {
     const stable = this.#options.newest()?.seq ?? 0;
-    const seqs = [...this.#held.keys()].sort((a, b) => a - b);
+    const seqs = [...this.#saved.keys()].sort((a, b) => a - b);
     const covered = seqs.filter((seq) => seq <= stable).slice(-1);
     const kept = new Set([...covered, ...seqs.filter((seq) => seq > stable).slice(-UNSTABLE_MAX)]);
-    if (this.#pin !== null && this.#held.has(this.#pin.seq)) kept.add(this.#pin.seq);
+    if (this.#pin !== null && this.#saved.has(this.#pin.seq)) kept.add(this.#pin.seq);
     return kept;
   }
 
@@ -142,19 +142,19 @@ export class Snapshots {
     const { port, newest } = this.#options;
     const anchor = newest();
     if (anchor !== null && anchor.seq > seq) {
-      const held = this.#held.get(anchor.seq);
-      if (held !== undefined) this.#grant(from, held);
+      const held = this.#saved.get(anchor.seq);
+      if (held !== undefined) this.#pinFor(from, held);
       port.send(from, anchor);
     }
     const nothing = { digests: [], path: [], shape: new Uint8Array(0) };
     port.send(from, new StateDigests({ seq, ticket, first: 0, ...nothing }));
   }
 
-  #grant(from: ReplicaId, held: Held): void {
+  #pinFor(from: ReplicaId, held: SavedSnapshot): void {
     const pin = this.#pin;
     if (pin?.seq === held.seq) {
       pin.users.add(from);
-      pin.idle = 0;
+      pin.idlePeriods = 0;
       return;
     }
     pin?.users.delete(from); // The peer has moved on to another checkpoint.
@@ -166,7 +166,7 @@ export class Snapshots {
   }
 }
 
-function pinOf({ seq, snapshot }: Held, user: ReplicaId): Pin {
-  const left = PINNED_PERIODS + Math.ceil(snapshot.bytes / BYTES_PER_PERIOD);
-  return { seq, users: new Set([user]), idle: 0, left };
+function pinOf({ seq, snapshot }: SavedSnapshot, user: ReplicaId): Pin {
+  const periodsLeft = PINNED_PERIODS + Math.ceil(snapshot.bytes / BYTES_PER_PERIOD);
+  return { seq, users: new Set([user]), idlePeriods: 0, periodsLeft };
 }

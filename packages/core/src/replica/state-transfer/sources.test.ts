@@ -5,11 +5,11 @@ const ids = (sources: readonly Source[]): number[] => sources.map(({ id }) => id
 
 test("a few at a time are turned to, and asked for more once they have shown that they have it", () => {
   const sources = new Sources(0, 10);
-  const recruits = sources.recruit(0);
+  const recruits = sources.activate(0);
   expect(ids(recruits)).toHaveLength(4);
-  expect(sources.recruit(0)).toEqual([]);
+  expect(sources.activate(0)).toEqual([]);
   expect(sources.ready).toEqual([]);
-  for (const source of recruits.slice(0, 2)) sources.praise(source, 1);
+  for (const source of recruits.slice(0, 2)) sources.recordAnswer(source, 1);
   expect(ids(sources.ready)).toEqual(ids(recruits.slice(0, 2)));
   const [source] = sources.ready as [Source];
   source.outstanding = 2;
@@ -23,49 +23,49 @@ test("a few at a time are turned to, and asked for more once they have shown tha
 
 test("who does not have it makes room for the next, and is turned to again later", () => {
   const sources = new Sources(0, 3);
-  const [a, b] = sources.recruit(0) as [Source, Source];
+  const [a, b] = sources.activate(0) as [Source, Source];
   sources.decline(a, 0);
   expect(sources.idle).toBe(false);
   sources.decline(b, 0);
   expect(sources.idle).toBe(true);
-  expect(sources.recruit(4)).toEqual([]);
-  expect(ids(sources.recruit(5))).toEqual([1, 2]);
+  expect(sources.activate(4)).toEqual([]);
+  expect(ids(sources.activate(5))).toEqual([1, 2]);
 });
 
 test("who fails rests, ever longer, and is given more time; a quick answer makes up for it", () => {
   const sources = new Sources(0, 2);
-  const [source] = sources.recruit(0) as [Source];
-  const { patience } = source;
+  const [source] = sources.activate(0) as [Source];
+  const { timeoutTicks } = source;
   sources.fail(source, 0);
-  expect(source.patience).toBe(2 * patience);
-  expect(sources.recruit(5)).toEqual([source]);
+  expect(source.timeoutTicks).toBe(2 * timeoutTicks);
+  expect(sources.activate(5)).toEqual([source]);
   sources.fail(source, 5);
-  expect(sources.recruit(10)).toEqual([]);
-  expect(sources.recruit(15)).toEqual([source]);
-  sources.praise(source, 10);
-  expect(source.patience).toBe(30);
-  sources.praise(source, 0);
-  expect(source.patience).toBe(patience);
+  expect(sources.activate(10)).toEqual([]);
+  expect(sources.activate(15)).toEqual([source]);
+  sources.recordAnswer(source, 10);
+  expect(source.timeoutTicks).toBe(30);
+  sources.recordAnswer(source, 0);
+  expect(source.timeoutTicks).toBe(timeoutTicks);
 });
 
 test("who lied is not asked again, unless all did: then it must have been us", () => {
   const sources = new Sources(1, 3);
-  const [a, b] = sources.recruit(0) as [Source, Source];
-  sources.condemn(a);
+  const [a, b] = sources.activate(0) as [Source, Source];
+  sources.exclude(a);
   sources.decline(b, 0);
-  expect(ids(sources.recruit(100))).toEqual([b.id]);
-  sources.condemn(b);
-  expect(ids(sources.recruit(100))).toEqual([0, 2]);
+  expect(ids(sources.activate(100))).toEqual([b.id]);
+  sources.exclude(b);
+  expect(ids(sources.activate(100))).toEqual([0, 2]);
 });
 
 test("for another state all are turned to anew, but who failed rests on", () => {
   const sources = new Sources(0, 3);
-  const [a, b] = sources.recruit(0) as [Source, Source];
-  sources.praise(a, 1);
-  expect(sources.haveIt).toBe(true);
+  const [a, b] = sources.activate(0) as [Source, Source];
+  sources.recordAnswer(a, 1);
+  expect(sources.anyHasState).toBe(true);
   sources.fail(b, 0);
-  sources.turn();
-  expect(sources.haveIt).toBe(false);
-  expect(ids(sources.recruit(0))).toEqual([a.id]);
-  expect(ids(sources.recruit(5))).toEqual([b.id]);
+  sources.reset();
+  expect(sources.anyHasState).toBe(false);
+  expect(ids(sources.activate(0))).toEqual([a.id]);
+  expect(ids(sources.activate(5))).toEqual([b.id]);
 });

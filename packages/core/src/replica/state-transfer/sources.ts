@@ -8,15 +8,15 @@ const OUTSTANDING_MAX = 2;
  * Maximum requests to one source per status period. This is half of the source's own limit, because the
  * periods of two replicas are not aligned.
  */
-const ASKED_MAX = 64;
+const REQUESTS_PER_PERIOD_MAX = 64;
 /**
  * Initial and maximum timeout of a source, in ticks. The timeout becomes three times the latency of the last
  * answer, and doubles after a missed answer.
  */
-const PATIENCE = 5;
-const PATIENCE_MAX = 100;
+const TIMEOUT_TICKS_MIN = 5;
+const TIMEOUT_TICKS_MAX = 100;
 /** Ticks before a peer that does not have the state is asked again. */
-const DECLINED_REST = 5;
+const PAUSE_TICKS = 5;
 
 /** A peer that may have the state. */
 export interface Source {
@@ -25,17 +25,17 @@ export interface Source {
    * `idle`: not in use. `asked`: the opening request is sent. `serving`: the peer has shown that it has the
    * state.
    */
-  standing: "idle" | "asked" | "serving";
+  status: "idle" | "asked" | "serving";
   /** Whether the peer had the target state when it last answered. */
-  hasIt: boolean;
+  hasState: boolean;
   outstanding: number;
   asked: number;
-  patience: number;
+  timeoutTicks: number;
   /** Number of consecutive timeouts. */
   failures: number;
-  restUntil: number;
+  pausedUntil: number;
   /** Whether the peer has sent invalid data. */
-  condemned: boolean;
+  isExcluded: boolean;
 }
 
 /**
@@ -49,14 +49,14 @@ export class Sources {
   constructor(self: ReplicaId, n: number) {
     this.#sources = peersOf(self, n).map((id) => ({
       id,
-      standing: "idle",
-      hasIt: false,
+      status: "idle",
+      hasState: false,
       outstanding: 0,
       asked: 0,
-      patience: PATIENCE,
+      timeoutTicks: TIMEOUT_TICKS_MIN,
       failures: 0,
-      restUntil: 0,
-      condemned: false,
+      pausedUntil: 0,
+      isExcluded: false,
     }));
     this.#cursor = self; // Each replica starts with a different peer.
   }
@@ -64,19 +64,19 @@ export class Sources {
   /** The sources that may be sent another request now. */
   get ready(): Source[] {
     return this.#sources.filter(
-      ({ standing, outstanding, asked }) =>
-        standing === "serving" && outstanding < OUTSTANDING_MAX && asked < ASKED_MAX,
+      ({ status, outstanding, asked }) =>
+        status === "serving" && outstanding < OUTSTANDING_MAX && asked < REQUESTS_PER_PERIOD_MAX,
     );
   }
 
   /** Whether any peer had the target state when that peer last answered. */
-  get haveIt(): boolean {
-    return this.#sources.some(({ hasIt }) => hasIt);
+  get anyHasState(): boolean {
+    return this.#sources.some(({ hasState }) => hasState);
   }
 
   /** Whether no peer is being asked. */
   get idle(): boolean {
-    return this.#sources.every(({ standing }) => standing === "idle");
+    return this.#sources.every(({ status }) => status === "idle");
   }
 
   find(id: ReplicaId): Source | undefined {
@@ -87,32 +87,32 @@ export class Sources {
    * Activates and returns the next sources. If all peers are excluded, the fault must be local, so all are
    * allowed again.
    */
-  recruit(now: number): Source[] {
-    if (this.#sources.every(({ condemned }) => condemned)) {
-      for (const source of this.#sources) source.condemned = false;
+  activate(now: number): Source[] {
+    if (this.#sources.every(({ isExcluded }) => isExcluded)) {
+      for (const source of this.#sources) source.isExcluded = false;
     }
-    const recruits: Source[] = [];
-    let active = this.#sources.filter(({ standing }) => standing !== "idle").length;
+    const activated: Source[] = [];
+    let active = this.#sources.filter(({ status }) => status !== "idle").length;
     for (let tried = 0; tried < this.#sources.length && active < SOURCES_MAX; tried += 1) {
       const source = this.#sources[this.#cursor % this.#sources.length];
       this.#cursor += 1;
-      if (source === undefined || source.standing !== "idle") continue;
-      if (source.condemned || source.restUntil > now) continue;
-      source.standing = "asked";
+      if (source === undefined || source.status !== "idle") continue;
+      if (source.isExcluded || source.pausedUntil > now) continue;
+      source.status = "asked";
       source.outstanding = 0;
-      recruits.push(source);
+      activated.push(source);
       active += 1;
     }
-    return recruits;
+    return activated;
   }
 
   /** Records a valid answer that took `ticks` ticks. */
-  praise(source: Source, ticks: number): void {
+  recordAnswer(source: Source, ticks: number): void {
     source.failures = 0;
-    source.restUntil = 0; // A late answer also shows that the peer is alive.
-    source.hasIt = true;
-    source.patience = Math.max(PATIENCE, Math.min(PATIENCE_MAX, 3 * ticks));
-    if (source.standing === "asked") source.standing = "serving";
+    source.pausedUntil = 0; // A late answer also shows that the peer is alive.
+    source.hasState = true;
+    source.timeoutTicks = Math.max(TIMEOUT_TICKS_MIN, Math.min(TIMEOUT_TICKS_MAX, 3 * ticks));
+    if (source.status === "asked") source.status = "serving";
   }
 
   /**
@@ -121,27 +121,27 @@ export class Sources {
    */
   fail(source: Source, now: number): void {
     source.failures += 1;
-    source.patience = Math.min(PATIENCE_MAX, source.patience * 2);
-    this.#rest(source, now + source.failures * DECLINED_REST);
+    source.timeoutTicks = Math.min(TIMEOUT_TICKS_MAX, source.timeoutTicks * 2);
+    this.#pause(source, now + source.failures * PAUSE_TICKS);
   }
 
   /** Records that the source does not have the state. */
   decline(source: Source, now: number): void {
-    source.hasIt = false;
-    this.#rest(source, now + DECLINED_REST);
+    source.hasState = false;
+    this.#pause(source, now + PAUSE_TICKS);
   }
 
-  condemn(source: Source): void {
-    source.condemned = true;
-    source.hasIt = false;
-    this.#rest(source, 0);
+  exclude(source: Source): void {
+    source.isExcluded = true;
+    source.hasState = false;
+    this.#pause(source, 0);
   }
 
   /** Resets the sources for a new target state. Peers that lacked the previous state may have the new one. */
-  turn(): void {
+  reset(): void {
     for (const source of this.#sources) {
-      source.hasIt = false;
-      this.#rest(source, source.failures > 0 ? source.restUntil : 0);
+      source.hasState = false;
+      this.#pause(source, source.failures > 0 ? source.pausedUntil : 0);
     }
   }
 
@@ -150,9 +150,9 @@ export class Sources {
     for (const source of this.#sources) source.asked = 0;
   }
 
-  #rest(source: Source, until: number): void {
-    source.standing = "idle";
+  #pause(source: Source, until: number): void {
+    source.status = "idle";
     source.outstanding = 0;
-    source.restUntil = until;
+    source.pausedUntil = until;
   }
 }

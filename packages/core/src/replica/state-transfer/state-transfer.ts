@@ -46,7 +46,7 @@ export interface TransferProgress {
 }
 
 /** A request that was sent to a source and is not answered yet. */
-interface Errand {
+interface SentRequest {
   readonly source: Source;
   readonly task: Task;
   readonly asked: number;
@@ -69,14 +69,14 @@ interface Target {
  */
 export class StateTransfer {
   readonly #options: StateTransferOptions;
-  readonly #errands = new Map<number, Errand>();
+  readonly #sentRequests = new Map<number, SentRequest>();
   #sources: Sources;
   #target: Target | null = null;
   readonly #tasks = new Set<Task>();
   #ticket = 0;
   #now = 0;
   #progressAt = 0;
-  #armed = false;
+  #isTimerSet = false;
 
   constructor(options: StateTransferOptions) {
     this.#options = options;
@@ -110,39 +110,39 @@ export class StateTransfer {
     const newest = this.#options.newest();
     if (this.active || newest === null || newest.seq <= this.#options.executed()) return;
     this.#sources = new Sources(this.#options.self, this.#options.n);
-    this.#aim(newest);
-    this.#go();
+    this.#setTarget(newest);
+    this.#advance();
   }
 
   onAnswer(from: ReplicaId, message: StateDigests | StatePages): void {
-    const errand = this.#errandOf(from, message);
-    if (errand === null || this.#target === null) return;
-    const { source, task } = errand;
+    const sent = this.#takeSentRequest(from, message);
+    if (sent === null || this.#target === null) return;
+    const { source, task } = sent;
     const isDeclined = message instanceof StateDigests && message.digests.length === 0;
-    if (isDeclined) this.#onDeclined(errand);
+    if (isDeclined) this.#onDeclined(sent);
     else {
       const { culprit, next } = this.#target.collecting.take(task, message, from);
-      if (culprit === null) this.#praise(errand);
+      if (culprit === null) this.#recordAnswer(sent);
       else {
-        this.#condemn(source);
+        this.#exclude(source);
         this.#queue(task);
       }
       for (const each of next) this.#queue(each);
     }
-    this.#go();
+    this.#advance();
   }
 
   tick(): void {
-    this.#armed = false;
+    this.#isTimerSet = false;
     this.#now += 1;
-    for (const [ticket, errand] of this.#errands) {
-      if (this.#now > errand.deadline + LATE_TICKS_MAX) this.#errands.delete(ticket);
-      else if (this.#now > errand.deadline && !errand.late) {
-        this.#sources.fail(errand.source, this.#now);
-        this.#giveUp(errand.source);
+    for (const [ticket, sent] of this.#sentRequests) {
+      if (this.#now > sent.deadline + LATE_TICKS_MAX) this.#sentRequests.delete(ticket);
+      else if (this.#now > sent.deadline && !sent.late) {
+        this.#sources.fail(sent.source, this.#now);
+        this.#giveUp(sent.source);
       }
     }
-    this.#go();
+    this.#advance();
   }
 
   /**
@@ -150,11 +150,11 @@ export class StateTransfer {
    */
   renew(): void {
     this.#sources.renew();
-    this.#go();
+    this.#advance();
   }
 
   /** Advances the transfer: abandons it, installs the complete state, or sends more requests. */
-  #go(): void {
+  #advance(): void {
     if (this.#target === null) return;
     const { anchor, collecting } = this.#target;
     if (this.#options.executed() >= anchor.seq) {
@@ -166,34 +166,34 @@ export class StateTransfer {
       return this.#options.install(anchor, collecting);
     }
     this.#ask(collecting);
-    if (this.#sources.idle) this.#turn(anchor);
-    if (this.#armed) return;
-    this.#armed = true;
+    if (this.#sources.idle) this.#switchToNewerState(anchor);
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
   }
 
-  #aim(anchor: Anchor): Collecting {
+  #setTarget(anchor: Anchor): Collecting {
     const collecting = this.#options.collect(anchor, this.#target?.collecting ?? null);
     this.#target = { anchor, collecting };
-    this.#errands.clear();
+    this.#sentRequests.clear();
     this.#tasks.clear();
-    this.#sources.turn();
+    this.#sources.reset();
     this.#progressAt = this.#now;
     return collecting;
   }
 
   /** Switches to a newer stable state, if there is one and no source has or delivers the current target. */
-  #turn(anchor: Anchor): void {
+  #switchToNewerState(anchor: Anchor): void {
     const newest = this.#options.newest();
     if (newest === null || newest.seq <= anchor.seq) return;
-    if (this.#sources.haveIt && this.#now - this.#progressAt < STUCK_TICKS) return;
-    this.#ask(this.#aim(newest));
+    if (this.#sources.anyHasState && this.#now - this.#progressAt < STUCK_TICKS) return;
+    this.#ask(this.#setTarget(newest));
   }
 
   #ask(collecting: Collecting): void {
     // Each new source first gets the opening request. The answer shows whether the source has the state, and
     // the request makes the source keep that state while it is fetched.
-    for (const source of this.#sources.recruit(this.#now)) this.#send(source, collecting.opening);
+    for (const source of this.#sources.activate(this.#now)) this.#send(source, collecting.opening);
     if (this.#options.isBehind?.() === true) return;
     for (let ready = this.#sources.ready; ready.length > 0; ready = this.#sources.ready) {
       let asked = false;
@@ -212,7 +212,7 @@ export class StateTransfer {
     for (const task of [...this.#tasks].reverse()) {
       if (collecting.has(task))
         this.#tasks.delete(task); // A late answer has completed the task.
-      else if (collecting.mayCome(task, source.id)) {
+      else if (collecting.mayRequestFrom(task, source.id)) {
         this.#tasks.delete(task);
         return task;
       }
@@ -230,8 +230,8 @@ export class StateTransfer {
     this.#ticket = (this.#ticket + 1) % 0x1_0000_0000;
     source.outstanding += 1;
     source.asked += 1;
-    const deadline = this.#now + source.patience;
-    this.#errands.set(this.#ticket, { source, task, asked: this.#now, deadline, late: false });
+    const deadline = this.#now + source.timeoutTicks;
+    this.#sentRequests.set(this.#ticket, { source, task, asked: this.#now, deadline, late: false });
     this.#options.port.send(source.id, this.#target.collecting.request(task, this.#ticket));
   }
 
@@ -239,47 +239,47 @@ export class StateTransfer {
    * Removes and returns the request that a message answers, even if the answer is late. Null if there is no
    * such request or the source is excluded.
    */
-  #errandOf(from: ReplicaId, { seq, ticket }: StateDigests | StatePages): Errand | null {
-    const errand = this.#errands.get(ticket);
-    if (errand === undefined || errand.source.id !== from || seq !== this.#target?.anchor.seq) return null;
-    this.#errands.delete(ticket);
-    if (!errand.late) errand.source.outstanding -= 1;
-    return errand.source.condemned ? null : errand;
+  #takeSentRequest(from: ReplicaId, { seq, ticket }: StateDigests | StatePages): SentRequest | null {
+    const sent = this.#sentRequests.get(ticket);
+    if (sent === undefined || sent.source.id !== from || seq !== this.#target?.anchor.seq) return null;
+    this.#sentRequests.delete(ticket);
+    if (!sent.late) sent.source.outstanding -= 1;
+    return sent.source.isExcluded ? null : sent;
   }
 
-  #praise({ source, asked }: Errand): void {
+  #recordAnswer({ source, asked }: SentRequest): void {
     this.#progressAt = this.#now;
-    this.#sources.praise(source, this.#now - asked);
+    this.#sources.recordAnswer(source, this.#now - asked);
   }
 
-  #onDeclined({ source, late, task }: Errand): void {
+  #onDeclined({ source, late, task }: SentRequest): void {
     if (late) return;
     this.#sources.decline(source, this.#now);
     this.#queue(task);
     this.#giveUp(source);
   }
 
-  #condemn(source: Source): void {
+  #exclude(source: Source): void {
     this.#options.port.report(source.id, Misbehaviour.WrongState);
-    this.#sources.condemn(source);
+    this.#sources.exclude(source);
     this.#giveUp(source);
   }
 
   /** Queues a source's outstanding tasks for other sources. */
   #giveUp(source: Source): void {
-    for (const errand of this.#errands.values()) {
-      if (errand.source !== source || errand.late) continue;
-      errand.late = true;
-      this.#queue(errand.task);
+    for (const sent of this.#sentRequests.values()) {
+      if (sent.source !== source || sent.late) continue;
+      sent.late = true;
+      this.#queue(sent.task);
     }
-    for (const task of this.#target?.collecting.forsake(source.id) ?? []) this.#queue(task);
+    for (const task of this.#target?.collecting.dropSource(source.id) ?? []) this.#queue(task);
   }
 
   #end(): void {
     this.#target = null;
-    this.#errands.clear();
+    this.#sentRequests.clear();
     this.#tasks.clear();
-    if (this.#armed) this.#options.port.cancelTimer(this.#options.timer);
-    this.#armed = false;
+    if (this.#isTimerSet) this.#options.port.cancelTimer(this.#options.timer);
+    this.#isTimerSet = false;
   }
 }

@@ -18,9 +18,9 @@ export class TransferTrigger {
   /**
    * The highest checkpoint that an instance has skipped to. That instance decides no earlier slots any more.
    */
-  #floor: SequenceNumber = 0;
+  #skippedTo: SequenceNumber = 0;
   #executed: SequenceNumber = 0;
-  #stalled = 0;
+  #stalledPeriods = 0;
   #sinceTransfer: number = RECENT_PERIODS;
 
   /**
@@ -36,12 +36,12 @@ export class TransferTrigger {
    * close that gap.
    */
   onOutrun(anchor: Anchor): void {
-    this.#floor = Math.max(this.#floor, anchor.seq);
+    this.#skippedTo = Math.max(this.#skippedTo, anchor.seq);
   }
 
   onInstalled(): void {
     this.#sinceTransfer = 0;
-    this.#stalled = 0;
+    this.#stalledPeriods = 0;
   }
 
   /**
@@ -51,14 +51,18 @@ export class TransferTrigger {
   tick(executed: SequenceNumber, newest: Anchor | null): void {
     this.#sinceTransfer += 1;
     const isBehind = newest !== null && newest.seq > executed;
-    this.#stalled = isBehind && executed === this.#executed ? this.#stalled + 1 : 0;
+    this.#stalledPeriods = isBehind && executed === this.#executed ? this.#stalledPeriods + 1 : 0;
     this.#executed = executed;
   }
 
   /** Whether a state transfer should start now. */
   isUrgent(executed: SequenceNumber, newest: Anchor | null): boolean {
     if (newest === null || newest.seq <= executed) return false;
-    const patience = this.#sinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;
-    return this.#floor > executed || newest.seq - executed > this.#window || this.#stalled >= patience;
+    const stalledPeriodsMax = this.#sinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;
+    return (
+      this.#skippedTo > executed ||
+      newest.seq - executed > this.#window ||
+      this.#stalledPeriods >= stalledPeriodsMax
+    );
   }
 }

@@ -31,15 +31,15 @@ import type { Collecting, Progress, Taken } from "./collecting.ts";
 const BRANCH_BYTES = 700;
 
 /** A branch whose subtree is incomplete. */
-interface Opened {
+interface IncompleteBranch {
   readonly branch: Branch;
   /** Number of children whose subtrees are not completely on the disk. */
   left: number;
-  readonly above: Opened | null;
+  readonly parent: IncompleteBranch | null;
 }
 
 /** A node that has to be fetched. */
-interface Missing {
+interface MissingNode {
   readonly place: NodePlace;
   readonly digest: Digest;
   /** The stub in the parent branch that the fetched data fills in. */
@@ -48,12 +48,12 @@ interface Missing {
   readonly bytes: number;
   /** The nodes of local trees at the same position, or the page that covers this position in such a tree. */
   readonly others: readonly Node[];
-  readonly above: Opened | null;
+  readonly parent: IncompleteBranch | null;
   isHere: boolean;
 }
 
 interface NodeTask {
-  readonly nodes: readonly Missing[];
+  readonly nodes: readonly MissingNode[];
 }
 
 export interface TreeCollectingOptions {
@@ -81,7 +81,7 @@ export class TreeCollecting implements Collecting {
   readonly #seq: number;
   readonly #nodes: HotNodes;
   readonly #root: Branch;
-  readonly #left: Map<Digest, number>;
+  readonly #reusableIds: Map<Digest, number>;
   /** Whether the download began without any local nodes to reuse. */
   readonly #isNew: boolean;
   /** Number of pages to fetch. Starts at the root's page count and falls as reusable subtrees are found. */
@@ -97,11 +97,11 @@ export class TreeCollecting implements Collecting {
     const others: Node[] = own === null ? [] : [own];
     if (before instanceof TreeCollecting) others.push(before.#root);
     this.written = before instanceof TreeCollecting ? before.written : [...(left?.ids ?? [])];
-    this.#left = before instanceof TreeCollecting ? before.#left : (left?.found ?? new Map());
+    this.#reusableIds = before instanceof TreeCollecting ? before.#reusableIds : (left?.found ?? new Map());
     this.#isNew = others.length === 0 && this.written.length === 0;
-    const root: Missing = {
+    const root: MissingNode = {
       ...{ place: { depth: 0, path: "" }, digest: this.#root.digest, node: this.#root },
-      ...{ bytes: BRANCH_BYTES, others: others.filter(isHere), above: null, isHere: false },
+      ...{ bytes: BRANCH_BYTES, others: others.filter(isHere), parent: null, isHere: false },
     };
     this.opening = { nodes: [root] };
   }
@@ -134,55 +134,55 @@ export class TreeCollecting implements Collecting {
   take({ nodes }: NodeTask, answer: Message, from: ReplicaId): Taken {
     if (!(answer instanceof StatePages) || answer.pieces.length !== nodes.length)
       return { culprit: from, next: [] };
-    const found: Missing[] = [];
+    const found: MissingNode[] = [];
     for (const [at, node] of nodes.entries()) {
       const bytes = answer.pieces[at] as Uint8Array;
       if (node.isHere) continue;
-      if (this.#nodes.hash(bytes) !== node.digest) return { culprit: from, next: cut(found) };
+      if (this.#nodes.hash(bytes) !== node.digest) return { culprit: from, next: groupIntoTasks(found) };
       node.isHere = true;
       if (node.node instanceof Page) this.#onPage(node, node.node, bytes);
       else
         this.#open(
           node.node,
-          readable(() => decodeBranch(bytes, node.place.depth)),
+          decodeCertified(() => decodeBranch(bytes, node.place.depth)),
           node,
           found,
         );
     }
-    return { culprit: null, next: cut(found) };
+    return { culprit: null, next: groupIntoTasks(found) };
   }
 
   has({ nodes }: NodeTask): boolean {
     return nodes.every((node) => node.isHere);
   }
 
-  mayCome(): boolean {
+  mayRequestFrom(): boolean {
     return true;
   }
 
-  forsake(): readonly NodeTask[] {
+  dropSource(): readonly NodeTask[] {
     return [];
   }
 
-  #onPage({ above }: Missing, page: Page, bytes: Uint8Array): void {
-    readable(() => checkPage(bytes));
+  #onPage({ parent }: MissingNode, page: Page, bytes: Uint8Array): void {
+    decodeCertified(() => checkPage(bytes));
     this.#nodes.deposit(page, bytes);
     this.written.push(page.id);
     this.#done += 1;
-    this.#settle(above);
+    this.#completeChild(parent);
   }
 
   /** Fills in the children of a branch, reusing local nodes, and adds the missing nodes to `found`. */
   #open(
     branch: Branch,
     children: readonly ChildSummary[],
-    missing: Pick<Missing, "place" | "others" | "above">,
-    found: Missing[],
+    missing: Pick<MissingNode, "place" | "others" | "parent">,
+    found: MissingNode[],
   ): void {
     const cells = new Array<Node>(CELLS);
     branch.cells = cells;
     const { depth, path } = missing.place;
-    const opened: Opened = { branch, left: 1, above: missing.above };
+    const opened: IncompleteBranch = { branch, left: 1, parent: missing.parent };
     for (const child of children) {
       const others = this.#below(missing.others, child.cell);
       const same = others.find((other) => other.id > 0 && isSame(other, child));
@@ -190,12 +190,16 @@ export class TreeCollecting implements Collecting {
       place(cells, depth, child.cell, node);
       if (node.id > 0) continue;
       opened.left += 1;
-      this.#want(child, { node, others, above: opened, place: placeOf(path, depth, child) }, found);
+      this.#expandOrRequest(
+        child,
+        { node, others, parent: opened, place: placeOf(path, depth, child) },
+        found,
+      );
     }
     measure(branch, cells);
-    if (missing.above === null) this.#pages += branch.pages;
+    if (missing.parent === null) this.#pages += branch.pages;
     for (const node of distinct(cells)) if (node.id > 0) this.#pages -= node instanceof Page ? 1 : node.pages;
-    this.#settle(opened);
+    this.#completeChild(opened);
   }
 
   /**
@@ -204,9 +208,9 @@ export class TreeCollecting implements Collecting {
    */
   #stubOf(child: ChildSummary): Node {
     const node = stubOf(child);
-    const id = child.length > EMPTY_PAGE.length ? this.#left.get(child.digest) : undefined;
+    const id = child.length > EMPTY_PAGE.length ? this.#reusableIds.get(child.digest) : undefined;
     if (id === undefined) return node;
-    this.#left.delete(child.digest);
+    this.#reusableIds.delete(child.digest);
     node.id = id;
     return node;
   }
@@ -214,13 +218,13 @@ export class TreeCollecting implements Collecting {
   /**
    * Handles a child with an incomplete subtree: expands it if it is a locally known branch, else requests it.
    */
-  #want(
+  #expandOrRequest(
     child: ChildSummary,
-    fields: Pick<Missing, "node" | "others" | "above" | "place">,
-    found: Missing[],
+    fields: Pick<MissingNode, "node" | "others" | "parent" | "place">,
+    found: MissingNode[],
   ): void {
     const { digest, isBranch, length } = child;
-    const { place, node, others, above } = fields;
+    const { place, node, others, parent } = fields;
     const known = others.find((other) => other.digest === digest);
     if (known instanceof Branch)
       return this.#open(
@@ -230,12 +234,12 @@ export class TreeCollecting implements Collecting {
         found,
       );
     const bytes = isBranch ? BRANCH_BYTES : length;
-    found.push({ place, digest, node, bytes, others, above, isHere: false });
+    found.push({ place, digest, node, bytes, others, parent, isHere: false });
   }
 
   /** Counts one child as complete. Writes each ancestor that becomes complete to the disk. */
-  #settle(from: Opened | null): void {
-    for (let opened = from; opened !== null; opened = opened.above) {
+  #completeChild(from: IncompleteBranch | null): void {
+    for (let opened = from; opened !== null; opened = opened.parent) {
       opened.left -= 1;
       if (opened.left > 0) return;
       const { branch } = opened;
@@ -294,9 +298,9 @@ function extend(path: string, depth: number, cell: number): string {
 }
 
 /** Groups the missing nodes into requests that respect the limits on count and size. */
-function cut(found: readonly Missing[]): readonly NodeTask[] {
+function groupIntoTasks(found: readonly MissingNode[]): readonly NodeTask[] {
   const tasks: NodeTask[] = [];
-  let nodes: Missing[] = [];
+  let nodes: MissingNode[] = [];
   let bytes = 0;
   for (const missing of found) {
     if (nodes.length === PIECES_MAX || (nodes.length > 0 && bytes + missing.bytes > NODES_BYTES_MAX)) {
@@ -313,7 +317,7 @@ function cut(found: readonly Missing[]): readonly NodeTask[] {
 /**
  * Runs a decoder on certified bytes. f + 1 replicas vouch for them, so a failure is a fault of this software.
  */
-function readable<T>(read: () => T): T {
+function decodeCertified<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

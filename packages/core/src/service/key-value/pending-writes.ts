@@ -10,7 +10,7 @@ export function recordKey(record: RecordKind, name: ArrayLike<number> = []): Uin
   return joinBytes(Uint8Array.of(RESERVED, record), name);
 }
 
-interface Known {
+interface CachedEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
   readonly isWritten: boolean;
@@ -23,7 +23,7 @@ export class PendingWrites {
    * Caches the writes, and also the reads of the store's own entries, as an operation reads the index's upper
    * nodes often.
    */
-  readonly #known = new Map<string, Known>();
+  readonly #cache = new Map<string, CachedEntry>();
   #hasWrites = false;
 
   constructor(entries: Entries) {
@@ -35,10 +35,10 @@ export class PendingWrites {
     const isOwn = key[0] === RESERVED;
     if (!isOwn && !this.#hasWrites) return this.#entries.get(key);
     const name = nameOf(key);
-    const known = this.#known.get(name);
+    const known = this.#cache.get(name);
     if (known !== undefined) return known.value;
     const value = this.#entries.get(key);
-    if (isOwn) this.#known.set(name, { key, value, isWritten: false });
+    if (isOwn) this.#cache.set(name, { key, value, isWritten: false });
     return value;
   }
 
@@ -47,12 +47,12 @@ export class PendingWrites {
    * also writes.
    */
   set(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.#known.set(nameOf(key), { key, value, isWritten: true });
+    this.#cache.set(nameOf(key), { key, value, isWritten: true });
     this.#hasWrites = true;
   }
 
   commit(): void {
-    for (const { key, value, isWritten } of this.#known.values()) {
+    for (const { key, value, isWritten } of this.#cache.values()) {
       if (!isWritten) continue;
       if (value === undefined) this.#entries.delete(key);
       else this.#entries.put(key, value);

@@ -99,8 +99,8 @@ export function encodeRequest(request: StoreRequest): Uint8Array {
     writeList(out, "steps", request.success, writeStep);
     writeList(out, "steps", request.failure, writeStep);
   } else if (request.type === "grant")
-    out.u48(whole("ttlMillis", request.ttlMillis, ttlMillisMin, ttlMillisMax));
-  else out.u48(whole("a lease's id", request.lease, 1));
+    out.u48(checkedInteger("ttlMillis", request.ttlMillis, ttlMillisMin, ttlMillisMax));
+  else out.u48(checkedInteger("a lease's id", request.lease, 1));
   const bytesMax = LIMITS.operationBytesMax - MARGIN_BYTES;
   if (out.length > bytesMax)
     throw new MalformedOperation(`a transaction of ${out.length} bytes, above ${bytesMax}`);
@@ -132,7 +132,7 @@ export function checkedValue(value: Uint8Array): Uint8Array {
   throw new MalformedOperation(`a value of ${value.length} bytes, above ${VALUE_BYTES_MAX}`);
 }
 
-function whole(name: string, value: number, min: number, max: number = NUMBER_MAX): number {
+function checkedInteger(name: string, value: number, min: number, max: number = NUMBER_MAX): number {
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   const given = typeof value === "number" ? value : typeof value;
   throw new MalformedOperation(`${name} must be a whole number from ${min} to ${max}, not ${given}`);
@@ -156,18 +156,19 @@ function writeList<T>(
 function writeComparison(out: Writer, { key, target, operator, operand }: Comparison): void {
   out.bytes(encodeKey(key)).u8(OPERATORS.indexOf(operator)).u8(TARGETS.indexOf(target));
   if (target === "value" || target === "digest") out.bytes(checkedValue(operand));
-  else out.u48(whole(target, operand as number, 0));
+  else out.u48(checkedInteger(target, operand as number, 0));
 }
 
 function writeStep(out: Writer, step: Step): void {
   out.u8(STEPS.indexOf(step.type));
   if ("key" in step) out.bytes(encodeKey(step.key));
   else writeOptionalKey(out.bytes(encodeKey(step.prefix)).bytes(encodeKey(step.from)), step.to);
-  if (step.type === "put") out.bytes(checkedValue(step.value)).u48(whole("a lease's id", step.lease, 0));
-  if (step.type === "deleteRange") out.u16(whole("limit", step.limit, 0, STORE_LIMITS.changesMax));
+  if (step.type === "put")
+    out.bytes(checkedValue(step.value)).u48(checkedInteger("a lease's id", step.lease, 0));
+  if (step.type === "deleteRange") out.u16(checkedInteger("limit", step.limit, 0, STORE_LIMITS.changesMax));
   if (step.type !== "range") return;
   writeOptionalKey(out, step.after);
-  out.u16(whole("limit", step.limit, 1, STORE_LIMITS.rangeKeysMax));
+  out.u16(checkedInteger("limit", step.limit, 1, STORE_LIMITS.rangeKeysMax));
   out.u8(Number(step.reverse)).u8(Number(step.keysOnly));
 }
 

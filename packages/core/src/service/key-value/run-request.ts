@@ -4,26 +4,26 @@ import { MalformedOperation } from "../service.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
 import { encodeRequest, onlyReads, type StoreRequest } from "./requests.ts";
 import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
-import { type Asking, runTransaction } from "./run-transaction.ts";
+import { type RequestCaller, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
 /** The first scheduled check of a lease's expiry runs at most this long after the grant. */
 const FIRST_CHECK_MILLIS = 10_000;
 
 /** The context of one request: the caller, its rights and the replica's invocation. */
-interface Running extends Asking {
+interface RequestContext extends RequestCaller {
   readonly invocation: Invocation;
 }
 
 /** Executes a request atomically, and returns its encoded result. */
-export function runRequest(entries: Entries, request: StoreRequest, running: Running): Uint8Array {
-  const { invocation, isQuery } = running;
+export function runRequest(entries: Entries, request: StoreRequest, context: RequestContext): Uint8Array {
+  const { invocation, isQuery } = context;
   if (isQuery && !onlyReads(request)) throw new MalformedOperation("a question that would change the state");
   if ((request.type === "expire") !== invocation.isScheduled) {
     throw new MalformedOperation("an operation that only the store may schedule");
   }
   return atomically(entries, invocation, expectedChanges(request), (draft) =>
-    encodeResult(run(draft, request, running)),
+    encodeResult(run(draft, request, context)),
   );
 }
 
@@ -56,24 +56,28 @@ function expectedChanges(request: StoreRequest): number {
   return request.success.filter(({ type }) => type === "put" || type === "delete").length;
 }
 
-function run(draft: StoreDraft, request: StoreRequest, running: Running): StoreResult {
+function run(draft: StoreDraft, request: StoreRequest, context: RequestContext): StoreResult {
   switch (request.type) {
     case "transaction":
-      return runTransaction(draft, request, running);
+      return runTransaction(draft, request, context);
     case "grant":
-      return grant(draft, request.ttlMillis, running);
+      return grant(draft, request.ttlMillis, context);
     case "keepAlive":
-      return keepAlive(draft, draft.leases.get(request.lease, running.caller), running.invocation.now());
+      return keepAlive(draft, draft.leases.get(request.lease, context.caller), context.invocation.now());
     case "revoke":
-      return revoke(draft, draft.leases.get(request.lease, running.caller));
+      return revoke(draft, draft.leases.get(request.lease, context.caller));
     case "timeToLive":
-      return timeToLive(draft, request.lease, running);
+      return timeToLive(draft, request.lease, context);
     case "expire":
-      return expire(draft, request.lease, running.invocation);
+      return expire(draft, request.lease, context.invocation);
   }
 }
 
-function grant(draft: StoreDraft, ttlMillis: number, { caller, rights, invocation }: Running): StoreResult {
+function grant(
+  draft: StoreDraft,
+  ttlMillis: number,
+  { caller, rights, invocation }: RequestContext,
+): StoreResult {
   rights.checkAny("write", "take a lease");
   const now = invocation.now();
   draft.keepRevisions();
@@ -99,7 +103,7 @@ function revoke(draft: StoreDraft, lease: Lease): StoreResult {
   return { type: "revoked", revision: draft.revision, deleted: lease.keys };
 }
 
-function timeToLive(draft: StoreDraft, id: number, { rights, invocation }: Running): StoreResult {
+function timeToLive(draft: StoreDraft, id: number, { rights, invocation }: RequestContext): StoreResult {
   rights.checkAny("read", "look at a lease");
   const lease = draft.leases.get(id);
   const keys = draft.leases.keysOf(lease).filter((key) => rights.allows("read", key));

@@ -21,7 +21,7 @@ import type { StoreDraft } from "./store-draft.ts";
 /**
  * The caller of a request, its rights, and whether the request came as a query, which must change nothing.
  */
-export interface Asking {
+export interface RequestCaller {
   readonly caller: Digest;
   readonly rights: Rights;
   readonly isQuery: boolean;
@@ -35,18 +35,22 @@ const HEAD_BYTES = 16;
 const STEP_BYTES = 32;
 
 /** Runs a transaction on a draft. Throws a {@link StoreRefusal}. */
-export function runTransaction(draft: StoreDraft, request: TransactionRequest, asking: Asking): StoreResult {
-  checkAccess(request, asking.rights);
+export function runTransaction(
+  draft: StoreDraft,
+  request: TransactionRequest,
+  requester: RequestCaller,
+): StoreResult {
+  checkAccess(request, requester.rights);
   const lacksRevisions = draft.revision === 0 && needsRevisions(request);
   const lacksIndex = !draft.isIndexed && needsIndex(request);
-  if (asking.isQuery && (lacksRevisions || lacksIndex)) return { type: "indexing" };
+  if (requester.isQuery && (lacksRevisions || lacksIndex)) return { type: "indexing" };
   if (lacksRevisions) draft.keepRevisions();
   if (lacksIndex) draft.extendIndex();
   if (lacksIndex && !draft.isIndexed) return { type: "indexing" };
 
   const succeeded = request.compare.every((comparison) => holds(draft, comparison));
   const steps = succeeded ? request.success : request.failure;
-  const runner = new StepRunner(draft, asking.caller, steps.length);
+  const runner = new StepRunner(draft, requester.caller, steps.length);
   const results = steps.map((step) => runner.run(step));
   return { type: "transaction", revision: draft.revision, succeeded, results };
 }

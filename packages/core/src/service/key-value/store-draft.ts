@@ -20,7 +20,7 @@ import { EventType, encodeChange, type Revisions, type Stored } from "./results.
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
 
 /** The revisions that are reported for every key while the store keeps no revisions. */
-const UNKEPT: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
 /**
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
@@ -38,11 +38,11 @@ export class StoreDraft {
   readonly #expectedChanges: number;
   #changes = 0;
   /** The revision before this operation's changes; 0 while the store keeps none. */
-  #base = 0;
+  #baseRevision = 0;
   /**
    * The position at which the scan for keys that the index lacks continues; null when the index is complete.
    */
-  #position: Uint8Array | null = NO_BYTES;
+  #scanPosition: Uint8Array | null = NO_BYTES;
   #hasScanned = false;
 
   /**
@@ -58,13 +58,13 @@ export class StoreDraft {
     const header = this.#writes.get(HEADER_KEY);
     if (header === undefined) return;
     const input = new Reader(header);
-    this.#base = input.u48();
-    this.#position = input.flag() ? null : input.raw(input.remaining);
+    this.#baseRevision = input.u48();
+    this.#scanPosition = input.flag() ? null : input.raw(input.remaining);
   }
 
   /** The store's revision after the operation; 0 while the store keeps none. */
   get revision(): number {
-    return this.#base === 0 ? 0 : this.#base + this.#expectedChanges;
+    return this.#baseRevision === 0 ? 0 : this.#baseRevision + this.#expectedChanges;
   }
 
   get changes(): number {
@@ -72,13 +72,13 @@ export class StoreDraft {
   }
 
   get isIndexed(): boolean {
-    return this.#position === null;
+    return this.#scanPosition === null;
   }
 
   /** Turns on revisions and events, unless the store keeps them already. */
   keepRevisions(): void {
-    if (this.#base > 0) return;
-    this.#base = OLDER.modRevision;
+    if (this.#baseRevision > 0) return;
+    this.#baseRevision = OLDER.modRevision;
     this.#events.push({ type: EventType.Start, key: NO_BYTES, data: NO_BYTES });
   }
 
@@ -91,12 +91,12 @@ export class StoreDraft {
     const found: Entry[] = [];
     for (
       let pages = 0;
-      this.#position !== null && pages < indexStepPages && found.length < indexStepKeys;
+      this.#scanPosition !== null && pages < indexStepPages && found.length < indexStepKeys;
       pages += 1
     ) {
-      const page = this.tree.scan(this.#position);
+      const page = this.tree.scan(this.#scanPosition);
       found.push(...page.entries.filter(({ key }) => key[0] !== RESERVED));
-      this.#position = page.next;
+      this.#scanPosition = page.next;
       this.#hasScanned = true;
     }
     for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(value, null), true);
@@ -109,7 +109,7 @@ export class StoreDraft {
   get(key: Uint8Array): Stored | null {
     const value = this.value(key);
     if (value === undefined) return null;
-    if (this.#base === 0) return { value, revisions: UNKEPT };
+    if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS };
     const indexed = this.#index.get(key);
     return { value, revisions: indexed === undefined ? OLDER : decodeIndexEntry(indexed).revisions };
   }
@@ -133,11 +133,15 @@ export class StoreDraft {
     const before = this.get(key)?.revisions;
     this.#writes.set(key, value);
     const { revision } = this;
-    const { createRevision, version, lease: former } = before ?? { ...UNKEPT, createRevision: revision };
+    const {
+      createRevision,
+      version,
+      lease: former,
+    } = before ?? { ...NO_REVISIONS, createRevision: revision };
     const revisions = { createRevision, modRevision: revision, version: version + 1, lease };
     if (former !== lease && former !== 0) this.leases.detach(former, key);
     if (former !== lease && lease !== 0) this.leases.attach(lease, key);
-    this.#changed(key, { value, revisions });
+    this.#recordChange(key, { value, revisions });
     return before !== undefined;
   }
 
@@ -147,7 +151,7 @@ export class StoreDraft {
     if (before === undefined) return false;
     this.#writes.set(key, undefined);
     if (before.lease !== 0) this.leases.detach(before.lease, key);
-    this.#changed(key, null);
+    this.#recordChange(key, null);
     return true;
   }
 
@@ -164,18 +168,18 @@ export class StoreDraft {
     for (const event of this.#events) invocation.emit(event);
     if (this.#events.length > 0 || this.#hasScanned) {
       const header = new Writer(40).u48(this.revision).u8(Number(this.isIndexed));
-      this.#writes.set(HEADER_KEY, header.raw(this.#position ?? NO_BYTES).finish());
+      this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
     this.#writes.commit();
   }
 
-  #changed(key: Uint8Array, stored: Stored | null): void {
+  #recordChange(key: Uint8Array, stored: Stored | null): void {
     this.#changes += 1;
     if (this.#changes > STORE_LIMITS.changesMax) {
       const limit = `one operation may change ${STORE_LIMITS.changesMax} keys`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);
     }
-    if (this.#base === 0) return;
+    if (this.#baseRevision === 0) return;
     if (stored === null) this.#index.delete(key);
     else this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions));
     const type = stored === null ? EventType.Delete : EventType.Put;

@@ -17,8 +17,8 @@ export type StoreRead = (read: () => Uint8Array | undefined) => Uint8Array | und
 export class Convertible {
   readonly service: Service;
   /** The running version, then the later ones. */
-  readonly #line: readonly ServiceVersion[];
-  readonly #own: PagedState;
+  readonly #versions: readonly ServiceVersion[];
+  readonly #runningState: PagedState;
   /**
    * The state after a conversion, serialized by a later version; null while the running version holds the
    * state.
@@ -26,10 +26,10 @@ export class Convertible {
   #converted: PagedState | null = null;
 
   constructor(service: Service, line: readonly ServiceVersion[]) {
-    this.#line = line;
-    this.#own = service.state;
+    this.#versions = line;
+    this.#runningState = service.state;
     const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
-    this.service = holdsSnapshots ? this.#holding(service) : service;
+    this.service = holdsSnapshots ? this.#wrapForConversion(service) : service;
   }
 
   /**
@@ -37,11 +37,12 @@ export class Convertible {
    * the result. Throws if a conversion throws or exceeds a limit.
    */
   prepare(version: string, read: StoreRead = (run) => run()): () => void {
-    const line = this.#line.slice(0, this.#line.findIndex((each) => each.version === version) + 1);
+    const line = this.#versions.slice(0, this.#versions.findIndex((each) => each.version === version) + 1);
     const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
     invariant(steps.length > 1, "a later version");
-    if (this.#own.moveInto !== undefined) return prepareCollections(mapOf(this.#own), steps, read);
-    const pages = pagesOf(this.#own);
+    if (this.#runningState.moveInto !== undefined)
+      return prepareCollections(mapOf(this.#runningState), steps, read);
+    const pages = pagesOf(this.#runningState);
     const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps));
     // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
@@ -50,8 +51,8 @@ export class Convertible {
     };
   }
 
-  #holding(service: Service): Service {
-    const current = (): PagedState => this.#converted ?? this.#own;
+  #wrapForConversion(service: Service): Service {
+    const current = (): PagedState => this.#converted ?? this.#runningState;
     const state: PagedState = {
       get pageCount() {
         return current().pageCount;
@@ -59,23 +60,23 @@ export class Convertible {
       takeDirty: () => current().takeDirty(),
       page: (index) => current().page(index),
       load: (pages) => this.#load(pages),
-      setFeatureLevel: (...given) => this.#own.setFeatureLevel?.(...given),
+      setFeatureLevel: (...given) => this.#runningState.setFeatureLevel?.(...given),
     };
-    const ifOwn = (method: "apply" | "query"): Service["apply"] => {
+    const unlessConverted = (method: "apply" | "query"): Service["apply"] => {
       return (body, invocation) => {
         if (this.#converted === null) return service[method](body, invocation);
         throw new DamagedStateError("the running version of the service cannot read the stored state");
       };
     };
-    return { ...withState(service, state), apply: ifOwn("apply"), query: ifOwn("query") };
+    return { ...withState(service, state), apply: unlessConverted("apply"), query: unlessConverted("query") };
   }
 
   #load(pages: readonly Uint8Array[]): void {
     try {
-      this.#own.load(pages);
+      this.#runningState.load(pages);
       this.#converted = null;
     } catch (error) {
-      if (!this.#line.slice(1).some((later) => canLoad(later, pages))) throw error;
+      if (!this.#versions.slice(1).some((later) => canLoad(later, pages))) throw error;
       this.#converted = heldSnapshot(joinPages(pages));
     }
   }

@@ -90,7 +90,7 @@ const SIMULATED = plant("single-hybster", 3, {
     title: "takes no checkpoint at the end: the final state is never saved",
     source: "L13",
     file: EPOCH_STATE,
-    find: "    this.#hasNews = true;\n    if (this.#options.convert",
+    find: "    this.#hasUncheckpointedChange = true;\n    if (this.#options.convert",
     replace: "    if (this.#options.convert",
     oracle: "L13 change",
   },

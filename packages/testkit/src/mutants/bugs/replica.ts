@@ -53,9 +53,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "a client that executes for the second time is not noted as changed: checkpoints differ",
     source: "S10; S13",
     file: CLIENT_TABLE,
-    find: "this.#changed.add(client);\n    const found = this.#find(client);\n    if (found !== undefined) return found;",
+    find: "this.#changedClients.add(client);\n    const found = this.#find(client);\n    if (found !== undefined) return found;",
     replace:
-      "const found = this.#find(client);\n    if (found !== undefined) return found;\n    this.#changed.add(client);",
+      "const found = this.#find(client);\n    if (found !== undefined) return found;\n    this.#changedClients.add(client);",
   },
   "eviction-without-floor": {
     title: "evicts a client and does not raise the floor: the client's requests execute again",
@@ -92,7 +92,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "linear-hybster.md 5",
     file: CHECKPOINTS,
     find: "      if (collectors.includes(collector)) continue;",
-    replace: "      if (collectors.includes(collector) || this.#silent.has(collector)) continue;",
+    replace: "      if (collectors.includes(collector) || this.#silentCollectors.has(collector)) continue;",
     test: ["packages/core/src/replica/checkpoints.test.ts", "is asked together with the next one"],
     protocol: "single-pbft",
   },
@@ -101,7 +101,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       "sends its share of an execution once, to one collector: if that one is down, its client waits for ever",
     source: "linear-hybster.md 5; paper 4.3.2",
     file: PROOFS,
-    find: "if (entry.age > 1) this.#climb(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));",
+    find: "if (entry.age > 1)\n        this.#sendToNextCollector(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));",
     test: [PROOFS_TEST, "the fallback"],
   },
   "proof-of-other-result": {
@@ -149,8 +149,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     more: [
       {
         file: "packages/core/src/replica/status-exchange.ts",
-        find: "this.#said.set(from, status.executed);",
-        replace: "this.#said.set(from, status.executed);\n    this.#kept.push(status);",
+        find: "this.#executedByPeer.set(from, status.executed);",
+        replace: "this.#executedByPeer.set(from, status.executed);\n    this.#kept.push(status);",
       },
     ],
     test: ["packages/check/src/run/retention.test.ts", "S14, as the garbage collector finds it: destiny"],

@@ -41,7 +41,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes over parts of a state's tree that it has not compared with their digests",
     source: "S10, installed state = certified state",
     file: TREE_TRANSFER,
-    find: "if (this.#nodes.hash(bytes) !== node.digest) return { culprit: from, next: cut(found) };",
+    find: "if (this.#nodes.hash(bytes) !== node.digest) return { culprit: from, next: groupIntoTasks(found) };",
     test: [`${TRANSFER}/tree-collecting.test.ts`, "a wrong node"],
   },
   "digest-of-before": {
@@ -63,7 +63,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "believes what the disk gives back of the state's tree",
     source: "S9c, what a restart finds is the newest checkpoint",
     file: HOT_NODES,
-    find: "if (this.hash(bytes) !== node.digest) throw this.#damaged(node.id);",
+    find: "if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);",
     test: ["packages/core/src/state-tree/state-tree.test.ts", "a node that the disk lost"],
   },
   "kept-node-deleted": {

@@ -49,15 +49,15 @@ const EXECUTION: readonly PlantedBug[] = plant("destiny", 3, {
     file: CLIENT_TABLE,
     find: "if (nonce <= this.nonce(client)) return false;",
     replace:
-      "if (nonce <= this.nonce(client)) return false;\n    if (this.nonce(client) > 0 && this.#dirty.has(pageOf(client))) return false;",
+      "if (nonce <= this.nonce(client)) return false;\n    if (this.nonce(client) > 0 && this.#dirtyPages.has(pageOf(client))) return false;",
     test: [VARIANTS, "dqbft.md 14, one Assign per epoch"],
   },
   "no-vote-after-snapshot": {
     title: "vouches for no checkpoint once it has installed a state that others took",
     source: "dqbft.md 14, no vote after installing a snapshot (H34)",
     file: CHECKPOINTS,
-    find: "  #taken: SequenceNumber = 0;\n",
-    replace: "  #taken: SequenceNumber = 0;\n  #installed = false;\n",
+    find: "  #newestTaken: SequenceNumber = 0;\n",
+    replace: "  #newestTaken: SequenceNumber = 0;\n  #installed = false;\n",
     more: [
       {
         file: CHECKPOINTS,
