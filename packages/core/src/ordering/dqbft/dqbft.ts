@@ -2,13 +2,7 @@ import { movesByResult, movesByVote } from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
-import {
-  type InstanceId,
-  type ReplicaId,
-  ROOT,
-  type SequenceNumber,
-  type TimerId,
-} from "../../kernel/ids.ts";
+import type { InstanceId, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
@@ -37,8 +31,14 @@ import {
   type Saved,
 } from "../orderer.ts";
 import type { DqbftRecipe } from "./authenticator.ts";
-import { Components, Timer } from "./components.ts";
+import { createComponents } from "./components.ts";
+import type { FailureHandling } from "./failure-handling.ts";
+import { NoticeRouter } from "./notice-router.ts";
+import type { OrderPrimary } from "./order-primary.ts";
 import { decodePart, type OrdererPart } from "./orderer-part.ts";
+import type { Sequencer } from "./sequencer.ts";
+import type { DqbftState } from "./state.ts";
+import { Timer } from "./timers.ts";
 
 /** DQBFT (paper 3.2): n D-instances disseminate batches, one O-instance orders their slots, concurrently. */
 class Dqbft implements Orderer {
@@ -47,30 +47,39 @@ class Dqbft implements Orderer {
   readonly #n: number;
   readonly #port: Port;
   readonly #jobs: Jobs;
-  readonly #components: Components;
+  readonly #state: DqbftState;
+  readonly #failures: FailureHandling;
+  readonly #sequencer: Sequencer;
+  readonly #orderPrimary: OrderPrimary;
+  readonly #router: NoticeRouter;
 
   constructor(recipe: DqbftRecipe, context: OrdererContext) {
     this.#context = context;
     this.#n = context.faults.n;
     this.#port = new Port(context.outbox, COMPOSITION);
     this.#jobs = new Jobs(this.#port);
-    const rootPort = new Port(context.outbox, ROOT);
-    const components = new Components({ recipe, context, port: this.#port, rootPort, jobs: this.#jobs });
-    this.#components = components;
+    const components = createComponents({ recipe, context, port: this.#port, jobs: this.#jobs });
+    const { state, failures, sequencer, orderPrimary } = components;
+    const router = new NoticeRouter(context, this.#port, components);
+    this.#state = state;
+    this.#failures = failures;
+    this.#sequencer = sequencer;
+    this.#orderPrimary = orderPrimary;
+    this.#router = router;
     this.routing = {
       partitioned: true,
       coordinatorOf: (_client, assigned) => assigned,
       get away() {
-        return components.away;
+        return router.away;
       },
-      expect: (request, coordinator) => components.detector.expect(request, coordinator),
-      served: (client, timestamp) => components.detector.served(client, timestamp),
+      expect: (request, coordinator) => failures.detector.expect(request, coordinator, sequencer.cut[coordinator] ?? 0),
+      served: (client, timestamp) => failures.detector.served(client, timestamp),
       reassign: (request) => this.#reassign(request),
     };
   }
 
   get executed(): SequenceNumber {
-    return this.#components.sequencer.executed;
+    return this.#sequencer.executed;
   }
 
   /**
@@ -79,17 +88,17 @@ class Dqbft implements Orderer {
    */
   start({ part, anchor, records }: Saved): void {
     if (part !== null) this.#restore(decodePart(part, this.#n), anchor);
-    for (const record of records) this.#components.instances.of(record.instance).recover(record);
-    for (const agreement of this.#components.instances.all) agreement.resume();
-    this.#components.settleAll();
+    for (const record of records) this.#state.instances.of(record.instance).recover(record);
+    for (const agreement of this.#state.instances.all) agreement.resume();
+    this.#router.settleAll();
   }
 
   #restore(part: OrdererPart, anchor: Anchor | null): void {
-    const { sequencer, log, instances } = this.#components;
+    const { log, instances } = this.#state;
     const covered = anchor === null ? null : decodePart(anchor.part, this.#n);
-    sequencer.restore(part);
+    this.#sequencer.restore(part);
     log.restore(part);
-    if (anchor !== null) this.#components.onAnchor(anchor);
+    if (anchor !== null) this.#router.onAnchor(anchor);
     instances.order.startFrom(Math.min(covered?.executed ?? 0, part.executed), anchor, part.executed);
     for (const [instance, executed] of part.cut.entries()) {
       const lowest = Math.min(covered?.cut[instance] ?? 0, executed);
@@ -99,24 +108,25 @@ class Dqbft implements Orderer {
 
   /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
-    const { instances, sequencer, submissions } = this.#components;
+    const { instances, submissions } = this.#state;
     const { self } = this.#context;
     const { own } = instances;
     while (own.mayPropose && own.view % this.#n === 0) {
-      const value = batches.next((sequencer.cut[self] ?? 0) >= own.nextSlot - 1);
+      const value = batches.next((this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1);
       if (value === null) return;
       submissions.add(own.propose(value, []), value);
-      this.#components.settle(self);
+      this.#router.settle(self);
     }
   }
 
   /** Every replica relays a client's reassignment request to the O-primary, which orders it. */
   #reassign(request: AssignRequest): void {
-    const { assignments, detector, instances } = this.#components;
+    const { assignments, instances } = this.#state;
+    const { detector } = this.#failures;
     if (assignments.offer(request)) detector.onAssignment(request.client);
     const { primary } = instances.order;
     if (primary !== this.#context.self) this.#port.send(primary, request);
-    this.#components.settle(null);
+    this.#router.settle(null);
   }
 
   /**
@@ -125,61 +135,61 @@ class Dqbft implements Orderer {
    */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
     if (instance !== COMPOSITION || !(message instanceof HeaderRelay)) return true;
-    return this.#components.relays.admits(from, message);
+    return this.#failures.relays.admits(from, message);
   }
 
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     if (message instanceof Complaint && instance === COMPOSITION)
-      return this.#components.detector.checks(message);
-    return this.#components.authenticator.checks(instance, message);
+      return this.#failures.detector.checks(message);
+    return this.#state.authenticator.checks(instance, message);
   }
 
   receive(from: ReplicaId, instance: InstanceId, message: Message): boolean {
     if (instance === COMPOSITION) {
       this.#onMessage(from, message);
-      this.#components.settle(null);
+      this.#router.settle(null);
       return true;
     }
-    const { instances } = this.#components;
+    const { instances } = this.#state;
     const agreement = instances.of(instance);
     if (!(message instanceof Vote)) agreement.receive(from, message);
     else if (!movesByVote(agreement, from, message) && !instances.hasNotices) return false;
-    this.#components.settle(instance);
+    this.#router.settle(instance);
     return true;
   }
 
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance === COMPOSITION) {
       this.#onTimer(timer);
-      return this.#components.settle(null);
+      return this.#router.settle(null);
     }
-    this.#components.instances.of(instance).expire(timer);
-    this.#components.settle(instance);
+    this.#state.instances.of(instance).expire(timer);
+    this.#router.settle(instance);
   }
 
   complete(job: Job, result: JobResult): boolean {
     if (job.instance === COMPOSITION) {
       this.#jobs.complete(job.ticket, result);
-      this.#components.settle(null);
+      this.#router.settle(null);
       return true;
     }
-    const agreement = this.#components.instances.of(job.instance);
-    const moved = movesByResult(agreement, job.ticket, result) || this.#components.instances.hasNotices;
+    const agreement = this.#state.instances.of(job.instance);
+    const moved = movesByResult(agreement, job.ticket, result) || this.#state.instances.hasNotices;
     // A primary may propose again once its signature is ready. A backup's signature is only one more vote.
     const leads = agreement.primary === this.#context.self;
     if (!leads && !moved) return false;
-    this.#components.settle(job.instance);
+    this.#router.settle(job.instance);
     return true;
   }
 
   pursue(from: ReplicaId, { decided, views }: Status): void {
-    const { progress, instances } = this.#components;
+    const { progress, instances } = this.#state;
     for (let instance = 0; instance <= this.#n; instance += 1) {
       const seq = decided[instance] ?? 0;
       if (!progress.hasDecided(instance, seq)) instances.of(instance).pursue(seq);
       if (progress.isPast(instance, views[instance] ?? 0)) instances.of(instance).show(from);
     }
-    this.#components.settle(null);
+    this.#router.settle(null);
   }
 
   /** One checkpoint covers all instances: a slot is discarded only when it is executed and covered. */
@@ -188,55 +198,56 @@ class Dqbft implements Orderer {
     if (own === null) this.#jump(part);
     const { executed, cut } = part;
     const watermarks = [...cut, executed].map((seq, instance) => ({ instance, seq }));
-    for (const { instance, seq: low } of watermarks) this.#components.advance(instance, low, anchor);
-    this.#components.onAnchor(anchor);
-    this.#components.settleAll();
+    for (const { instance, seq: low } of watermarks) this.#router.advance(instance, low, anchor);
+    this.#router.onAnchor(anchor);
+    this.#router.settleAll();
     return watermarks;
   }
 
   #jump(part: OrdererPart): void {
-    const { sequencer, log, submissions } = this.#components;
-    invariant(part.executed > sequencer.executed, "a state is transferred forwards");
-    sequencer.restore(part);
+    const { log, submissions } = this.#state;
+    invariant(part.executed > this.#sequencer.executed, "a state is transferred forwards");
+    this.#sequencer.restore(part);
     log.restore(part);
     const covered = part.cut[this.#context.self] ?? 0;
     for (const value of submissions.dropUpTo(covered)) this.#context.superior.dropped(value);
   }
 
   status(): readonly InstanceStatus[] {
-    const { instances, detector } = this.#components;
+    const { instances } = this.#state;
+    const { detector } = this.#failures;
     return instances.all.map((agreement, instance) =>
       instanceStatus(instance, agreement, detector.account(instance)),
     );
   }
 
   #onMessage(from: ReplicaId, message: Message): void {
-    const { relays, gapFilling, reinstatement, detector } = this.#components;
+    const { relays, gapFilling, reinstatement, detector } = this.#failures;
     if (message instanceof AssignRequest) this.#onAssignRequest(message);
     else if (message instanceof Complaint) detector.onComplaint(message);
     else if (message instanceof Contradiction) detector.convict(message);
     else if (message instanceof HeaderRelay) relays.onRelay(from, message);
     else if (message instanceof Need) gapFilling.onNeed(from, message);
     else if (message instanceof Rejoin) reinstatement.onRejoin(from, message);
-    else if (message instanceof Challenge) reinstatement.onChallenge(from, message);
+    else if (message instanceof Challenge) reinstatement.onChallenge(from, message, this.executed);
     else if (message instanceof Health) reinstatement.onHealth(from, message);
     else if (message instanceof Reinstate) reinstatement.onReinstate(message);
   }
 
   #onTimer(timer: TimerId): void {
-    const { orderPrimary, detector, relays, evidenceReview, reinstatement } = this.#components;
-    if (timer === Timer.OrderBatch) orderPrimary.expire();
+    const { detector, relays, evidenceReview, reinstatement } = this.#failures;
+    if (timer === Timer.OrderBatch) this.#orderPrimary.expire();
     else if (timer === Timer.Blame) detector.expire();
     else if (timer === Timer.Relay) relays.expire();
     else if (timer === Timer.Grace) evidenceReview.expire();
     else if (timer === Timer.Pace) this.#onPaceTimer();
-    else if (timer >= Timer.Deadline) this.#components.slowCoordinators?.expire(timer);
+    else if (timer >= Timer.Deadline) this.#failures.slowCoordinators?.expire(timer);
     else reinstatement.expire(timer);
   }
 
   /** A full window or this replica's own backlog delays the order under any O-primary. */
   #onPaceTimer(): void {
-    const { orderPace, detector } = this.#components;
+    const { orderPace, detector } = this.#failures;
     if (detector.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
     else orderPace.expire();
   }
@@ -244,7 +255,7 @@ class Dqbft implements Orderer {
   #onAssignRequest(request: AssignRequest): void {
     // Every replica relays the request, so most copies are duplicates or arrive after it has executed.
     if (request.valid !== true || !this.#context.superior.wants(request)) return;
-    if (this.#components.assignments.offer(request)) this.#components.detector.onAssignment(request.client);
+    if (this.#state.assignments.offer(request)) this.#failures.detector.onAssignment(request.client);
   }
 }
 

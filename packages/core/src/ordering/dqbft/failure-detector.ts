@@ -20,7 +20,6 @@ import type { GapFilling } from "./gap-filling.ts";
 import type { Headers } from "./headers.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
-import type { Sequencer } from "./sequencer.ts";
 
 /**
  * O-slots that may pass without a reference to a disseminated slot: `F_O` of dqbft.md 11. After half as many,
@@ -35,7 +34,6 @@ export interface FailureDetectorOptions {
   readonly instances: InstanceTable;
   readonly log: OrderLog;
   readonly assignments: Assignments;
-  readonly sequencer: Pick<Sequencer, "cut">;
   readonly gapFilling: GapFilling;
   readonly headers: Headers;
   readonly port: Port;
@@ -119,12 +117,11 @@ export class FailureDetector {
   }
 
   // Starts timing a request (dqbft.md 8, first row), but only in a view of the coordinator, as a substitute
-  // proposes no commands (H25).
-  expect(request: Request, coordinator: ReplicaId): void {
+  // proposes no commands (H25). `executed` is the last executed slot of the coordinator's D-instance.
+  expect(request: Request, coordinator: ReplicaId, executed: SequenceNumber): void {
     const before = this.#expectations.expect(request, coordinator);
     if (before !== null) this.#watch(before).stop(Row.Proposal, request.client);
     if (!this.#isHome(coordinator)) return;
-    const executed = this.#options.sequencer.cut[coordinator] ?? 0;
     if (!this.#isProposed(coordinator, request, executed)) this.#expectFrom(coordinator, request.client);
   }
 

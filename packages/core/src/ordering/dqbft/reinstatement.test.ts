@@ -12,13 +12,11 @@ const GRANT = 16;
 const faults = FaultModel.hybrid(5);
 let around: FakeSurroundings;
 let granted: number[];
-let stable: number;
 let reinstatement: Reinstatement;
 
 beforeEach(() => {
   around = new FakeSurroundings(faults);
   granted = [];
-  stable = 0;
   reinstatement = new Reinstatement({
     ...around,
     self: SELF,
@@ -28,8 +26,6 @@ beforeEach(() => {
     grantTimer: GRANT,
     delay: 100,
     members: GENESIS_MEMBERS,
-    executed: () => 40,
-    stable: () => stable,
     granted: (instance) => void granted.push(instance),
   });
 });
@@ -125,7 +121,7 @@ test("nor does a home give itself one back before it has entered a view", () => 
 
 test("an answer that nobody asked for, or that is behind the last checkpoint, counts for nothing", () => {
   around.d(1).enter(1, 2);
-  stable = 41;
+  reinstatement.onStable(41);
   reinstatement.onHealth(1, new Health(1, 50));
   reinstatement.onRejoin(1, new Rejoin(9));
   reinstatement.onHealth(1, new Health(2, 50));
@@ -140,7 +136,7 @@ test("who is at home gets nothing", () => {
 });
 
 test("a Challenge is answered, whoever sends it", () => {
-  reinstatement.onChallenge(4, new Challenge(77));
+  reinstatement.onChallenge(4, new Challenge(77), 40);
   expect(around.sent()).toEqual([[4, new Health(77, 40)]]);
 });
 
@@ -247,7 +243,7 @@ test("in a large cluster words are passed on to a few, each of whom does the sam
     faults: many,
     hash: (bytes) => hash("sha256", bytes, "binary"),
     ...{ rejoinTimer: REJOIN, grantTimer: GRANT, delay: 100 },
-    ...{ members: GENESIS_MEMBERS, executed: () => 40, stable: () => 0, granted: () => {} },
+    ...{ members: GENESIS_MEMBERS, granted: () => {} },
   });
   for (let signer = 3; signer <= 53; signer += 1) reinstatement.onReinstate(vote(signer, 101));
   expect(around.d(1).suspected).toEqual([101]);

@@ -21,9 +21,6 @@ export interface ReinstatementOptions {
   /** Base id of the back-off timers for grants: the timer for replica j is this id plus j. */
   readonly grantTimer: TimerId;
   readonly delay: Micros;
-  /** Last slot of the global order that is executed here, and the newest stable checkpoint known. */
-  readonly executed: () => SequenceNumber;
-  readonly stable: () => SequenceNumber;
   /** Tells whether this replica's identity is admitted. Until it is, the replica cannot be a primary. */
   readonly members: Pick<Members, "ownSince" | "configuration">;
   /** Called when a D-instance moves to a view of its home, to reset its timeouts. */
@@ -50,6 +47,8 @@ export class Reinstatement {
   /** The back-off for grants to each replica, allocated on the first grant. */
   readonly #grants: (BackOff | null)[];
   #nonce = 0;
+  /** The slot of the newest stable checkpoint. A home that has executed less has not caught up. */
+  #stable: SequenceNumber = 0;
   /** Replicas that have asked for their D-instance, while it was between views. */
   readonly #requesters = new Set<ReplicaId>();
   /** The nonce of the open challenge to each replica. */
@@ -117,14 +116,20 @@ export class Reinstatement {
     this.#options.port.send(instance, new Challenge(this.#nonce));
   }
 
-  onChallenge(from: ReplicaId, { nonce }: Challenge): void {
-    this.#options.port.send(from, new Health(nonce, this.#options.executed()));
+  /** Records the slot of a stable checkpoint. */
+  onStable(seq: SequenceNumber): void {
+    this.#stable = Math.max(this.#stable, seq);
+  }
+
+  /** Answers with `executed`, the last slot of the global order that this replica has executed. */
+  onChallenge(from: ReplicaId, { nonce }: Challenge, executed: SequenceNumber): void {
+    this.#options.port.send(from, new Health(nonce, executed));
   }
 
   onHealth(from: ReplicaId, { nonce, executed }: Health): void {
     if (this.#challenges.get(from) !== nonce) return;
     this.#challenges.delete(from);
-    if (executed < this.#options.stable() || !this.#mayGrant(from)) return;
+    if (executed < this.#stable || !this.#mayGrant(from)) return;
     this.#sign(from, this.#next(from));
   }
 

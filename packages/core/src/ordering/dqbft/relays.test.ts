@@ -79,6 +79,15 @@ test("3.2.5, case 2: the coordinator sends a header to the O-primary again and a
   expect(around.sent()).toEqual([]);
 });
 
+test("4.3: the O-primary is shown a D-instance's view by one header, if there is any", () => {
+  relays.showView(1);
+  expect(around.sent()).toEqual([]);
+  accept(1, 1);
+  accept(1, 2);
+  relays.showView(1);
+  expect(around.sent()).toEqual([[O_PRIMARY, new HeaderRelay(1, header(1))]]);
+});
+
 test("a slot that is decided and not ordered for a whole period is named, with a header or without, until it is ordered", () => {
   around.d(1).decided = 1;
   relays.onSlot();

@@ -77,6 +77,17 @@ export class Relays {
     this.#rule[instance] = 0;
   }
 
+  /**
+   * Sends the O-primary a header of the D-instance's current view. The header proves that the view exists, so
+   * the O-primary can fetch its NewView.
+   */
+  showView(instance: ReplicaId): void {
+    const { self, port, instances, headers } = this.#options;
+    const { primary } = instances.order;
+    const [header] = headers.above(instance, 0);
+    if (header !== undefined && primary !== self) port.send(primary, new HeaderRelay(instance, header));
+  }
+
   /** Whether a relay should be verified: its header may be new, and its sender is within the rate limit. */
   admits(from: ReplicaId, relay: HeaderRelay): boolean {
     const { n, port } = this.#options;

@@ -3,7 +3,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const VOTING = "packages/core/src/agreement/shared/trusted/voting.ts";
 const DQBFT_FOLDER = "packages/core/src/ordering/dqbft";
 const INSTANCES = `${DQBFT_FOLDER}/instances.ts`;
-const COMPONENTS = `${DQBFT_FOLDER}/components.ts`;
+const NOTICE_ROUTER = `${DQBFT_FOLDER}/notice-router.ts`;
 const FAILURE_DETECTOR = `${DQBFT_FOLDER}/failure-detector.ts`;
 const FILL = `${DQBFT_FOLDER}/gap-filling.ts`;
 const ORDER_QUEUE = `${DQBFT_FOLDER}/order-queue.ts`;
@@ -54,10 +54,10 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "independent-d-checkpoints": {
     title: "a D-instance forgets what it has decided, executed or not",
     source: "dqbft.md 14, independent D-checkpoints (H6)",
-    file: COMPONENTS,
-    find: "this.instances.of(instance).advance(low, anchor);",
+    file: NOTICE_ROUTER,
+    find: "this.#state.instances.of(instance).advance(low, anchor);",
     replace:
-      "const own = this.instances.of(instance);\n    own.advance(instance === this.instances.orderInstance ? low : Math.max(low, own.decided), anchor);",
+      "const own = this.#state.instances.of(instance);\n    own.advance(instance === this.#state.instances.orderInstance ? low : Math.max(low, own.decided), anchor);",
   },
   "no-fill": {
     title: "nobody fills a slot that is ordered and was never proposed",
@@ -94,8 +94,8 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "order-log-not-reopened": {
     title: "a new O-primary takes what its predecessor proposed for ordered, though the new view drops it",
     source: "dqbft.md 6, simNext after a view change",
-    file: COMPONENTS,
-    find: "this.log.reopen();",
+    file: NOTICE_ROUTER,
+    find: "this.#state.log.reopen();",
     test: [VIEW_CHANGES, "references that a view change drops are ordered again"],
   },
   "noop-not-ordered": {
@@ -117,9 +117,9 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "no-requeue": {
     title: "a coordinator forgets commands whose batch a view change dropped",
     source: "dqbft.md 14, no re-queue at home (H25)",
-    file: COMPONENTS,
-    find: "for (const value of this.submissions.dropAbove(standing.maximum)) superior.dropped(value);",
-    replace: "this.submissions.dropAbove(standing.maximum);",
+    file: NOTICE_ROUTER,
+    find: "for (const value of this.#state.submissions.dropAbove(standing.maximum)) superior.dropped(value);",
+    replace: "this.#state.submissions.dropAbove(standing.maximum);",
     test: ["packages/testkit/src/attacks/home.test.ts", "H25: what a view change dropped"],
   },
   "overwritten-not-requeued": {

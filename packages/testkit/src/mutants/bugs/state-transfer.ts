@@ -92,16 +92,16 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "goes on from a transferred state with the D-instances where they were",
     source: "dqbft.md 5",
     file: DQBFT,
-    find: "    sequencer.restore(part);\n    log.restore(part);\n    const covered",
+    find: "    this.#sequencer.restore(part);\n    log.restore(part);\n    const covered",
     replace:
-      "    sequencer.restore({ executed: part.executed, cut: sequencer.cut });\n    log.restore(part);\n    const covered",
+      "    this.#sequencer.restore({ executed: part.executed, cut: this.#sequencer.cut });\n    log.restore(part);\n    const covered",
   },
   "forecast-not-transferred": {
     title: "goes on from a transferred state with the forecast of the order where it was",
     source: "dqbft.md 3, simNext",
     file: DQBFT,
-    find: "    sequencer.restore(part);\n    log.restore(part);\n    const covered",
-    replace: "    sequencer.restore(part);\n    const covered",
+    find: "    this.#sequencer.restore(part);\n    log.restore(part);\n    const covered",
+    replace: "    this.#sequencer.restore(part);\n    const covered",
     test: ["packages/testkit/src/attacks/whole.test.ts", "H34"],
   },
   "installed-not-saved": {

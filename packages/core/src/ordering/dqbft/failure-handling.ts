@@ -1,0 +1,137 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import { Port } from "../../effects/port.ts";
+import { ROOT } from "../../kernel/ids.ts";
+import type { OrdererContext } from "../orderer.ts";
+import { relayFanout } from "../passing-on.ts";
+import type { DqbftRecipe } from "./authenticator.ts";
+import { EvidenceReview } from "./evidence-review.ts";
+import { FailureDetector } from "./failure-detector.ts";
+import { GapFilling } from "./gap-filling.ts";
+import { LagDetector } from "./lag-detector.ts";
+import { OrderPace } from "./order-pace.ts";
+import { Reinstatement } from "./reinstatement.ts";
+import { Relays } from "./relays.ts";
+import { SlowCoordinators } from "./slow-coordinators.ts";
+import type { DqbftState } from "./state.ts";
+import { Timer } from "./timers.ts";
+
+/** A slot is late, and its header is relayed, after the suspicion delay divided by this number. */
+const RELAYS_PER_SUSPICION = 4;
+
+/** What the orderer gives for building its parts. `port` and `jobs` are those of the composition, not of an instance. */
+export interface DqbftEnvironment {
+  readonly recipe: DqbftRecipe;
+  readonly context: OrdererContext;
+  readonly port: Port;
+  readonly jobs: Jobs;
+}
+
+/** The parts that notice faulty or slow replicas and repair what those leave undone. Each calls only parts listed above it. */
+export interface FailureHandling {
+  readonly lagDetector: LagDetector;
+  /** Null where a coordinator's slots are decided without a further message of the coordinator. */
+  readonly slowCoordinators: SlowCoordinators | null;
+  readonly gapFilling: GapFilling;
+  readonly detector: FailureDetector;
+  readonly orderPace: OrderPace;
+  readonly relays: Relays;
+  readonly evidenceReview: EvidenceReview;
+  readonly reinstatement: Reinstatement;
+}
+
+/** Creates the parts of {@link FailureHandling} in the order of their dependencies. */
+export function createFailureHandling(environment: DqbftEnvironment, state: DqbftState): FailureHandling {
+  const { context, port, jobs } = environment;
+  const { self, faults, parameters, hash } = context;
+  const { instances, headers, log, assignments } = state;
+  const lagDetector = new LagDetector(faults.n);
+  const slowCoordinators = createSlowCoordinators(environment, state);
+  const rootPort = new Port(context.outbox, ROOT);
+  const window = parameters.disseminationWindow;
+  const gapFilling = new GapFilling({ self, faults, hash, port, rootPort, instances, log, window });
+  const detector = new FailureDetector({
+    context,
+    port,
+    jobs,
+    timer: Timer.Blame,
+    instances,
+    headers,
+    log,
+    assignments,
+    gapFilling,
+  });
+  const complain = (): void => detector.complainOfSlowOrder();
+  const orderPace = new OrderPace({ port, timer: Timer.Pace, parameters, complain });
+  const relays = createRelays(environment, state, detector);
+  const evidenceReview = new EvidenceReview({
+    port,
+    timer: Timer.Grace,
+    delay: parameters.graceDelay,
+    instances,
+    show: (instance) => relays.showView(instance),
+    accuse: (instance, view) => detector.accuse(instance, view),
+  });
+  const reinstatement = createReinstatement(environment, state, detector);
+  return {
+    lagDetector,
+    slowCoordinators,
+    gapFilling,
+    detector,
+    orderPace,
+    relays,
+    evidenceReview,
+    reinstatement,
+  };
+}
+
+function createSlowCoordinators(
+  { recipe, context, port }: DqbftEnvironment,
+  { instances, log }: DqbftState,
+): SlowCoordinators | null {
+  if (recipe.disseminate.primaryCollects !== true) return null;
+  const { self, parameters } = context;
+  const { pullDelay } = parameters;
+  return new SlowCoordinators({ self, port, firstTimer: Timer.Deadline, pullDelay, instances, log });
+}
+
+function createRelays(
+  { context, port }: DqbftEnvironment,
+  { authenticator, instances, headers, log }: DqbftState,
+  detector: FailureDetector,
+): Relays {
+  const { self, faults, parameters } = context;
+  return new Relays({
+    self,
+    n: faults.n,
+    port,
+    timer: Timer.Relay,
+    delay: Math.ceil(parameters.suspicionDelay / RELAYS_PER_SUSPICION),
+    fanout: relayFanout(faults.n),
+    instances,
+    headers,
+    log,
+    answersPulls: authenticator.answersPulls,
+    unordered: (instance) => detector.awaitOrder(instance),
+  });
+}
+
+function createReinstatement(
+  { context, port, jobs }: DqbftEnvironment,
+  { instances }: DqbftState,
+  detector: FailureDetector,
+): Reinstatement {
+  const { self, faults, hash, members, parameters } = context;
+  return new Reinstatement({
+    self,
+    faults,
+    hash,
+    members,
+    port,
+    jobs,
+    rejoinTimer: Timer.Rejoin,
+    grantTimer: Timer.Grant,
+    delay: parameters.reinstatementDelay,
+    instances,
+    granted: (instance) => detector.reinstated(instance),
+  });
+}

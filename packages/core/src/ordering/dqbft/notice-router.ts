@@ -1,0 +1,233 @@
+import type { Standing } from "../../agreement/agreement.ts";
+import type { Port } from "../../effects/port.ts";
+import type { Configuration } from "../../kernel/configurations.ts";
+import type { InstanceId, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import type { Anchor } from "../../wire/anchor.ts";
+import type { Proposal } from "../../wire/messages.ts";
+import type { Value } from "../../wire/value.ts";
+import type { OrdererContext } from "../orderer.ts";
+import type { Components } from "./components.ts";
+import type { FailureHandling } from "./failure-handling.ts";
+import type { Notice } from "./instances.ts";
+import type { OrderPrimary } from "./order-primary.ts";
+import type { OrderList } from "./order-value.ts";
+import type { Sequencer } from "./sequencer.ts";
+import type { DqbftState } from "./state.ts";
+
+/**
+ * Passes the instances' notices to the parts of DQBFT. No part calls the router. An accepted D-proposal goes to
+ * `Headers`, from which `OrderPrimary` proposes references. Accepted and decided O-values go to `OrderLog`.
+ * Decided O-values and batches go to `Sequencer`, which executes them. `FailureDetector` times each stage.
+ */
+export class NoticeRouter {
+  readonly #context: OrdererContext;
+  readonly #port: Port;
+  readonly #n: number;
+  readonly #state: DqbftState;
+  readonly #failures: FailureHandling;
+  readonly #sequencer: Sequencer;
+  readonly #orderPrimary: OrderPrimary;
+  /** D-instances whose current view belongs to a substitute. */
+  readonly #away = new Set<ReplicaId>();
+  /** The configuration that the instances were told of. */
+  #configuration: Configuration = 0;
+
+  constructor(context: OrdererContext, port: Port, components: Components) {
+    this.#context = context;
+    this.#port = port;
+    this.#n = context.faults.n;
+    this.#state = components.state;
+    this.#failures = components.failures;
+    this.#sequencer = components.sequencer;
+    this.#orderPrimary = components.orderPrimary;
+  }
+
+  /** Coordinators that serve no new commands. */
+  get away(): readonly ReplicaId[] {
+    return [...this.#away].sort((a, b) => a - b);
+  }
+
+  /**
+   * Processes the instances' notices until no more progress is possible. Must not run inside a call of an
+   * instance. `touched` is the instance that handled the event, if any.
+   */
+  settle(touched: InstanceId | null): void {
+    for (;;) {
+      const notices = this.#state.instances.takeNotices();
+      for (const notice of notices) this.#onNotice(notice);
+      const blocked = this.#sequencer.run();
+      const moved = this.#reconfigure();
+      if (blocked !== null) this.#pursue(blocked.instance, blocked.seq);
+      this.#failures.gapFilling.run();
+      const proposed = this.#orderPrimary.propose();
+      if (proposed !== null) this.#onAccepted(proposed);
+      if (proposed === null && notices.length === 0 && !moved) break;
+    }
+    for (const instance of this.#state.log.takeMoved()) this.#failures.detector.look(instance);
+    if (touched !== null) this.#look(touched);
+  }
+
+  #look(instance: InstanceId): void {
+    this.#state.progress.note(instance, this.#state.instances.of(instance));
+    this.#failures.detector.look(instance);
+  }
+
+  /**
+   * Reconfigures each instance separately after an admission has executed (dqbft.md H13). Returns whether it
+   * did.
+   */
+  #reconfigure(): boolean {
+    const { executed } = this.#context.members;
+    if (executed <= this.#configuration) return false;
+    this.#configuration = executed;
+    for (const agreement of this.#state.instances.all) agreement.reconfigure();
+    return true;
+  }
+
+  /** Like {@link settle}, after an event that may have affected every instance. */
+  settleAll(): void {
+    this.settle(null);
+    for (let instance = 0; instance <= this.#n; instance += 1) this.#look(instance);
+  }
+
+  /** The low watermark of an instance moves. */
+  advance(instance: InstanceId, low: SequenceNumber, anchor: Anchor): void {
+    this.#state.instances.of(instance).advance(low, anchor);
+    if (instance === this.#state.instances.orderInstance) return this.#failures.orderPace.onOrdered(this.#state.log);
+    this.#state.headers.advance(instance, low);
+    this.#failures.slowCoordinators?.onProgress(instance);
+    this.#failures.lagDetector.forget(instance, low);
+  }
+
+  onAnchor(anchor: Anchor): void {
+    this.#failures.reinstatement.onStable(anchor.seq);
+    this.#failures.gapFilling.onAnchor(anchor);
+  }
+
+  #onNotice(notice: Notice): void {
+    switch (notice.type) {
+      case "disseminating":
+        return this.#onDisseminating(notice.instance, notice.proposal);
+      case "disseminated":
+        return this.#onDisseminated(notice.instance, notice.seq, notice.value);
+      case "judged":
+        return this.#failures.evidenceReview.onJudged(notice.evidence);
+      case "ordering":
+        this.#state.log.accept(notice.seq, notice.list);
+        return this.#onAccepted(notice.list);
+      case "ordered":
+        return this.#onOrdered(notice.seq, notice.list);
+      case "contradicted":
+        return this.#failures.detector.convict(notice.proof);
+      case "entered":
+        return this.#onEntered(notice.instance, notice.standing);
+      case "left":
+        return this.#onLeft(notice.instance);
+    }
+  }
+
+  #onDisseminating(instance: ReplicaId, proposal: Proposal): void {
+    const { view, active } = this.#state.instances.of(instance);
+    if (!active || proposal.view !== view) return;
+    this.#context.observer?.onStage("proposed", instance, proposal.seq);
+    this.#state.headers.put(instance, proposal);
+    this.#failures.lagDetector.onHeader(instance, proposal.seq);
+    this.#failures.slowCoordinators?.onProgress(instance);
+    if (this.#isPaceSample(instance, proposal)) this.#failures.orderPace.onHeader(instance, proposal.seq);
+    this.#failures.detector.onDisseminating(instance, proposal);
+    this.#failures.relays.onSlot();
+  }
+
+  /** The slots of a slow O-primary's own D-instance are decided slowly too, so they show no difference. */
+  #isPaceSample(instance: ReplicaId, { seq }: Proposal): boolean {
+    const { primary, active } = this.#state.instances.order;
+    const agreement = this.#state.instances.of(instance);
+    if (!active || primary === this.#context.self || primary === agreement.primary) return false;
+    return seq > this.#state.log.owed(instance) && !agreement.hasDecided(seq);
+  }
+
+  #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
+    this.#context.observer?.onStage("disseminated", instance, seq);
+    this.#failures.lagDetector.onDecided(instance, seq);
+    this.#failures.slowCoordinators?.onProgress(instance);
+    this.#failures.orderPace.onDecided(instance, seq);
+    this.#failures.relays.onSlot();
+    this.#sequencer.onDisseminated(instance, seq, value);
+    if (instance === this.#context.self) {
+      const overwritten = this.#state.submissions.decided(seq, value);
+      if (overwritten !== null) this.#context.superior.dropped(overwritten);
+    }
+    this.#failures.detector.look(instance);
+  }
+
+  #onOrdered(seq: SequenceNumber, list: OrderList): void {
+    const { observer } = this.#context;
+    this.#state.log.decide(seq, list);
+    this.#failures.orderPace.onOrdered(this.#state.log);
+    this.#sequencer.onOrdered(seq, list);
+    this.#onAccepted(list);
+    for (const entry of list.entries) {
+      if (entry.type === "reference" && entry.instance < this.#n) {
+        observer?.onStage("ordered", entry.instance, entry.seq);
+        this.#pursue(entry.instance, this.#state.log.owed(entry.instance));
+      }
+    }
+  }
+
+  #onAccepted(list: OrderList): void {
+    this.#failures.detector.onOrdering(this.#state.assignments.onAccepted(list));
+  }
+
+  /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
+  #pursue(instance: ReplicaId, seq: SequenceNumber): void {
+    const agreement = this.#state.instances.of(instance);
+    if (agreement.known < seq) agreement.pursue(seq);
+  }
+
+  #onEntered(instance: InstanceId, standing: Standing): void {
+    if (instance === this.#state.instances.orderInstance) this.#onOrderEntered();
+    else this.#onDisseminatorMoved(instance);
+    this.#failures.evidenceReview.onEntered(instance);
+    this.#failures.detector.onEntered(instance);
+    const { self, superior } = this.#context;
+    if (instance === self) {
+      for (const value of this.#state.submissions.dropAbove(standing.maximum)) superior.dropped(value);
+    }
+    superior.moved();
+  }
+
+  // Handles a new O-view (dqbft.md 6). The O-log is rebuilt from the NewView's proposals, and every replica
+  // sends the new O-primary its assignments that are not proposed.
+  #onOrderEntered(): void {
+    this.#state.log.reopen();
+    this.#failures.orderPace.onOrderView();
+    this.#state.assignments.reopen(this.#state.log.pending);
+    this.#failures.relays.onSlot();
+    const { self, parameters } = this.#context;
+    const { primary } = this.#state.instances.order;
+    if (primary === self) return;
+    for (const reassignment of this.#state.assignments.unproposed.slice(0, parameters.assignmentsMax))
+      this.#port.send(primary, reassignment);
+  }
+
+  #onLeft(instance: InstanceId): void {
+    if (instance !== this.#state.instances.orderInstance) this.#onDisseminatorMoved(instance);
+    this.#failures.detector.look(instance);
+  }
+
+  /**
+   * Called when a D-instance leaves or enters a view. Discards its headers and records whether a substitute
+   * leads it.
+   */
+  #onDisseminatorMoved(instance: ReplicaId): void {
+    this.#state.headers.clear(instance);
+    this.#failures.lagDetector.forget(instance);
+    this.#failures.slowCoordinators?.onView(instance);
+    this.#failures.orderPace.onDisseminatorView(instance);
+    this.#failures.relays.onLeft(instance);
+    this.#failures.gapFilling.onView(instance);
+    this.#failures.reinstatement.onView(instance);
+    if (this.#state.instances.of(instance).view % this.#n === 0) this.#away.delete(instance);
+    else this.#away.add(instance);
+  }
+}

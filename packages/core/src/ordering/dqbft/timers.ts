@@ -1,0 +1,17 @@
+import type { TimerId } from "../../kernel/ids.ts";
+
+/** The composition's own timers. */
+export const Timer: Readonly<
+  Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Grant" | "Deadline", TimerId>
+> = {
+  OrderBatch: 1,
+  Blame: 2,
+  Relay: 3,
+  Grace: 4,
+  Rejoin: 5,
+  Pace: 6,
+  /** Base id of the reinstatement back-off timers: the timer for replica j is this id plus j. */
+  Grant: 16,
+  /** Base id of the decision deadline timers: the timer for D-instance j is this id plus j. */
+  Deadline: 32_768,
+};
