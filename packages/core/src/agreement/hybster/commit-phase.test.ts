@@ -4,17 +4,20 @@ import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, View } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { SlotRing } from "../../kernel/slot-ring.ts";
+import type { SlotRing } from "../../kernel/slot-ring.ts";
 import { type Certificate, type Message, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import { Value } from "../../wire/value.ts";
+import type { AgreementContext } from "../agreement.ts";
 import { makeShare } from "../shared/signed-share.ts";
-import type { Around } from "../shared/trusted/phase.ts";
+import { Ordering } from "../shared/trusted/ordering.ts";
+import type { ViewPosition } from "../shared/trusted/view-position.ts";
 import { proofOf } from "./codec.ts";
 import { CommitPhase } from "./commit-phase.ts";
 import type { Slot } from "./slot.ts";
 
 const NOTHING = new Uint8Array(0);
 const value = Value.of(Uint8Array.of(1, 2, 3), () => "a".repeat(32));
+const ignore = (): void => undefined;
 const signature = (signer: ReplicaId): Uint8Array => Uint8Array.of(signer, 7);
 
 /** A proposal of a view, certified by its primary or a draft. */
@@ -28,7 +31,7 @@ function commit(signer: ReplicaId, view: View, digest = value.digest, seq = 1): 
   return new Vote({ kind: MessageKind.HybsterCommit, view, seq, digest, share });
 }
 
-/** One replica's second phase, in a base of its own. */
+/** One replica's second phase, and the `Ordering` that gives it the votes. The replica signs only when told to. */
 class Stage {
   readonly effects: Effect[] = [];
   readonly committed: Certificate[] = [];
@@ -36,23 +39,29 @@ class Stage {
   readonly ahead: View[] = [];
   readonly phase: CommitPhase;
   readonly slots: SlotRing<Slot>;
+  readonly ordering: Ordering<Slot>;
 
   constructor(n: number, self: ReplicaId, baseView = 0) {
-    const slots = new SlotRing<Slot>(8, (seq) => this.phase.slot(seq));
     const port = new Port({ push: (effect) => void this.effects.push(effect) }, 0);
-    const around: unknown = {
-      context: { self, instance: 0, home: 0, faults: FaultModel.hybrid(n), port },
-      position: { baseView, primary: (view: View) => view % n },
-      slots,
-      pursue: (seq: number) => void this.pursued.push(seq),
-      ahead: (view: View) => void this.ahead.push(view),
-      commit: (certificate: Certificate) => {
-        slots.obtain(certificate.seq).commit = certificate;
-        this.committed.push(certificate);
-      },
-    };
-    this.slots = slots;
-    this.phase = new CommitPhase(around as Around<Slot>);
+    const context = {
+      ...{ self, instance: 0, home: 0, faults: FaultModel.hybrid(n), port, hash: () => "n".repeat(32) },
+      ...{ parameters: { window: 8, pullDelay: 10 }, superior: { committed: ignore } },
+    } as unknown as AgreementContext;
+    const position = { baseView, primary: (view: View) => view % n, active: false } as ViewPosition;
+    this.phase = new CommitPhase(context, position);
+    this.ordering = new Ordering(context, position, this.phase, {
+      ...{ behind: ignore, value: ignore, idle: ignore },
+      ahead: (view) => void this.ahead.push(view),
+      established: (certificate) => void this.committed.push(certificate),
+    });
+    this.ordering.catchUp.pursue = (seq) => void this.pursued.push(seq);
+    this.slots = this.ordering.slots;
+  }
+
+  /** Hands `Ordering` the certificate that the stored votes make, if any. */
+  conclude(): void {
+    const certificate = this.phase.conclude(this.slot);
+    if (certificate !== null) this.ordering.onCommit(this.ordering.context.self, certificate);
   }
 
   get slot(): Slot {
@@ -60,7 +69,7 @@ class Stage {
   }
 
   vote(...votes: readonly Vote[]): void {
-    for (const each of votes) this.phase.onVote(1, each);
+    for (const each of votes) this.ordering.onVote(1, each);
   }
 
   /** The subsystem has certified the slot's proposal. */
@@ -111,14 +120,14 @@ test("4: a backup's own Commit is one of them, a primary's Prepare is its own", 
   backup.slot.proposal = prepare(0);
   backup.sign();
   backup.phase.sendVote(backup.slot);
-  backup.phase.conclude(backup.slot);
+  backup.conclude();
   expect(backup.sent()).toEqual(["all: commit"]);
   expect(backup.committed).toHaveLength(1);
 
   const primary = new Stage(3, 0);
   primary.slot.proposal = prepare(0);
   primary.sign();
-  primary.phase.conclude(primary.slot);
+  primary.conclude();
   expect(primary.committed).toEqual([]);
   expect(primary.slot.commits.size).toBe(0);
 });
@@ -138,7 +147,7 @@ test("4: a draft that is not certified decides nothing", () => {
   stage.vote(commit(1, 0));
   expect(stage.committed).toEqual([]);
   stage.slot.proposal = prepare(0);
-  stage.phase.conclude(stage.slot);
+  stage.conclude();
   expect(stage.committed).toHaveLength(1);
 });
 
@@ -152,7 +161,7 @@ test("4: what is decided in a view of others is decided here: an earlier one, an
     stage.slot[position] = prepare(view);
     stage.vote(commit(1, view), commit(3, view));
     expect(stage.committed, position).toMatchObject([{ view }]);
-    expect(stage.ahead).toEqual(view > 2 ? [view, view] : []);
+    expect(stage.ahead).toEqual(view > 2 ? [view, view, view] : []); // Two Commits and the certificate.
   }
 });
 
@@ -179,7 +188,7 @@ test("4: a Commit before its Prepare waits for it, and makes its receiver ask", 
   stage.vote(commit(1, 0));
   expect(stage.pursued).toEqual([1]);
   stage.slot.proposal = prepare(0);
-  stage.phase.conclude(stage.slot);
+  stage.conclude();
   expect(stage.committed).toHaveLength(1);
 });
 
@@ -195,10 +204,10 @@ test("4: a Commit for something else counts for nothing, and a second one is a b
 test("2: anybody may relay a Commit, which is its signer's", () => {
   const stage = new Stage(5, 0);
   stage.slot.proposal = prepare(0);
-  stage.phase.onVote(3, commit(1, 0));
-  stage.phase.onVote(4, commit(1, 0));
+  stage.ordering.onVote(3, commit(1, 0));
+  stage.ordering.onVote(4, commit(1, 0));
   expect(stage.committed).toEqual([]);
-  stage.phase.onVote(3, commit(4, 0));
+  stage.ordering.onVote(3, commit(4, 0));
   expect(stage.committed).toHaveLength(1);
 });
 
@@ -219,7 +228,7 @@ test("whoever pulls gets the Prepare and our Commit, or what decides", () => {
   stage.sign();
   stage.phase.answer(1, stage.slot, false);
   expect(stage.sent()).toEqual(["1: proposal", "1: commit"]);
-  stage.phase.conclude(stage.slot);
+  stage.conclude();
   stage.phase.answer(1, stage.slot, true);
   expect(stage.sent()).toEqual(["1: proposal", "1: certificate"]);
 });

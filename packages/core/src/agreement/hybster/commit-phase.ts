@@ -1,11 +1,13 @@
-import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { UniqueClaim } from "../../wire/claim.ts";
-import { MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
+import { type Certificate, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
+import type { AgreementContext } from "../agreement.ts";
 import { sendProposal } from "../shared/catch-up.ts";
 import { makeShare, openShare, signerOf } from "../shared/signed-share.ts";
-import type { Around, Certified, Phase } from "../shared/trusted/phase.ts";
+import type { Certified, Phase } from "../shared/trusted/phase.ts";
+import type { ViewPosition } from "../shared/trusted/view-position.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
 import { commitCertificate } from "./codec.ts";
 import { Slot } from "./slot.ts";
@@ -14,10 +16,14 @@ import { Slot } from "./slot.ts";
  * Hybster's second phase: each backup certifies a Commit for the Prepare and broadcasts it (hybster.md 4).
  */
 export class CommitPhase implements Phase<Slot> {
-  readonly #around: Around<Slot>;
+  /** A correct sender may be beyond this replica's window if the sender has a newer stable checkpoint. */
+  readonly allowsVotesBeyondWindow = true;
+  readonly #context: AgreementContext;
+  readonly #position: ViewPosition;
 
-  constructor(around: Around<Slot>) {
-    this.#around = around;
+  constructor(context: AgreementContext, position: ViewPosition) {
+    this.#context = context;
+    this.#position = position;
   }
 
   slot(seq: SequenceNumber): Slot {
@@ -25,7 +31,7 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   claim(proposal: Proposal): UniqueClaim {
-    const { instance } = this.#around.context;
+    const { instance } = this.#context;
     return this.#isOwn(proposal) ? prepareClaim(instance, proposal) : commitClaim(instance, proposal);
   }
 
@@ -40,53 +46,51 @@ export class CommitPhase implements Phase<Slot> {
   onSigned(slot: Slot, { certificate }: Pick<Certified, "certificate">): void {
     const proposal = present(slot.proposal, "a proposal that we signed");
     if (this.#isOwn(proposal)) return;
-    const { self } = this.#around.context;
+    const { self } = this.#context;
     slot.share = makeShare(self, certificate);
     slot.commits.add(self, ownCommit(slot));
   }
 
   sendVote(slot: Slot): void {
-    this.#around.context.port.broadcast(ownCommit(slot));
+    this.#context.port.broadcast(ownCommit(slot));
   }
 
   /**
    * Builds the commit certificate from a Prepare and quorum − 1 Commits of the same view. Votes of different
    * views are never added up (hybster.md 3).
    */
-  conclude(slot: Slot): void {
-    if (slot.commit !== null) return;
-    const needed = this.#around.context.faults.quorumBeside(1);
-    if (slot.commits.size < needed) return;
+  conclude(slot: Slot): Certificate | null {
+    if (slot.commit !== null) return null;
+    const needed = this.#context.faults.quorumBeside(1);
+    if (slot.commits.size < needed) return null;
     for (const proposal of slot.proposals) {
       const { view, digest, certificate: prepare } = proposal;
       if (prepare.length === 0 || slot.commits.count(view, digest) < needed) continue;
       const votes = slot.commits.supporting(digest, view).slice(0, needed);
       const commits = votes.map(([, { share }]) => present(openShare(share), "a Commit that was checked"));
       slot.commits.close();
-      return this.#around.commit(commitCertificate(proposal, { prepare, commits }));
+      return commitCertificate(proposal, { prepare, commits });
     }
+    return null;
   }
 
   /**
-   * Counts a Commit of any view, including views that this replica is not in: the other replicas may have
+   * Commits of any view count, including views that this replica is not in: the other replicas may have
    * decided the slot and send nothing more (hybster.md 4).
    */
-  onVote(from: ReplicaId, vote: Vote): void {
-    const { context, position, slots } = this.#around;
-    const { view, seq } = vote;
-    if (view > position.baseView) this.#around.ahead(view, from);
-    if (seq <= slots.low) return;
-    // A correct sender may be beyond this replica's window if it has a newer stable checkpoint.
-    if (!slots.contains(seq)) return this.#around.pursue(seq);
-    const slot = slots.obtain(seq);
-    if (slot.commit !== null) return;
+  countsVotesOf(): boolean {
+    return true;
+  }
+
+  onVote(_from: ReplicaId, slot: Slot, vote: Vote): void {
     const signer = present(signerOf(vote.share), "a Commit that was checked");
     // A trusted counter certifies one digest per counter value, so a conflict means a faulty trusted
     // subsystem.
-    if (slot.commits.add(signer, vote) === "conflict") context.port.report(signer, Misbehaviour.Equivocation);
-    // The voter has a Prepare that this replica lacks. The Commit may be the only sign that it was lost.
-    if (!slot.hasProposalOf(view)) this.#around.pursue(seq);
-    this.conclude(slot);
+    if (slot.commits.add(signer, vote) === "conflict") this.#context.port.report(signer, Misbehaviour.Equivocation);
+  }
+
+  lacksPrepare(slot: Slot, view: View): boolean {
+    return !slot.hasProposalOf(view);
   }
 
   /**
@@ -102,7 +106,7 @@ export class CommitPhase implements Phase<Slot> {
    * Returns the number of value bytes sent.
    */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
-    const { port } = this.#around.context;
+    const { port } = this.#context;
     const { shown, commit, share } = slot;
     const bytes = values ? sendProposal(port, to, shown) : 0;
     if (commit !== null) port.send(to, commit);
@@ -115,8 +119,8 @@ export class CommitPhase implements Phase<Slot> {
    * from a group that doubles with each tick; missing votes are requested from all replicas.
    */
   help(slot: Slot, age: number): void {
-    const { context, position } = this.#around;
-    const { port, self, faults } = context;
+    const position = this.#position;
+    const { port, self, faults } = this.#context;
     this.#repeat(slot);
     const { seq, proposal, commit } = slot;
     const wanted = commit !== null || proposal === null || proposal.value === null;
@@ -134,7 +138,7 @@ export class CommitPhase implements Phase<Slot> {
    * value will pull it.
    */
   #repeat(slot: Slot): void {
-    const { port } = this.#around.context;
+    const { port } = this.#context;
     const { commit, proposal, share } = slot;
     if (commit !== null || proposal === null) return;
     if (!this.#isOwn(proposal)) {
@@ -143,8 +147,7 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   #isOwn({ view }: Proposal): boolean {
-    const { context, position } = this.#around;
-    return position.primary(view) === context.self;
+    return this.#position.primary(view) === this.#context.self;
   }
 }
 

@@ -16,14 +16,12 @@ const LATELY = 8;
 export class Collecting {
   readonly #context: AgreementContext;
   readonly #position: ViewPosition;
-  readonly #committed: (commit: Certificate) => void;
   /** The last slot for which each peer sent a share. Kept only if two shares are a quorum (`pairDecides`). */
   readonly #shared = new Map<ReplicaId, SequenceNumber>();
 
-  constructor(context: AgreementContext, position: ViewPosition, committed: (commit: Certificate) => void) {
+  constructor(context: AgreementContext, position: ViewPosition) {
     this.#context = context;
     this.#position = position;
-    this.#committed = committed;
   }
 
   /**
@@ -34,7 +32,6 @@ export class Collecting {
     slot.collecting = true;
     if (this.#context.faults.pairDecides) this.#shared.set(from, slot.seq);
     slot.addShare(from, vote.digest, vote.share);
-    this.combine(slot);
   }
 
   /**
@@ -51,7 +48,11 @@ export class Collecting {
     port.combine(combineTicket(slot.seq), slotClaim(instance, slot.proposal), shares);
   }
 
-  onCombined(slot: Slot, result: Combined): void {
+  /**
+   * Returns the new commit certificate, which a collector also sends to its peers. Returns null if the slot has a
+   * certificate already, or if a share was invalid. In the latter case the remaining shares are combined again.
+   */
+  onCombined(slot: Slot, result: Combined): Certificate | null {
     const combined = present(slot.combining, "shares were combined over a proposal");
     const { view, seq, digest, extension } = combined;
     slot.combining = null;
@@ -59,12 +60,15 @@ export class Collecting {
       if (view === this.#position.baseView) slot.condemn(culprit);
       this.#context.port.report(culprit, Misbehaviour.BadShare);
     }
-    if (slot.commit !== null) return;
-    if (result.aggregate === null) return this.combine(slot);
+    if (slot.commit !== null) return null;
     const { aggregate } = result;
+    if (aggregate === null) {
+      this.combine(slot);
+      return null;
+    }
     const commit = new Certificate({ kind: MessageKind.Commit, view, seq, digest, extension, aggregate });
     if (this.#isCollector(slot)) this.#publish(commit);
-    this.#committed(commit);
+    return commit;
   }
 
   #isCollector(slot: Slot): boolean {

@@ -3,10 +3,13 @@ import { type MessageTable, mergeTables } from "../../wire/message-table.ts";
 import { MessageKind } from "../../wire/messages.ts";
 import { TRUSTED_MESSAGES } from "../../wire/view-change-codec.ts";
 import type { AgreementProtocol } from "../agreement.ts";
+import type { PhaseFactory } from "../shared/trusted/phase.ts";
 import { TrustedInstance } from "../shared/trusted/trusted-instance.ts";
 import { checks } from "./checks.ts";
 import { SharePhase } from "./share-phase.ts";
 import type { Slot } from "./slot.ts";
+
+const createPhase: PhaseFactory<Slot> = (context, position) => new SharePhase(context, position);
 
 const LINEAR_HYBSTER_MESSAGES: MessageTable = mergeTables(TRUSTED_MESSAGES, {
   [MessageKind.CommitSig]: { name: "CommitSig", ...VOTE, roles: ["vote"], fixedSize: true },
@@ -28,6 +31,6 @@ export const linearHybster: AgreementProtocol = {
   name: "linear-hybster",
   messages: LINEAR_HYBSTER_MESSAGES,
   primaryCollects: true,
-  create: (context) => new TrustedInstance<Slot>(context, (around) => new SharePhase(around)),
+  create: (context) => new TrustedInstance<Slot>(context, createPhase),
   checks,
 };

@@ -1,9 +1,10 @@
-import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { SlotClaim } from "../../wire/claim.ts";
 import { type Certificate, Proposal, type Vote } from "../../wire/messages.ts";
-import type { Around, Certified, Combined, Phase } from "../shared/trusted/phase.ts";
+import type { AgreementContext } from "../agreement.ts";
+import type { Certified, Combined, Phase } from "../shared/trusted/phase.ts";
+import type { ViewPosition } from "../shared/trusted/view-position.ts";
 import { claimOf } from "./claims.ts";
 import { Collecting } from "./collecting.ts";
 import { CollectorFallback } from "./collector-fallback.ts";
@@ -19,15 +20,17 @@ import { Slot } from "./slot.ts";
  *    Commit certificate and sends the certificate to the peers. That certificate decides the slot.
  */
 export class SharePhase implements Phase<Slot> {
-  readonly #around: Around<Slot>;
+  readonly allowsVotesBeyondWindow = false;
+  readonly #context: AgreementContext;
+  readonly #position: ViewPosition;
   readonly #fallback: CollectorFallback;
   readonly #collecting: Collecting;
 
-  constructor(around: Around<Slot>) {
-    const { context, position } = around;
-    this.#around = around;
+  constructor(context: AgreementContext, position: ViewPosition) {
+    this.#context = context;
+    this.#position = position;
     this.#fallback = new CollectorFallback(context, position);
-    this.#collecting = new Collecting(context, position, (commit) => around.commit(commit));
+    this.#collecting = new Collecting(context, position);
   }
 
   slot(seq: SequenceNumber): Slot {
@@ -35,7 +38,7 @@ export class SharePhase implements Phase<Slot> {
   }
 
   claim(proposal: Proposal): SlotClaim {
-    return claimOf(this.#around.context.instance, proposal);
+    return claimOf(this.#context.instance, proposal);
   }
 
   certified(draft: Proposal, { share, certificate }: Pick<Certified, "share" | "certificate">): Proposal {
@@ -53,36 +56,36 @@ export class SharePhase implements Phase<Slot> {
   onSigned(slot: Slot, { share }: Pick<Certified, "share">): void {
     const { digest } = present(slot.proposal, "a proposal that we signed");
     slot.share = share;
-    slot.addShare(this.#around.context.self, digest, share);
+    slot.addShare(this.#context.self, digest, share);
   }
 
   sendVote(slot: Slot): void {
     if (!slot.decided) this.#fallback.sendShare(slot);
   }
 
-  conclude(slot: Slot): void {
-    this.#collecting.combine(slot);
+  /**
+   * Only shares of the base view count. The base view is the last view whose NewView this replica accepted.
+   */
+  countsVotesOf(view: View): boolean {
+    return view === this.#position.baseView;
   }
 
-  /**
-   * Collects a share of the base view, the last view whose NewView this replica accepted. Shares of other
-   * views are not counted.
-   */
-  onVote(from: ReplicaId, vote: Vote): void {
-    const { context, position, slots } = this.#around;
-    const { view, seq } = vote;
-    if (view > position.baseView) return this.#around.ahead(view, from);
-    if (view < position.baseView || seq <= slots.low) return;
-    if (!slots.contains(seq)) return context.port.report(from, Misbehaviour.OutsideWatermarks);
-    const slot = slots.obtain(seq);
-    if (slot.commit !== null) return;
-    // The voter has a Prepare that this replica lacks. The share may be the only sign that it was lost.
-    if (slot.proposal === null && this.#primary !== context.self) this.#around.pursue(seq);
+  onVote(from: ReplicaId, slot: Slot, vote: Vote): void {
     this.#collecting.onCommitSig(from, slot, vote);
   }
 
-  onCombined(slot: Slot, result: Combined): void {
-    this.#collecting.onCombined(slot, result);
+  lacksPrepare(slot: Slot): boolean {
+    return slot.proposal === null && this.#primary !== this.#context.self;
+  }
+
+  /** Starts combining the shares if they are a quorum. `onCombined` returns the certificate. */
+  conclude(slot: Slot): null {
+    this.#collecting.combine(slot);
+    return null;
+  }
+
+  onCombined(slot: Slot, result: Combined): Certificate | null {
+    return this.#collecting.onCombined(slot, result);
   }
 
   onServed(from: ReplicaId, commit: Certificate, first: boolean): void {
@@ -102,7 +105,6 @@ export class SharePhase implements Phase<Slot> {
   }
 
   get #primary(): ReplicaId {
-    const { position } = this.#around;
-    return position.primary(position.baseView);
+    return this.#position.primary(this.#position.baseView);
   }
 }

@@ -76,9 +76,9 @@ export const AGREEMENT_BUGS: readonly PlantedBug[] = plant("single-linear-hybste
   "vote-out-of-order": {
     title: "hands up decided slots as the contiguous prefix though one between them is not decided",
     source: "C3; S5",
-    file: ORDERING,
-    find: "while (this.slots.find(this.#decided + 1)?.delivered === true) this.#decided += 1;",
-    replace: "this.#decided = Math.max(this.#decided, this.#known);",
+    file: "packages/core/src/agreement/shared/trusted/slot-window.ts",
+    find: "while (this.slots.find(this.decided + 1)?.delivered === true) this.decided += 1;",
+    replace: "this.decided = Math.max(this.decided, this.known);",
     protocol: "destiny",
   },
 });

@@ -49,9 +49,8 @@ export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {
     title: "counts Commits of the view that it is in, and of no other",
     source: "hybster.md 4",
     file: PHASE,
-    find: "if (view > position.baseView) this.#around.ahead(view, from);",
-    replace:
-      "if (view > position.baseView) this.#around.ahead(view, from);\n    if (view !== position.view) return;",
+    find: "countsVotesOf(): boolean {\n    return true;",
+    replace: "countsVotesOf(view: View): boolean {\n    return view === this.#position.view;",
     test: [RULES_TEST, "hybster.md 4, n = 3: who has left the view alone"],
   },
   "hybster-commits-unchecked": {
@@ -100,7 +99,8 @@ export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {
     title: "does not ask for the Prepare that a Commit speaks of",
     source: "hybster.md 4 and 11.4",
     file: PHASE,
-    find: "if (!slot.hasProposalOf(view)) this.#around.pursue(seq);",
+    find: "return !slot.hasProposalOf(view);",
+    replace: "return false;",
     test: [RULES_TEST, "hybster.md 4 and 11.4, n = 3"],
   },
 });

@@ -166,7 +166,7 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     source: "hybster.md 14, Commit shortens the list",
     file: DEPARTING,
     find: "ordering.held.headers(stable + 1,",
-    replace: "ordering.held.headers(Math.max(stable, ordering.decided) + 1,",
+    replace: "ordering.held.headers(Math.max(stable, ordering.window.decided) + 1,",
   },
   "votes-while-changing": {
     title: "goes on voting in a view that it has left",

@@ -2,94 +2,63 @@ import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, SequenceNumber, Ticket, View } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
-import { SlotRing } from "../../../kernel/slot-ring.ts";
-import type { SlotClaim, UniqueClaim } from "../../../wire/claim.ts";
-import { type Certificate, type Evidence, MessageKind, NOTHING, Proposal } from "../../../wire/messages.ts";
+import type { SlotRing } from "../../../kernel/slot-ring.ts";
+import { type Certificate, type Evidence, MessageKind, NOTHING, Proposal, type Vote } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import { FetchBodies } from "../../../wire/view-change.ts";
 import { type AgreementContext, Verdict } from "../../agreement.ts";
-import { CatchUp, type CatchUpRules } from "../catch-up.ts";
+import { CatchUp } from "../catch-up.ts";
+import { Decisions } from "./decisions.ts";
 import { HeldProposals } from "./held-proposals.ts";
-import type { Around, Certified, OrderingEvents, Phase } from "./phase.ts";
+import type { Certified, OrderingEvents, Phase } from "./phase.ts";
 import { noteDecision, persistProposal, type TrustedSlot } from "./slot.ts";
+import { SlotRepair } from "./slot-repair.ts";
+import { SlotWindow } from "./slot-window.ts";
 import { slotOf } from "./tickets.ts";
 import type { ViewPosition } from "./view-position.ts";
-import { Voting, type VotingEvents } from "./voting.ts";
+import { Voting } from "./voting.ts";
 
 /**
  * Runs the normal case in the base view (the last view whose NewView this replica accepted), and learns the
- * decisions of other views (hybster.md 4; linear-hybster.md 2 to 4). A Prepare becomes a decision as follows:
- * 1. `TrustedInstance.receive` passes the authenticated Prepare to `onPrepare`. `#onProposal` stores the
- * first Prepare of the base view in its slot and calls `Voting.advance`.
- * 2. `Voting` takes slots in sequence order. It has the superior (the layer above) judge the value, persists
- * the Prepare, and asks the trusted subsystem to certify `Phase.claim`. On the primary, `propose` starts at
- * `Voting.sign` with an uncertified draft.
- * 3. The result returns through `complete` and `Voting.complete` to `signed`. The primary then broadcasts its
- * Prepare (`#publish`), and a backup sends its vote (`Phase.sendVote`).
- * 4. `Phase.onVote` counts votes. With a quorum, the phase builds a commit certificate and calls `commit`,
- * which calls `onCommit`. A commit certificate from a peer arrives at `onCommit` directly.
- * 5. Once the slot has both certificate and value, `#deliver` reports the decision to `superior.committed`.
- * This class implements the callback interfaces of its parts as methods rather than closures to save memory:
- * there can be tens of thousands of instances.
+ * decisions of other views (hybster.md 4; linear-hybster.md 2 to 4). `Ordering` calls its parts and acts on
+ * what they return. No part calls `Ordering`. A Prepare becomes a vote and a decision as follows:
+ *
+ * 1. `onPrepare` gets the authenticated Prepare. `#onProposal` stores the first Prepare of the base view in
+ *    its slot. On the primary, `propose` stores an uncertified draft instead.
+ * 2. `Voting` takes the slots in sequence order. It has the superior (the layer above) judge a peer's value,
+ *    persists the Prepare, and asks the trusted subsystem to certify `Phase.claim`. The event ends here.
+ * 3. The subsystem's answer is a new event, `complete`. In `#onSigned`, the primary broadcasts its certified
+ *    Prepare and a backup sends its vote (`Phase.sendVote`).
+ * 4. `onVote` has the phase store each peer's vote, and then calls `Phase.conclude`. With a quorum, Hybster's
+ *    phase returns the commit certificate. Linear Hybster's phase starts a `combine` job, whose result is
+ *    another `complete` event, in which `Phase.onCombined` returns the certificate.
+ * 5. `onCommit` logs the certificate, whether the phase returned it or a peer sent it. Once the slot has both
+ *    the certificate and the value, `Decisions.deliver` reports the decision to `superior.committed`.
  */
-export class Ordering<Slot extends TrustedSlot>
-  implements Around<Slot>, VotingEvents<Slot>, CatchUpRules<Slot>
-{
-  readonly slots: SlotRing<Slot>;
-  readonly catchUp: CatchUp<Slot>;
-  readonly held: HeldProposals;
-  readonly voting: Voting<Slot>;
-  readonly phase: Phase<Slot>;
+export class Ordering<Slot extends TrustedSlot> {
   readonly context: AgreementContext;
   readonly position: ViewPosition;
+  readonly phase: Phase<Slot>;
+  readonly window: SlotWindow<Slot>;
+  readonly slots: SlotRing<Slot>;
+  readonly catchUp: CatchUp<Slot>;
+  readonly decisions: Decisions<Slot>;
+  readonly voting: Voting<Slot>;
+  readonly held: HeldProposals;
   readonly #events: OrderingEvents;
-  /** Last slot that we proposed as primary. */
+  /** The last slot that this replica proposed as primary. */
   #proposed: SequenceNumber = 0;
-  #decided: SequenceNumber = 0;
-  #known: SequenceNumber = 0;
 
-  constructor(
-    context: AgreementContext,
-    position: ViewPosition,
-    events: OrderingEvents,
-    phaseOf: (around: Around<Slot>) => Phase<Slot>,
-  ) {
+  constructor(context: AgreementContext, position: ViewPosition, phase: Phase<Slot>, events: OrderingEvents) {
     this.context = context;
     this.position = position;
+    this.phase = phase;
     this.#events = events;
-    this.slots = new SlotRing(context.parameters.window, (seq) => this.phase.slot(seq));
-    this.phase = phaseOf(this);
-    this.catchUp = new CatchUp(context, this, 1, this);
+    this.window = new SlotWindow(context.parameters.window, (seq) => phase.slot(seq));
+    this.slots = this.window.slots;
+    this.catchUp = new CatchUp(context, this.window, 1, new SlotRepair(context, phase));
+    this.decisions = new Decisions(context, this.window, this.catchUp);
+    this.voting = new Voting({ context, position, slots: this.slots, phase, decisions: this.decisions });
     this.held = new HeldProposals(this.slots, position, context.hash);
-    this.voting = new Voting(context, position, this.slots, this);
-  }
-
-  pursue(seq: SequenceNumber): void {
-    this.catchUp.pursue(seq);
-  }
-
-  ahead(view: View, from: ReplicaId): void {
-    this.#events.ahead(view, from);
-  }
-
-  commit(certificate: Certificate): void {
-    this.onCommit(this.context.self, certificate);
-  }
-
-  answer(to: ReplicaId, slot: Slot, values: boolean): number {
-    return this.phase.answer(to, slot, values);
-  }
-
-  claim(proposal: Proposal): SlotClaim | UniqueClaim {
-    return this.phase.claim(proposal);
-  }
-
-  signing({ seq }: Slot): void {
-    this.#see(seq);
-  }
-
-  idle(): void {
-    this.#events.idle();
   }
 
   /** The base view, to which the slots in progress belong. */
@@ -99,14 +68,6 @@ export class Ordering<Slot extends TrustedSlot>
 
   get low(): SequenceNumber {
     return this.slots.low;
-  }
-
-  get decided(): SequenceNumber {
-    return this.#decided;
-  }
-
-  get known(): SequenceNumber {
-    return this.#known;
   }
 
   /**
@@ -130,10 +91,6 @@ export class Ordering<Slot extends TrustedSlot>
     return this.position.primary(this.view);
   }
 
-  hasDecided(seq: SequenceNumber): boolean {
-    return seq <= this.#decided || this.slots.find(seq)?.delivered === true;
-  }
-
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
     invariant(this.mayPropose, "only the primary proposes, inside its window");
     const seq = this.nextSlot;
@@ -149,22 +106,21 @@ export class Ordering<Slot extends TrustedSlot>
   /** Handles the result of a slot's job. A slot has two kinds of job: certify and combine. */
   complete(ticket: Ticket, result: JobResult): void {
     const slot = this.slots.find(slotOf(ticket));
-    if (result.type !== "combined") this.voting.complete(slot, result);
-    else if (slot !== undefined) this.phase.onCombined?.(slot, result);
+    if (result.type === "combined") {
+      if (slot !== undefined) this.#adopt(this.phase.onCombined?.(slot, result) ?? null);
+      return;
+    }
+    const signed = this.voting.complete(slot, result);
+    if (result.type === "refused") this.refused();
+    else if (signed !== null) this.#onSigned(signed, result);
+    if (!this.voting.busy) this.#events.idle();
   }
 
   /** Raises the low watermark. Slots up to `low` were executed here or are covered by a transferred state. */
   advanceTo(low: SequenceNumber): void {
     if (low <= this.slots.low) return;
-    for (let seq = this.slots.low + 1; seq <= Math.min(low, this.slots.high); seq += 1) {
-      noteDecision(this.context.port, this.slots.find(seq));
-    }
-    this.slots.advance(low);
-    this.#decided = Math.max(this.#decided, low);
-    this.#known = Math.max(this.#known, low);
     this.#proposed = Math.max(this.#proposed, low);
-    this.#extend();
-    this.catchUp.progress();
+    this.decisions.advance(low);
     this.voting.advance();
   }
 
@@ -189,7 +145,7 @@ export class Ordering<Slot extends TrustedSlot>
     this.#events.value(value);
     const slot = this.slots.obtain(seq);
     if (view > this.view) this.#onLater(from, slot, proposal);
-    else if (view < this.view || seq <= this.position.base.low) this.#onElder(from, slot, proposal);
+    else if (view < this.view || seq <= this.position.base.low) this.#onEarlier(from, slot, proposal);
     else if (slot.proposal !== null) this.#onKnownProposal(from, slot, slot.proposal, proposal);
     else this.#onProposal(from, slot, proposal);
   }
@@ -205,14 +161,14 @@ export class Ordering<Slot extends TrustedSlot>
     // faulty is dropped without blaming the primary (dqbft.md H29).
     const relayed = from !== this.#primary && slot.commit === null && !this.#isPrimary;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
-    this.#see(proposal.seq);
+    this.decisions.expect(proposal.seq);
     slot.proposal = proposal;
     slot.age = 0;
     this.phase.onProposal(from, slot, proposal);
     if (this.position.active) this.context.superior.proposed(proposal);
     this.voting.advance();
-    this.#deliver(slot);
-    this.phase.conclude(slot);
+    this.decisions.deliver(slot);
+    this.#conclude(slot);
   }
 
   /**
@@ -228,26 +184,26 @@ export class Ordering<Slot extends TrustedSlot>
     const relayed = from !== this.position.primary(proposal.view) && !wanted;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     if (wanted || proposal.view >= (slot.later?.view ?? 0)) slot.later = proposal;
-    this.#deliver(slot);
-    this.phase.conclude(slot);
+    this.decisions.deliver(slot);
+    this.#conclude(slot);
   }
 
   /** Keeps a Prepare of an earlier view only for its value, in case that value was decided. */
-  #onElder(from: ReplicaId, slot: Slot, proposal: Proposal): void {
+  #onEarlier(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (from === this.position.primary(proposal.view) && slot.commit === null) this.#events.behind(from);
     const needless = slot.commit !== null && slot.commit.digest !== proposal.digest;
     if (slot.delivered || needless) return;
     slot.earlier = proposal;
-    this.#deliver(slot);
-    this.phase.conclude(slot);
+    this.decisions.deliver(slot);
+    this.#conclude(slot);
   }
 
   #onKnownProposal(from: ReplicaId, slot: Slot, known: Proposal, proposal: Proposal): void {
     if (known.digest !== proposal.digest) return this.#onContradiction(known, proposal);
     if (known.value === null) slot.proposal = proposal;
     this.phase.onProposal(from, slot, proposal);
-    this.#deliver(slot);
-    this.phase.conclude(slot);
+    this.decisions.deliver(slot);
+    this.#conclude(slot);
   }
 
   /**
@@ -261,13 +217,14 @@ export class Ordering<Slot extends TrustedSlot>
     this.context.superior.contradicted(known, other);
   }
 
-  signed(slot: Slot, result: Certified): void {
+  /** Sends the Prepare or the vote that this replica's trusted subsystem has certified. */
+  #onSigned(slot: Slot, result: Certified): void {
     const { proposal } = slot;
     invariant(proposal !== null, "a certificate that we asked for");
     this.phase.onSigned(slot, result);
     if (this.#isPrimary) this.#publish(slot, proposal, result);
     else this.phase.sendVote(slot);
-    this.phase.conclude(slot);
+    this.#conclude(slot);
   }
 
   #publish(slot: Slot, draft: Proposal, result: Certified): void {
@@ -278,7 +235,35 @@ export class Ordering<Slot extends TrustedSlot>
     this.context.port.note(slot.seq, proposal);
     if (!slot.decided) this.context.port.broadcast(proposal);
     if (fresh && this.position.active) this.context.superior.proposed(proposal);
-    this.#deliver(slot);
+    this.decisions.deliver(slot);
+  }
+
+  /** Handles an authenticated vote of any view and slot (hybster.md 4; linear-hybster.md 4). */
+  onVote(from: ReplicaId, vote: Vote): void {
+    const { phase, slots } = this;
+    const { view, seq } = vote;
+    if (view > this.view) this.#events.ahead(view, from);
+    if (seq <= slots.low || !phase.countsVotesOf(view)) return;
+    if (!slots.contains(seq)) {
+      if (phase.allowsVotesBeyondWindow) return this.catchUp.pursue(seq);
+      return this.context.port.report(from, Misbehaviour.OutsideWatermarks);
+    }
+    const slot = slots.obtain(seq);
+    if (slot.commit !== null) return;
+
+    phase.onVote(from, slot, vote);
+    // The voter has a Prepare that this replica lacks. The vote may be the only sign that the Prepare was lost.
+    if (phase.lacksPrepare(slot, view)) this.catchUp.pursue(seq);
+    this.#conclude(slot);
+  }
+
+  #conclude(slot: Slot): void {
+    this.#adopt(this.phase.conclude(slot));
+  }
+
+  /** Handles a commit certificate that the phase has built, if any, like one from a peer. */
+  #adopt(commit: Certificate | null): void {
+    if (commit !== null) this.onCommit(this.context.self, commit);
   }
 
   // linear-hybster.md 4, onCommit. A quorum of subsystems certified this value, so it is decided in any view.
@@ -292,70 +277,12 @@ export class Ordering<Slot extends TrustedSlot>
     if (slot.commit !== null) return;
     const ours = commit.view >= this.view && this.position.primary(commit.view) === this.context.self;
     if (ours && slot.proposal?.view !== commit.view) this.refused();
-    this.#see(commit.seq);
+    this.decisions.expect(commit.seq);
     slot.commit = commit;
     slot.age = 0;
     this.context.port.note(slot.seq, commit);
-    this.#deliver(slot);
+    this.decisions.deliver(slot);
     this.voting.advance();
-  }
-
-  /** Stores the value for a header that a ViewChange or NewView lists. */
-  hold(header: Proposal, value: Value): void {
-    if (!this.slots.contains(header.seq)) return;
-    const slot = this.slots.obtain(header.seq);
-    slot.bodies.set(header.digest, new Proposal({ ...header, value }));
-    this.#deliver(slot);
-  }
-
-  /**
-   * Retransmits for a stalled slot. If the slot has a commit certificate, also fetches the value by digest:
-   * the Prepare that peers hold may be certified in a configuration that this replica cannot verify.
-   */
-  help(slot: Slot, age: number): void {
-    this.phase.help(slot, age);
-    const { self, faults, port } = this.context;
-    const peer = (self + age) % faults.n;
-    if (slot.commit !== null && age > 1 && peer !== self)
-      port.send(peer, new FetchBodies([slot.commit.digest]));
-  }
-
-  /**
-   * Delivers a value that was fetched by digest to each undelivered slot whose commit certificate names it.
-   */
-  onValue(value: Value): void {
-    for (let seq = this.#decided + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
-      const slot = this.slots.find(seq);
-      if (slot === undefined || slot.delivered || slot.commit?.digest !== value.digest) continue;
-      slot.keepValue(slot.commit, value);
-      this.#deliver(slot);
-    }
-  }
-
-  /**
-   * Reports the decision to the superior, once, when both the commit certificate and the value are present.
-   */
-  #deliver(slot: Slot): void {
-    if (slot.delivered || slot.commit === null) return;
-    const { value } = slot.body(slot.commit.digest) ?? {};
-    if (value === undefined || value === null) return;
-    slot.delivered = true;
-    // Log the decided value even if this replica never voted for it, because peers may pull it.
-    if (slot.proposal === null || slot.proposal.digest === slot.commit.digest) {
-      noteDecision(this.context.port, slot);
-    }
-    this.context.superior.committed(slot.seq, value);
-    this.#extend();
-    this.catchUp.progress();
-  }
-
-  #extend(): void {
-    while (this.slots.find(this.#decided + 1)?.delivered === true) this.#decided += 1;
-  }
-
-  #see(seq: SequenceNumber): void {
-    this.#known = Math.max(this.#known, seq);
-    this.catchUp.arm();
   }
 
   /**
@@ -368,7 +295,7 @@ export class Ordering<Slot extends TrustedSlot>
     const headers = base.newView?.prepares ?? [];
     this.voting.rebase(own.at(-1)?.seq ?? 0);
     this.#proposed = Math.max(base.standing.maximum, this.low, stable);
-    this.#known = Math.max(this.#decided, Math.min(base.standing.maximum, this.slots.high));
+    this.window.known = Math.max(this.window.decided, Math.min(base.standing.maximum, this.slots.high));
     for (let seq = this.low + 1; seq <= this.slots.high; seq += 1) {
       const index = seq - base.low - 1;
       const header = headers[index];
@@ -388,13 +315,13 @@ export class Ordering<Slot extends TrustedSlot>
     if (slot.later !== null && slot.later.view <= this.view) slot.later = null;
     if (again !== null && again.value !== null) persistProposal(this.context.port, slot, again);
     if (proposal === null) noteDecision(this.context.port, slot);
-    if (proposal !== null || slot.commit !== null) this.#known = Math.max(this.#known, slot.seq);
-    this.#deliver(slot);
+    if (proposal !== null || slot.commit !== null) this.window.noteKnown(slot.seq);
+    this.decisions.deliver(slot);
   }
 
   /** Reports the certified proposals of the view just entered to the superior. */
   announce(): void {
-    for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
+    for (let seq = this.low + 1; seq <= this.window.last; seq += 1) {
       const { proposal = null } = this.slots.find(seq) ?? {};
       if (proposal === null || proposal.value === null || proposal.certificate.length === 0) continue;
       this.context.superior.proposed(proposal);
@@ -402,23 +329,8 @@ export class Ordering<Slot extends TrustedSlot>
   }
 
   startFrom(low: SequenceNumber, executed: SequenceNumber): void {
-    this.slots.advance(low);
+    this.window.startFrom(low, executed);
     this.#proposed = low;
-    this.#decided = executed;
-    this.#known = executed;
-  }
-
-  /** Restores one log record. The base must have been restored first. */
-  recover(seq: SequenceNumber, record: Proposal | Certificate): void {
-    if (!this.slots.contains(seq)) return;
-    const slot = this.slots.obtain(seq);
-    if (!(record instanceof Proposal)) slot.commit = record;
-    else {
-      slot.logged = record.header();
-      if (record.view === this.view) slot.proposal = record;
-      else slot.bodies.set(record.digest, record);
-    }
-    if (slot.commit !== null || slot.proposal !== null) this.#known = Math.max(this.#known, seq);
   }
 
   /**
@@ -428,11 +340,11 @@ export class Ordering<Slot extends TrustedSlot>
   resume(): void {
     const { stable, base } = this.position;
     this.#proposed = Math.max(this.#proposed, base.standing.maximum, stable, this.low);
-    for (let seq = this.low + 1; seq <= Math.min(this.#known, this.slots.high); seq += 1) {
+    for (let seq = this.low + 1; seq <= this.window.last; seq += 1) {
       const slot = this.slots.find(seq);
       if (slot === undefined) continue;
       if (slot.proposal !== null) this.#proposed = Math.max(this.#proposed, seq);
-      this.#deliver(slot);
+      this.decisions.deliver(slot);
     }
     this.voting.resume();
     this.catchUp.arm();

@@ -1,6 +1,5 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
-import type { SlotRing } from "../../../kernel/slot-ring.ts";
 import type { SlotClaim, UniqueClaim } from "../../../wire/claim.ts";
 import type { Certificate, Proposal, Vote } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
@@ -36,30 +35,35 @@ export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
   onSigned(slot: Slot, result: Pick<Certified, "share" | "certificate">): void;
   /** Sends this backup's vote. The slot may have been decided in the meantime. */
   sendVote(slot: Slot): void;
-  /** Builds the slot's commit certificate if enough votes are present. */
-  conclude(slot: Slot): void;
-  /** Handles an authenticated vote of any view and slot. */
-  onVote(from: ReplicaId, vote: Vote): void;
-  /** Handles the result of a `combine` job, in protocols that start such jobs. */
-  onCombined?(slot: Slot, result: Combined): void;
+  /** Whether the protocol counts votes of this view. */
+  countsVotesOf(view: View): boolean;
+  /**
+   * Whether a correct peer may send a vote beyond this replica's window. If so, such a vote makes this replica catch
+   * up. If not, the vote is reported as misbehaviour.
+   */
+  readonly allowsVotesBeyondWindow: boolean;
+  /** Stores an authenticated vote for a slot that has no commit certificate. */
+  onVote(from: ReplicaId, slot: Slot, vote: Vote): void;
+  /** Whether this replica must fetch the Prepare to which a vote of this view refers. */
+  lacksPrepare(slot: Slot, view: View): boolean;
+  /**
+   * Returns the slot's commit certificate if the stored votes make a new one, otherwise null. A protocol that
+   * needs a `combine` job for the certificate starts that job and returns null.
+   */
+  conclude(slot: Slot): Certificate | null;
+  /** Returns the new commit certificate that a `combine` job has made, or null. */
+  onCombined?(slot: Slot, result: Combined): Certificate | null;
   /** Called for each commit certificate in the window. `first` is true if the slot had none before. */
   onServed(from: ReplicaId, commit: Certificate, first: boolean): void;
   /** Called after the base view has changed and the slots have been rebased. */
   rebase(): void;
 }
 
-/** The parts of the enclosing instance that a phase may use. */
-export interface Around<Slot extends TrustedSlot> {
-  readonly context: AgreementContext;
-  readonly position: ViewPosition;
-  readonly slots: SlotRing<Slot>;
-  /** Starts catching up to `seq`, which a peer's message has mentioned. */
-  pursue(seq: SequenceNumber): void;
-  /** Reports that a peer is in a view above this replica's base. */
-  ahead(view: View, from: ReplicaId): void;
-  /** Hands over a commit certificate that this replica has built. */
-  commit(certificate: Certificate): void;
-}
+/** Creates the phase of one instance. */
+export type PhaseFactory<Slot extends TrustedSlot> = (
+  context: AgreementContext,
+  position: ViewPosition,
+) => Phase<Slot>;
 
 /** Notifications from `Ordering` to the view changer. */
 export interface OrderingEvents {

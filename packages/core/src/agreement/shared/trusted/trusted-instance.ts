@@ -27,7 +27,7 @@ import type { Agreement, AgreementContext, Standing } from "../../agreement.ts";
 import { Bodies } from "../bodies.ts";
 import { successorOf } from "../configurations.ts";
 import { Ordering } from "./ordering.ts";
-import type { Around, OrderingEvents, Phase } from "./phase.ts";
+import type { OrderingEvents, PhaseFactory } from "./phase.ts";
 import type { TrustedSlot } from "./slot.ts";
 import { ViewChanger } from "./view-changer.ts";
 import { ViewPosition } from "./view-position.ts";
@@ -46,14 +46,14 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   /** Log records buffered during recovery until the base view is known. */
   readonly #recovered: LogRecord[] = [];
 
-  constructor(context: AgreementContext, phaseOf: (around: Around<Slot>) => Phase<Slot>) {
+  constructor(context: AgreementContext, phaseOf: PhaseFactory<Slot>) {
     const { lowOf, probation, hash, parameters, members, faults } = context;
     this.#context = context;
     const oldestBase = (sender: ReplicaId, to: View): View =>
       firstViewOf(members.since(sender, configurationOf(to, faults.n)), faults.n);
     const law = { lowOf, probation, oldestBase, window: parameters.window, noop: noop(hash).digest };
     this.#position = new ViewPosition(context, law);
-    this.#ordering = new Ordering(context, this.#position, this, phaseOf);
+    this.#ordering = new Ordering(context, this.#position, phaseOf(context, this.#position), this);
     this.#bodies = new Bodies(context.port, this.#ordering.slots);
   }
 
@@ -83,11 +83,11 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   get decided(): SequenceNumber {
-    return this.#ordering.decided;
+    return this.#ordering.window.decided;
   }
 
   get known(): SequenceNumber {
-    return this.#ordering.known;
+    return this.#ordering.window.known;
   }
 
   get low(): SequenceNumber {
@@ -99,7 +99,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   hasDecided(seq: SequenceNumber): boolean {
-    return this.#ordering.hasDecided(seq);
+    return this.#ordering.window.hasDecided(seq);
   }
 
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
@@ -113,7 +113,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
 
   receive(from: ReplicaId, message: Message): void {
     if (message instanceof Proposal) this.#ordering.onPrepare(from, message);
-    else if (message instanceof Vote) this.#ordering.phase.onVote(from, message);
+    else if (message instanceof Vote) this.#ordering.onVote(from, message);
     else if (message instanceof Certificate) this.#ordering.onCommit(from, message);
     else if (message instanceof Pull) this.#ordering.catchUp.onPull(from, message);
     else this.#receiveOfViews(from, message);
@@ -133,7 +133,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
         return this.#bodies.onFetch(from, message as FetchBodies);
       case MessageKind.Body:
         this.value((message as Body).value);
-        return this.#ordering.onValue((message as Body).value);
+        return this.#ordering.decisions.onValue((message as Body).value);
       default:
         return this.#context.port.report(from, Misbehaviour.NotForUs);
     }
@@ -214,7 +214,8 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
 
   resume(): void {
     for (const { seq, message } of this.#recovered.splice(0)) {
-      if (message instanceof Proposal || message instanceof Certificate) this.#ordering.recover(seq, message);
+      if (message instanceof Proposal || message instanceof Certificate)
+        this.#ordering.window.recover(seq, message, this.#position.baseView);
     }
     if (this.#changer !== null) return this.#changer.resume();
     this.#ordering.announce();

@@ -129,7 +129,7 @@ export class ViewChanger {
   /** Stores a received value if a ViewChange or NewView was waiting for it. */
   onValue(value: Value): void {
     const headers = this.#views.fetcher.gotBody(value.digest);
-    for (const header of headers) this.#ordering.hold(header, value);
+    for (const header of headers) this.#ordering.decisions.hold(header, value);
     if (headers.length > 0) this.pump();
   }
 

@@ -47,7 +47,7 @@ export class Views {
   /** Asks the layer above to fetch the checkpoint's state if it is ahead of the slots decided here. */
   outrun(anchor: Anchor | null): void {
     if (anchor === null || anchor.seq <= this.#outrunAt) return;
-    if (lowIn(this.position.law, anchor) <= this.ordering.decided) return;
+    if (lowIn(this.position.law, anchor) <= this.ordering.window.decided) return;
     this.#outrunAt = anchor.seq;
     this.context.superior.outrun(anchor);
   }

@@ -3,25 +3,21 @@ import type { SequenceNumber } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { SlotRing } from "../../../kernel/slot-ring.ts";
-import type { SlotClaim, UniqueClaim } from "../../../wire/claim.ts";
 import type { Proposal } from "../../../wire/messages.ts";
 import { type AgreementContext, Verdict } from "../../agreement.ts";
-import type { Certified } from "./phase.ts";
+import type { Decisions } from "./decisions.ts";
+import type { Phase } from "./phase.ts";
 import { noteProposal, persistProposal, type TrustedSlot } from "./slot.ts";
 import { certifyTicket } from "./tickets.ts";
 import type { ViewPosition } from "./view-position.ts";
 
-/** Callbacks from `Voting` to the `Ordering` that owns it. */
-export interface VotingEvents<Slot extends TrustedSlot> {
-  /** The claim that the trusted subsystem must certify for this proposal. */
-  claim(proposal: Proposal): SlotClaim | UniqueClaim;
-  /** Called just before the subsystem is asked to certify the slot. */
-  signing(slot: Slot): void;
-  /** Called when the subsystem has certified the slot. */
-  signed(slot: Slot, result: Certified): void;
-  refused(): void;
-  /** All pending `certify` jobs for slots have finished. */
-  idle(): void;
+/** The state that `Voting` reads, and the parts that it calls. */
+interface VotingOptions<Slot extends TrustedSlot> {
+  readonly context: AgreementContext;
+  readonly position: ViewPosition;
+  readonly slots: SlotRing<Slot>;
+  readonly phase: Pick<Phase<Slot>, "claim">;
+  readonly decisions: Pick<Decisions<Slot>, "expect">;
 }
 
 /** Signs slots in the base view in sequence order, because the trusted counter only grows (hybster.md 4). */
@@ -29,23 +25,20 @@ export class Voting<Slot extends TrustedSlot> {
   readonly #context: AgreementContext;
   readonly #position: ViewPosition;
   readonly #slots: SlotRing<Slot>;
-  readonly #events: VotingEvents<Slot>;
+  readonly #phase: Pick<Phase<Slot>, "claim">;
+  readonly #decisions: Pick<Decisions<Slot>, "expect">;
   /** Last slot that we signed, or need not sign. */
   #signed: SequenceNumber = 0;
   /** Last slot that our subsystem was asked to certify in the base view: `oLast` of hybster.md 6.1. */
   #lastCertified: SequenceNumber = 0;
   #underWay = 0;
 
-  constructor(
-    context: AgreementContext,
-    position: ViewPosition,
-    slots: SlotRing<Slot>,
-    events: VotingEvents<Slot>,
-  ) {
+  constructor({ context, position, slots, phase, decisions }: VotingOptions<Slot>) {
     this.#context = context;
     this.#position = position;
     this.#slots = slots;
-    this.#events = events;
+    this.#phase = phase;
+    this.#decisions = decisions;
   }
 
   get lastCertified(): SequenceNumber {
@@ -76,14 +69,15 @@ export class Voting<Slot extends TrustedSlot> {
     return Math.max(this.#position.stable, this.#slots.low);
   }
 
-  complete(slot: Slot | undefined, result: JobResult): void {
+  /**
+   * Ends a `certify` job. Returns the slot if the subsystem has certified it and the slot still waits for that
+   * certificate, otherwise null.
+   */
+  complete(slot: Slot | undefined, result: JobResult): Slot | null {
     this.#underWay -= 1;
-    if (result.type === "refused") this.#events.refused();
-    else if (result.type === "certified" && slot?.signing === true) {
-      slot.signing = false;
-      this.#events.signed(slot, result);
-    }
-    if (this.#underWay === 0) this.#events.idle();
+    if (result.type !== "certified" || slot?.signing !== true) return null;
+    slot.signing = false;
+    return slot;
   }
 
   /** Signs consecutive slots until one lacks its Prepare or value, or may not be signed. */
@@ -124,7 +118,7 @@ export class Voting<Slot extends TrustedSlot> {
     invariant(slot.seq === this.next, "signatures follow the counter");
     persistProposal(this.#context.port, slot, proposal);
     this.#signed = slot.seq;
-    this.#events.signing(slot);
+    this.#decisions.expect(slot.seq);
     this.#certify(slot, proposal);
   }
 
@@ -132,7 +126,7 @@ export class Voting<Slot extends TrustedSlot> {
     slot.signing = true;
     this.#underWay += 1;
     this.#lastCertified = Math.max(this.#lastCertified, slot.seq);
-    this.#context.port.certify(certifyTicket(slot.seq), this.#events.claim(proposal));
+    this.#context.port.certify(certifyTicket(slot.seq), this.#phase.claim(proposal));
   }
 
   /**
