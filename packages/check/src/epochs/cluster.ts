@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { Protocol } from "@destiny/core/catalogue";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest, Micros } from "@destiny/core/kernel/ids";
@@ -146,8 +147,9 @@ export class EpochCluster {
   /** Verifies a handover like every driver and client. The first valid one makes the next epoch. */
   adopts(ended: EpochHarness, given: Handover): boolean {
     const handover = decodeHandover(encodeHandover(given), digestOf);
-    const holds = handoverChecks(handover, digestOf).every((check) => ended.world.trust.holds(check));
-    if (!holds || !endsEpoch(handover, ended.epoch, digestOf)) {
+    const checks = handoverChecks(handover, digestOf);
+    const verdicts = checks.map((check) => ended.world.trust.holds(check));
+    if (!applyVerdicts(checks, verdicts) || !endsEpoch(handover, ended.epoch, digestOf)) {
       this.tally.add("refused handovers");
       return false;
     }

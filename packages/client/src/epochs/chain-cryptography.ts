@@ -1,3 +1,4 @@
+import type { Verdicts } from "@destiny/core/wire/verdicts";
 import type { Check, ClientCheck } from "@destiny/core/wire/check";
 import { statementOf } from "@destiny/core/wire/claim";
 import { fromDigest } from "@destiny/core/wire/reader";
@@ -17,29 +18,30 @@ import type { ClusterDescription } from "../cluster-description.ts";
  */
 export interface ChainCryptography {
   readonly hash: Hash;
-  /**
-   * Performs the checks of a handover. Returns whether the certificate is valid under the keys of the epoch
-   * `ended`. Also verifies each administrator's approval, and stores that verdict in the check's `subject`.
-   */
-  verify(checks: readonly Check[], ended: ClusterDescription): boolean | Promise<boolean>;
+  /** Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has `ended`. */
+  verify(checks: readonly Check[], ended: ClusterDescription): Verdicts | Promise<Verdicts>;
 }
 
 /** The cryptography of real clusters: SHA-256, Ed25519 and BLS. */
 export const REAL_CRYPTOGRAPHY: ChainCryptography = {
   hash: digestOf,
   async verify(checks, ended) {
-    const keys = ended.replyScheme.kind === "plain" ? ended.handoverScheme : ended.replyScheme;
+    const verdicts: boolean[] = [];
     for (const check of checks) {
-      if (check.type === "client") check.subject.valid = isApproval(check, ended);
-      else if (check.type !== "certificate" || keys === undefined) return false;
-      else {
-        const statement = statementOf(check.claim, ended, digestOf);
-        if (!(await isCertificate(keys, { statement, certificate: check.aggregate }))) return false;
-      }
+      const holds = check.type === "client" ? isApproval(check, ended) : await isCertified(check, ended);
+      if (!holds && check.type !== "client") return checks.map(() => false);
+      verdicts.push(holds);
     }
-    return true;
+    return verdicts;
   },
 };
+
+async function isCertified(check: Check, ended: ClusterDescription): Promise<boolean> {
+  const keys = ended.replyScheme.kind === "plain" ? ended.handoverScheme : ended.replyScheme;
+  if (check.type !== "certificate" || keys === undefined) return false;
+  const statement = statementOf(check.claim, ended, digestOf);
+  return isCertificate(keys, { statement, certificate: check.aggregate });
+}
 
 function isApproval({ client, statement, signature }: ClientCheck, preamble: Preamble): boolean {
   if (statement.type !== "approval") return false;

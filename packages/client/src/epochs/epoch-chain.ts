@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { decodeJson } from "@destiny/core/service/canonical-json";
@@ -106,7 +107,8 @@ export class EpochChain {
     if (epoch > this.epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${this.epoch} is missing`);
     if (this.current.administrators === undefined) this.#completeFromGenesis();
-    if (!(await this.#cryptography.verify(handoverChecks(handover, hash), this.current)))
+    const checks = handoverChecks(handover, hash);
+    if (!applyVerdicts(checks, await this.#cryptography.verify(checks, this.current)))
       throw new HandoverError(`the members of epoch ${epoch - 1} have not certified epoch ${epoch}`);
     if (epoch > this.epoch) this.append(handover, bytes);
   }

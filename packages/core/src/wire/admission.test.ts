@@ -1,3 +1,4 @@
+import { applyVerdicts } from "./verdicts.ts";
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { Admission, type AdmissionApprovals, admissionOf, encodeAdmission } from "./admission.ts";
@@ -49,7 +50,7 @@ test("approvals that are cut short, followed by more bytes or too many make no a
 
 test("every approval is checked once, also where the request and its attestation have their verdicts", () => {
   const request = requestOf(encode(approved));
-  for (const check of requestChecks(request).slice(0, 3)) if ("subject" in check) check.subject.valid = true;
+  applyVerdicts(requestChecks(request).slice(0, 3), [true, true, true]);
   const statement = { type: "signerApproval", replacement: approved.digest };
   expect(requestChecks(request)).toMatchObject([{ type: "client", client: approval.key, statement }]);
 });

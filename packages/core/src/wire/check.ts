@@ -35,26 +35,26 @@ export interface ShareCheck {
 }
 
 /**
- * A client's signature. A bad signature does not invalidate the enclosing message. The result is stored in
- * `subject`, so that the request can be refused on arrival or skipped at execution (dqbft.md H8, H32).
+ * A client's signature. A bad signature does not invalidate the enclosing message. `applyVerdicts` records the verdict
+ * in `subject`, so that the request can be refused on arrival or skipped at execution (dqbft.md H8, H32).
  */
 export interface ClientCheck {
   readonly type: "client";
   readonly client: Digest;
   readonly statement: ClientStatement;
   readonly signature: Uint8Array;
-  readonly subject: Authenticity;
+  readonly subject: Readonly<Authenticity>;
 }
 
 /**
- * The attestation of a new trusted subsystem. As with a client's signature, the result is stored in `subject`
+ * The attestation of a new trusted subsystem. As with a client's signature, the verdict is recorded in `subject`
  * (hybster.md 10.1).
  */
 export interface AdmissionCheck {
   readonly type: "admission";
   readonly replica: ReplicaId;
   readonly subsystem: SubsystemIdentity;
-  readonly subject: Authenticity;
+  readonly subject: Readonly<Authenticity>;
 }
 
 /** Marks a message of a configuration that is unknown here, which cannot be verified yet (dqbft.md H32). */

@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, approvalChecks, isApproved, readChange } from "@destiny/core/wire/change";
@@ -87,10 +88,12 @@ export class ChangeFinder {
   #holds(approved: ApprovedChange): boolean {
     const { number, administrators } = epochOf(this.epoch);
     const preamble = preambleOf(this.epoch);
-    for (const { client, statement, signature, subject } of approvalChecks(approved)) {
+    const checks = approvalChecks(approved);
+    const verdicts = checks.map(({ client, statement, signature }) => {
       const message = clientStatementOf(statement, preamble);
-      subject.valid = openEd25519().verify({ publicKey: fromDigest(client), message, signature });
-    }
+      return openEd25519().verify({ publicKey: fromDigest(client), message, signature });
+    });
+    applyVerdicts(checks, verdicts);
     return approved.change.epoch === number + 1 && isApproved(approved, administrators, digestOf);
   }
 }

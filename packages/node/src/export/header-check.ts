@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
@@ -153,5 +154,5 @@ function checkWord(
 
 async function holds(genesis: Genesis, checks: readonly Check[], tools: Tools): Promise<boolean> {
   const { verifier } = await openVerifier(genesis, tools.backend, tools.signatures);
-  return verifier.authentic(checks);
+  return applyVerdicts(checks, await verifier.verify(checks));
 }

@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { Effect, SavedCheckpoint } from "@destiny/core/effects/effects";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { ROOT } from "@destiny/core/kernel/ids";
@@ -145,7 +146,8 @@ async function recover(replica: Replica, genesis: Genesis, store: Store): Promis
   try {
     const { verifier } = await openVerifier(genesis, backend, signatures);
     for (const record of new MessageLog(store, new Frames(), false).records()) {
-      await verifier.clientsOnly(replica.checks(record.instance, record.message) ?? []);
+      const checks = replica.checks(record.instance, record.message) ?? [];
+      applyVerdicts(checks, await verifier.verifyClients(checks));
       replica.recover(record);
     }
   } finally {

@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { setImmediate } from "node:timers/promises";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { requestsOf } from "@destiny/core/wire/batch";
@@ -100,7 +101,7 @@ async function execute(page: ReadPage, { epochs, keys, replay, after }: AuditPag
     const epoch = epochs.epochOf(record.seq);
     checks.set(epoch, addChecks(record, checks.get(epoch) ?? []));
   }
-  for (const [epoch, ofEpoch] of checks) await keys.verify(epoch, ofEpoch);
+  for (const [epoch, ofEpoch] of checks) applyVerdicts(ofEpoch, await keys.verify(epoch, ofEpoch));
   for (const { stored, record } of records) {
     const difference = replay.apply(record);
     if (difference === null) continue;

@@ -1,3 +1,4 @@
+import type { Verdicts } from "@destiny/core/wire/verdicts";
 import { ProofVerifier } from "@destiny/client/proof-verifier";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { Check } from "@destiny/core/wire/check";
@@ -34,10 +35,10 @@ export class EpochKeys {
     });
   }
 
-  /** Verifies clients' signatures as the replicas of an epoch did, and stores each verdict in the check's subject. */
-  async verify(epoch: number, checks: readonly Check[]): Promise<void> {
+  /** Verifies clients' signatures as the replicas of an epoch did, and returns the verdicts. */
+  async verify(epoch: number, checks: readonly Check[]): Promise<Verdicts> {
     const { verifier } = await this.#open(epoch);
-    await verifier.clientsOnly(checks);
+    return verifier.verifyClients(checks);
   }
 
   async close(): Promise<void> {

@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
@@ -67,7 +68,8 @@ export class HistoryEpochs {
     await this.#chain.extend({ handovers: [bytes] });
     if (this.#chain.epoch === ended) throw new HandoverError("it is the handover of an earlier epoch");
     const handover = decodeHandover(bytes, digestOf);
-    await REAL_CRYPTOGRAPHY.verify(approvalChecks(handover.approved), keys);
+    const approvals = approvalChecks(handover.approved);
+    applyVerdicts(approvals, await REAL_CRYPTOGRAPHY.verify(approvals, keys));
     this.#all.push(genesisAfter(handover));
     this.#handovers.push(handover);
   }

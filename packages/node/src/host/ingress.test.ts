@@ -29,9 +29,10 @@ function open(
   behind = () => false,
 ): Witness {
   const witness = { done: [] as ReplicaId[], pauses: [] as string[], asked: [] as (() => void)[] };
-  const authentic = (): Promise<boolean> => new Promise((resolve) => witness.asked.push(() => resolve(true)));
+  const verify: Verifier["verify"] = (checks) =>
+    new Promise((resolve) => witness.asked.push(() => resolve(checks.map(() => true))));
   const ingress = new Ingress({
-    verifier: { authentic } as unknown as Verifier,
+    verifier: { verify } as unknown as Verifier,
     recorder: { verified: () => undefined } as unknown as HostRecorder,
     frames: new Frames(),
     admits,

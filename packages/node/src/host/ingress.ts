@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { decodeFrame } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -147,11 +148,11 @@ export class Ingress {
     this.#queue.charge(from, needed.length * CHECK_COST);
     this.#of(from).checks += needed.length;
     const start = performance.now();
-    void verifier.authentic(needed).then((authentic) => {
+    void verifier.verify(needed).then((verdicts) => {
       recorder.verified(needed.length, (performance.now() - start) / 1_000);
       this.#release(from, bytes, needed.length);
       this.#schedule();
-      if (authentic) deliver(from, instance, message);
+      if (applyVerdicts(needed, verdicts)) deliver(from, instance, message);
       else if (!isLater(needed)) report(from, Misbehaviour.BadCertificate);
     });
   }

@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type {
   Effect,
   EpochNews,
@@ -161,7 +162,8 @@ export class ReplicaDriver<R extends Driven> {
       this.replica.restore({ seq: saved.seq, pages: [...pagesOf(saved, null)] as Uint8Array[], older });
     }
     for (const record of this.#log.records()) {
-      await this.#options.verifier.clientsOnly(this.replica.checks(record.instance, record.message) ?? []);
+      const checks = this.replica.checks(record.instance, record.message) ?? [];
+      applyVerdicts(checks, await this.#options.verifier.verifyClients(checks));
       this.replica.recover(record);
     }
   }
@@ -188,17 +190,22 @@ export class ReplicaDriver<R extends Driven> {
   /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
   async submit(request: Request): Promise<boolean> {
     const { verifier } = this.#options;
-    await verifier.clientsOnly([requestCheck(request)]);
+    const checks = [requestCheck(request)];
+    applyVerdicts(checks, await verifier.verifyClients(checks));
     // A coordinator does not verify its own batch again.
     const change = request.valid === true ? changeOf(request) : null;
-    if (change !== null) await verifier.clientsOnly(approvalChecks(change));
+    if (change !== null) {
+      const approvals = approvalChecks(change);
+      applyVerdicts(approvals, await verifier.verifyClients(approvals));
+    }
     this.#step(() => this.replica.submit(request));
     return request.valid === true;
   }
 
   /** Like {@link submit}, for a client's request to be assigned another coordinator. */
   async reassign(request: AssignRequest): Promise<boolean> {
-    await this.#options.verifier.clientsOnly([assignCheck(request)]);
+    const checks = [assignCheck(request)];
+    applyVerdicts(checks, await this.#options.verifier.verifyClients(checks));
     this.#step(() => this.replica.reassign(request));
     return request.valid === true;
   }

@@ -1,4 +1,5 @@
 // Admissions of external signers, with real keys, from a request's bytes through the verifier to the executor.
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { randomBytes } from "node:crypto";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { createExecutionState } from "@destiny/core/replica/execution-state";
@@ -100,7 +101,8 @@ async function execute(genesis: Genesis, operation: Uint8Array, isPartitioned = 
     host.sign(clientStatementOf({ type: "request", digest }, preambleOf(genesis)));
   const request = Request.create(fields, digestOf, sign);
   const { verifier } = await openVerifier(genesis, openInline(), new SignatureVerifier(ed25519, false));
-  await verifier.clientsOnly(requestChecks(request));
+  const checks = requestChecks(request);
+  applyVerdicts(checks, await verifier.verifyClients(checks));
   const { executor, roster, clients } = createExecutionState({
     ...executionOptionsOf(genesis),
     ...{ self: 0, replies: "plain", service: new KeyValue({ pageCount: 1 }), push: () => undefined },

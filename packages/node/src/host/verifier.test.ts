@@ -53,20 +53,28 @@ function requestSignedBy(signer: number, timestamp: number): Request {
 const genuine = await checksSignedBy(1);
 const failing = [...(await checksSignedBy(2)), ...LATER];
 
-test("a message is authentic if all its signatures are", async () => {
-  expect(await openVerifier().authentic(genuine)).toBe(true);
+test("each signature of an authentic message holds", async () => {
+  expect(await openVerifier().verify(genuine)).toEqual([true, true, true]);
 });
 
 test.each(failing)("one failing $type check refuses a message, also when it is repeated", async (bad) => {
   const verifier = openVerifier();
-  const request = requestSignedBy(0, 1);
-  const checks = [...genuine, bad, requestCheck(request)];
-  expect([await verifier.authentic(checks), await verifier.authentic(checks)]).toEqual([false, false]);
-  expect(request.valid, "the clients of such a message are not verified").toBeNull();
+  const checks = [...genuine, bad, requestCheck(requestSignedBy(0, 1))];
+  const refused = checks.map(() => false);
+  expect([await verifier.verify(checks), await verifier.verify(checks)]).toEqual([refused, refused]);
 });
 
-test("a message with a forged request stays authentic, and each request gets its own verdict", async () => {
-  const requests = [requestSignedBy(1, 1), requestSignedBy(0, 1)];
-  expect(await openVerifier().authentic([...genuine, ...requests.map(requestCheck)])).toBe(true);
-  expect(requests.map(({ valid }) => valid)).toEqual([false, true]);
+test("each request gets its own verdict, also from the cache, and verifying changes no request", async () => {
+  const verifier = openVerifier();
+  const [forged, signed] = [requestSignedBy(1, 1), requestSignedBy(0, 2)];
+  const checks = [requestCheck(forged), ...genuine, requestCheck(signed)];
+  const expected = [false, true, true, true, true];
+  expect([await verifier.verify(checks), await verifier.verify(checks)]).toEqual([expected, expected]);
+  expect([forged.valid, signed.valid]).toEqual([null, null]);
+});
+
+test("the verdicts keep their places in a batch that is verified in several parts", async () => {
+  const expected = Array.from({ length: 260 }, (_, index) => index !== 3 && index !== 257);
+  const checks = expected.map((good, index) => requestCheck(requestSignedBy(good ? 0 : 1, index + 1)));
+  expect(await openVerifier().verify([...genuine, ...checks])).toEqual([true, true, true, ...expected]);
 });

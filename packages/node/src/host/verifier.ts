@@ -19,6 +19,7 @@ import {
   type Preamble,
   readRequestStatement,
 } from "@destiny/core/wire/statement";
+import { hasSubject, type Verdicts } from "@destiny/core/wire/verdicts";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Signed } from "@destiny/crypto/signatures/ed25519";
@@ -62,35 +63,37 @@ export class Verifier {
   }
 
   /**
-   * Whether the message is authentic. Client signatures do not affect the answer: each verdict is stored in
-   * the check's `subject`. They are verified last, because there may be thousands, and only a valid
-   * certificate makes a replica accountable for that work.
+   * Returns the verdict of each check of a message, for `applyVerdicts`. Client signatures are verified last, because
+   * there may be thousands, and only a valid certificate makes a replica accountable for that work. If a replica's
+   * signature is invalid, no client signature is verified and all verdicts are false.
    */
-  async authentic(checks: readonly Check[]): Promise<boolean> {
-    const own: Promise<boolean>[] = [];
-    for (const check of checks) if (!("subject" in check)) own.push(this.#carryOut(check));
-    let authentic = true;
-    for (const good of await Promise.all(own)) authentic &&= good;
-    if (authentic && own.length < checks.length) await this.clientsOnly(checks);
-    return authentic;
+  async verify(checks: readonly Check[]): Promise<Verdicts> {
+    const ofReplicas: Promise<boolean>[] = [];
+    for (const check of checks) if (!hasSubject(check)) ofReplicas.push(this.#carryOut(check));
+    const verdicts = await Promise.all(ofReplicas);
+    if (verdicts.includes(false)) return checks.map(() => false);
+    return verdicts.length === checks.length ? verdicts : await this.verifyClients(checks);
   }
 
   /**
-   * Verifies only client signatures and admissions, and stores each verdict in the check's `subject`. This
-   * suffices for records from our own log: their certificates are trusted, but execution needs these
-   * verdicts.
+   * Like {@link verify}, but verifies only client signatures and admissions, and takes all other checks to hold. This
+   * suffices for records from this replica's own log: their certificates are trusted, but execution needs the
+   * verdicts on their requests.
    */
-  async clientsOnly(checks: readonly Check[]): Promise<void> {
-    const unknown: ClientCheck[] = [];
-    const reassignments: Promise<void>[] = [];
-    for (const check of checks) {
-      if (check.type === "admission") await this.#admission(check);
-      if (check.type !== "client" || this.#isKnown(check)) continue;
-      if (check.statement.type === "request") unknown.push(check);
-      else reassignments.push(this.#assignment(check));
+  async verifyClients(checks: readonly Check[]): Promise<Verdicts> {
+    const verdicts = new Array<boolean>(checks.length).fill(false);
+    const requests: number[] = [];
+    const others: number[] = [];
+    for (let index = 0; index < checks.length; index += 1) {
+      const check = checks[index] as Check;
+      const known = hasSubject(check) ? this.#knownVerdict(check) : true;
+      if (known !== null) verdicts[index] = known;
+      else if (check.type === "admission") verdicts[index] = (await this.#options.admission?.(check)) === true;
+      else (isOfRequest(check) ? requests : others).push(index);
     }
-    if (reassignments.length > 0) await Promise.all(reassignments);
-    await this.#verifyRequests(unknown);
+    if (others.length > 0) await this.#verifyOthers(checks, others, verdicts);
+    await this.#verifyRequests(checks, requests, verdicts);
+    return verdicts;
   }
 
   /** Whether a client has signed this request for a certified read at this replica. */
@@ -100,12 +103,33 @@ export class Verifier {
     return signatures.verify({ publicKey: fromDigest(client), message, signature });
   }
 
-  async #verifyRequests(unknown: readonly ClientCheck[]): Promise<void> {
-    for (let first = 0; first < unknown.length; first += CLIENTS_MAX) {
-      const some = unknown.slice(first, first + CLIENTS_MAX);
-      const verdicts = await this.#options.signatures.verifyMany(some.map((check) => this.#signedOf(check)));
-      for (const [index, check] of some.entries()) this.#note(check, verdicts[index] === true);
+  /** Verifies the requests' signatures at these indexes of `checks`, and fills in `verdicts` at the same indexes. */
+  async #verifyRequests(checks: readonly Check[], indexes: readonly number[], verdicts: boolean[]): Promise<void> {
+    for (let first = 0; first < indexes.length; first += CLIENTS_MAX) {
+      const some = indexes.slice(first, first + CLIENTS_MAX);
+      const signed = some.map((index) => this.#signedOf(checks[index] as ClientCheck));
+      const found = await this.#options.signatures.verifyMany(signed);
+      for (const [at, index] of some.entries()) {
+        const { statement, signature } = checks[index] as ClientCheck;
+        const good = found[at] === true;
+        verdicts[index] = good;
+        if (statement.type === "request") this.#requests.set(statement.digest, signature, good);
+      }
     }
+  }
+
+  /**
+   * Like `#verifyRequests`, for reassignment requests and approvals. Their verdicts are cached, because every replica
+   * relays such a request and it appears again in the order. The cache key includes the public key, which the
+   * statement does not name.
+   */
+  async #verifyOthers(checks: readonly Check[], indexes: readonly number[], verdicts: boolean[]): Promise<void> {
+    const pending = indexes.map(async (index) => {
+      const signed = this.#signedOf(checks[index] as ClientCheck);
+      const about = [signed.message, signed.publicKey, signed.signature];
+      verdicts[index] = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
+    });
+    await Promise.all(pending);
   }
 
   #carryOut(check: Exclude<Check, ClientCheck | AdmissionCheck>): Promise<boolean> {
@@ -161,33 +185,19 @@ export class Verifier {
     return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
-  async #admission(check: AdmissionCheck): Promise<void> {
-    check.subject.valid ??= (await this.#options.admission?.(check)) ?? false;
-  }
-
-  /**
-   * Verifies a reassignment request or an approval. The verdict is cached, because every replica relays the request and it
-   * appears again in the order. The cache key includes the public key, which the statement does not name.
-   */
-  async #assignment(check: ClientCheck): Promise<void> {
-    const signed = this.#signedOf(check);
-    const about = [signed.message, signed.publicKey, signed.signature];
-    check.subject.valid = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
-  }
-
-  /** Whether the verdict on a client's signature is known. A cached verdict is copied into the subject. */
-  #isKnown({ subject, statement, signature }: ClientCheck): boolean {
-    if (statement.type === "request") subject.valid ??= this.#requests.get(statement.digest, signature);
-    return subject.valid !== null;
+  /** The verdict that the subject has already, or that is cached for a request. Null if there is none. */
+  #knownVerdict(check: ClientCheck | AdmissionCheck): boolean | null {
+    if (check.subject.valid !== null) return check.subject.valid;
+    if (check.type !== "client" || check.statement.type !== "request") return null;
+    return this.#requests.get(check.statement.digest, check.signature);
   }
 
   #signedOf({ client, statement, signature }: ClientCheck): Signed {
     const message = clientStatementOf(statement, this.#options.preamble);
     return { publicKey: fromDigest(client), message, signature };
   }
+}
 
-  #note({ subject, statement, signature }: ClientCheck, good: boolean): void {
-    subject.valid = good;
-    if (statement.type === "request") this.#requests.set(statement.digest, signature, good);
-  }
+function isOfRequest(check: Check): boolean {
+  return check.type === "client" && check.statement.type === "request";
 }

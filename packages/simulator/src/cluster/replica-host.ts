@@ -1,3 +1,4 @@
+import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
 import type { Effect, Job, JobResult, LogRecord } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
@@ -5,7 +6,7 @@ import { type InstanceId, type Micros, type ReplicaId, ROOT } from "@destiny/cor
 import { invariant } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
-import { isLater } from "@destiny/core/wire/check";
+import { type Check, isLater } from "@destiny/core/wire/check";
 import { assignCheck, requestChecks } from "@destiny/core/wire/client-checks";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
@@ -226,14 +227,14 @@ export class ReplicaHost {
     const message = content as Message;
     const checks = driven.checks(instance, message);
     if (checks !== null && isLater(checks)) return false;
-    if (checks !== null && trust.authenticate(instance, message, checks)) return true;
+    if (checks !== null && trust.authenticate(instance, message, checks)) return this.#verify(checks.filter(hasSubject));
     const reason = checks === null ? Misbehaviour.BadFrame : Misbehaviour.BadCertificate;
     report(this.self, from, reason);
     return false;
   }
 
   #onClientMessage(message: ClientMessage, bytes: number): void {
-    const { trust, trace, engine, machine } = this.#options;
+    const { trace, engine, machine } = this.#options;
     if (message.type === "hello") return;
     trace.note(TraceKind.Client, engine.now, this.self);
     const ready = machine.arriveFromClient(message, bytes, engine.now);
@@ -241,10 +242,10 @@ export class ReplicaHost {
       this.act(
         (driven) => {
           if (message.type === "submit") {
-            for (const check of requestChecks(message.request)) trust.holds(check);
+            this.#verify(requestChecks(message.request));
             driven.submit(message.request);
           } else {
-            trust.holds(assignCheck(message.assign));
+            this.#verify([assignCheck(message.assign)]);
             driven.reassign(message.assign);
           }
         },
@@ -257,9 +258,16 @@ export class ReplicaHost {
   #trusts(driven: Driven, { instance, message }: LogRecord): boolean {
     const checks = (driven.checks(instance, message) ?? []).filter(({ type }) => type !== "later");
     const isDraft = message instanceof Proposal && message.certificate.length === 0;
-    return checks
-      .filter((check) => !(isDraft && check.type === "identity" && check.signer === this.self))
-      .every((check) => this.#options.trust.holds(check));
+    return this.#verify(
+      checks.filter((check) => !(isDraft && check.type === "identity" && check.signer === this.self)),
+    );
+  }
+
+  /** Performs the checks and hands their verdicts to the core. Returns whether the checked message is authentic. */
+  #verify(checks: readonly Check[]): boolean {
+    if (checks.length === 0) return true;
+    const verdicts = checks.map((check) => this.#options.trust.holds(check));
+    return applyVerdicts(checks, verdicts);
   }
 
   #onExpiry({ instance, timer }: TimerName): void {

@@ -90,16 +90,15 @@ export class CrashTrust implements ClusterTrust {
     return { type: "combined", aggregate, culprits: [] };
   }
 
-  authenticate(_instance: InstanceId, _message: Message, checks: readonly Check[]): boolean {
-    return checks.every((check) => this.holds(check));
-  }
-
-  holds(check: Check): boolean {
-    if (check.type === "client") check.subject.valid = true;
+  authenticate(_instance: InstanceId, _message: Message, _checks: readonly Check[]): boolean {
     return true;
   }
 
-  /** Clients' requests are made valid, and nothing else is noted anywhere. */
+  holds(_check: Check): boolean {
+    return true;
+  }
+
+  /** No message needs checks: every request was verified when its client sent it. */
   knows(): boolean {
     return true;
   }

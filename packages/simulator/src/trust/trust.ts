@@ -1,3 +1,4 @@
+import { hasSubject } from "@destiny/core/wire/verdicts";
 import type { JobResult, Share } from "@destiny/core/effects/effects";
 import { type Configuration, configurationOf } from "@destiny/core/kernel/configurations";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -212,15 +213,15 @@ export class Trust {
     return { type: "combined", aggregate: certificate ?? null, culprits: culprits ?? [] };
   }
 
-  /** Whether a message of this instance is what its checks ask for; client checks are noted in their subjects. */
+  /** Whether the replicas' signatures in a message of this instance hold. Leaves out the checks that have a subject. */
   authenticate(instance: InstanceId, message: Message, checks: readonly Check[]): boolean {
     if (this.#authentic.get(message) === instance) return true;
-    if (!checks.every((check) => this.holds(check))) return false;
+    if (!checks.every((check) => hasSubject(check) || this.holds(check))) return false;
     this.#authentic.set(message, instance);
     return true;
   }
 
-  /** Whether a check holds. A client's never makes a message invalid: the answer is noted in its subject. */
+  /** The verdict of one check. */
   holds(check: Check): boolean {
     switch (check.type) {
       case "identity":
@@ -230,11 +231,9 @@ export class Trust {
       case "share":
         return this.#verifiesShare(check);
       case "client":
-        check.subject.valid = this.#signedByClient(check);
-        return true;
+        return this.#signedByClient(check);
       case "admission":
-        check.subject.valid = this.#isAttested(check);
-        return true;
+        return this.#isAttested(check);
       case "later":
         return false;
     }

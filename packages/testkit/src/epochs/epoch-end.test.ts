@@ -1,3 +1,4 @@
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -86,7 +87,9 @@ test.each(cases)(
     expect(handovers.size).toBe(N);
     expect(new Set([...handovers.values()].map(({ slot, state }) => `${slot} ${state}`)).size).toBe(1);
     const handover = handovers.get(0) as Handover;
-    expect(handoverChecks(handover, digestOf).every((check) => world.trust.holds(check))).toBe(true);
+    const checks = handoverChecks(handover, digestOf);
+    const verdicts = checks.map((check) => world.trust.holds(check));
+    expect(applyVerdicts(checks, verdicts)).toBe(true);
     expect(endsEpoch(handover, epochOf(world), digestOf)).toBe(true);
 
     const { outstanding } = writer;
