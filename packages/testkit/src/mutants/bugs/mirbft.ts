@@ -81,8 +81,8 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
   "mirbft-doubted-leads": {
     title: "whoever held up an epoch leads in the next one, too",
     source: "mirbft.md 5",
-    file: `${SHARED}/view-changer.ts`,
-    find: "return this.#resends < 2 ? trusted : all;",
+    file: `${SHARED}/choose-leaders.ts`,
+    find: "return resends < 2 ? trusted : all;",
     replace: "return all;",
     test: [LEADERS_TEST, "mirbft.md 5: those lead whose view changes"],
   },

@@ -58,9 +58,9 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
   "base-before-bodies": {
     title: "makes a NewView its base before it has the values that it proposes again",
     source: "hybster.md 14, base before bodies",
-    file: CHANGER,
-    find: "    return missing.length === 0;",
-    replace: "    return missing.length >= 0;",
+    file: "packages/core/src/agreement/shared/trusted/new-view-review.ts",
+    find: "return missing.length === 0;",
+    replace: "return missing.length >= 0;",
     test: [
       "packages/testkit/src/agreement/hybster-attacks.test.ts",
       "linear-hybster.md 6: what a faulty replica lists",

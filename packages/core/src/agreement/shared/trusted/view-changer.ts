@@ -1,7 +1,6 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, SequenceNumber, Ticket, TimerId, View } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Certificate, Proposal } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
 import {
@@ -16,6 +15,7 @@ import { isOfLaterConfiguration, successorOf } from "../configurations.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { NewViewAcker } from "./new-view-acker.ts";
 import { NewViewBuilder } from "./new-view-builder.ts";
+import { findNextBase, gatherValues, judgeNewViews } from "./new-view-review.ts";
 import type { Ordering } from "./ordering.ts";
 import { Resends } from "./resends.ts";
 import type { TrustedSlot } from "./slot.ts";
@@ -181,17 +181,14 @@ export class ViewChanger {
   /** Takes every view change step that is possible now. Call it after each event that may enable a step. */
   pump(): void {
     this.reconfigure();
-    this.#judge();
+    const heavy = judgeNewViews(this.#views);
+    if (heavy !== null) this.#acker.proceed(heavy);
+    this.#views.newViews.trim(this.#position.baseView);
     const busy =
       this.#ordering.voting.busy || this.#viewChangeBuilder.busy || this.#newViewBuilder.opening !== null;
     if (!busy) {
       if (this.#incomplete) this.#fillBase();
-      else {
-        this.#install();
-        this.#join();
-        this.#viewChangeBuilder.proceed();
-        if (!this.#viewChangeBuilder.busy) this.#newViewBuilder.proceed();
-      }
+      else this.#proceed();
       this.#views.fetcher.settleBodies();
     }
     const { active, view } = this.#position;
@@ -199,51 +196,13 @@ export class ViewChanger {
     this.#resends.await(!this.#position.active || this.#incomplete || this.#views.fetcher.any);
   }
 
-  /** Validates the received NewViews, lowest view first, because later NewViews depend on earlier ones. */
-  #judge(): void {
-    const { newViews, fetcher } = this.#views;
-    let heavy: NewView | null = null;
-    for (const view of newViews.candidates) {
-      const source = newViews.sourceOf(view);
-      const judgement = newViews.judge(view);
-      if ("missing" in judgement) {
-        const { missing } = judgement;
-        if (source !== null && !newViews.has(missing)) fetcher.viewNow(missing, source);
-      } else if (!judgement.valid) {
-        this.#context.port.report(this.#position.primary(view), Misbehaviour.BadEvidence);
-      } else heavy = judgement.heavy ?? heavy;
-    }
-    if (heavy !== null) this.#acker.proceed(heavy);
-    newViews.trim(this.#position.baseView);
-  }
-
-  /** Moves the base to the newest valid NewView whose values are here. */
-  #install(): void {
-    const { newViews } = this.#views;
-    for (const view of newViews.above(this.#position.baseView)) {
-      const base = newViews.base(view);
-      if (base !== null && this.#isWithinReach(base)) return this.#enter(base, []);
-    }
-  }
-
-  /**
-   * Whether all values that the NewView re-proposes are present; requests the missing ones. Until then the
-   * base must not change and nothing is signed in the new view: a single share there would break this
-   * replica's chain of counter steps (linear-hybster.md 6).
-   */
-  #isWithinReach(base: Base): boolean {
-    const { view, maximum } = base.standing;
-    const { slots, held, low } = this.#ordering;
-    if (maximum > slots.high) {
-      this.#views.outrun(base.newView?.anchor ?? null);
-      return false;
-    }
-    const covered = Math.max(base.low, this.#position.stable, low);
-    const missing = (base.newView?.prepares ?? []).filter(
-      (header) => header.seq > covered && held.valueOf(header) === null,
-    );
-    for (const header of missing) this.#views.fetcher.body(header, this.#position.primary(view));
-    return missing.length === 0;
+  /** The steps that move the base or need the trusted counter. No `certify` job at the counter may be pending. */
+  #proceed(): void {
+    const base = findNextBase(this.#views);
+    if (base !== null) this.#enter(base, []);
+    this.#join();
+    this.#viewChangeBuilder.proceed();
+    if (!this.#viewChangeBuilder.busy) this.#newViewBuilder.proceed();
   }
 
   /**
@@ -380,7 +339,7 @@ export class ViewChanger {
   /** The last step of a restart, after the slots are restored: continues the interrupted work. */
   resume(): void {
     const position = this.#position;
-    this.#incomplete = !this.#isWithinReach(position.base);
+    this.#incomplete = !gatherValues(this.#views, position.base);
     if (this.#incomplete) position.active = false;
     this.#acker.proceed();
     if (!position.active) this.#context.superior.left();
@@ -394,7 +353,7 @@ export class ViewChanger {
   /** Completes the base after a restart, once its values that were lost in the crash have been fetched. */
   #fillBase(): void {
     const position = this.#position;
-    if (!this.#isWithinReach(position.base)) return;
+    if (!gatherValues(this.#views, position.base)) return;
     this.#incomplete = false;
     position.active = position.view === position.baseView;
     if (position.active) this.#context.superior.entered(position.entered);

@@ -3,14 +3,14 @@ import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Value } from "../../../wire/value.ts";
 import type { FetchNewView } from "../../../wire/view-change.ts";
-import type { Leadership } from "../../agreement.ts";
 import { pullPause } from "../catch-up.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { ChangeStore, type Held } from "./change-store.ts";
 import type { Change, ChangeRules, Forward, ViewState } from "./changes.ts";
-import { follows } from "./decision.ts";
+import { chooseLeaders } from "./choose-leaders.ts";
 import type { Instance } from "./instance.ts";
-import { type PbftNewView, PbftStatus, PbftViewChangeAck } from "./messages.ts";
+import { type PbftNewView, type PbftStatus, PbftViewChangeAck } from "./messages.ts";
+import { NewViewReview } from "./new-view-review.ts";
 import { NewViews } from "./new-views.ts";
 import { Opening } from "./opening.ts";
 import type { UntrustedSlot } from "./slot.ts";
@@ -39,6 +39,7 @@ export class ViewChanger<C extends Change> {
   readonly #rules: ChangeRules<C>;
   readonly #store: ChangeStore<C>;
   readonly #newViews: NewViews;
+  readonly #review: NewViewReview<C>;
   readonly #opening: Opening<C>;
   /** This replica's view change for its current or target view; null in view 0. */
   #own: C | null = null;
@@ -58,6 +59,7 @@ export class ViewChanger<C extends Change> {
     this.#rules = rules;
     this.#store = new ChangeStore(rules.signed ? 1 : context.faults.oneCorrect);
     this.#newViews = new NewViews(context, rules);
+    this.#review = new NewViewReview(instance, rules, this.#store);
     this.#help = new ViewHelp(instance, rules.asksAll);
     this.#timer = new ViewChangeTimer(context, VIEW_CHANGE_TIMER);
     this.#opening = new Opening(instance, rules.decide.bind(rules), (newView, changes) => {
@@ -319,65 +321,26 @@ export class ViewChanger<C extends Change> {
     if (own === null) return;
     const believed = [...this.#store.current.values()].filter((held) => this.#isBelieved(held));
     const all = [own, ...believed].sort((a, b) => a.message.sender - b.message.sender);
-    const chosen = context.leadership === undefined ? all : this.#chooseLeaders(all, context.leadership);
+    const { leadership, faults } = context;
+    const chosen = leadership === undefined ? all : chooseLeaders(all, leadership, faults.n, this.#resends);
     this.#opening.consider(chosen.slice(0, this.#rules.allowed));
   }
 
-  /**
-   * Selects the view changes for the NewView, whose senders become the leaders. Waits for all undoubted
-   * replicas until the first retransmission, and excludes doubted replicas until the second.
-   */
-  #chooseLeaders(all: readonly Held<C>[], leadership: Leadership): readonly Held<C>[] {
-    const { n } = this.#instance.context.faults;
-    const isTrusted = (replica: ReplicaId): boolean => !leadership.doubts(replica);
-    const trusted = all.filter(({ message }) => isTrusted(message.sender));
-    const awaited = Array.from({ length: n }, (_, replica) => replica).filter(isTrusted);
-    if (this.#resends === 0 && trusted.length < awaited.length) return [];
-    return this.#resends < 2 ? trusted : all;
-  }
-
-  /**
-   * Enters a view if its NewView can be recomputed from the view changes that it names (pbft.md 12.9), or if
-   * `f + 1` replicas, and so a correct one, have sent that NewView.
-   */
+  /** Enters the highest view whose NewView `NewViewReview` accepts, if any. */
   #tryEnter(): void {
-    for (const { newView, digest, copies } of this.#newViews.offers()) {
-      if (this.#instance.isLate(newView.view)) continue;
-      const changes = this.#changesOf(newView);
-      const known = changes.filter((held) => held !== null);
-      if (copies < this.#instance.context.faults.oneCorrect) {
-        if (known.length < changes.length || !this.#isDue(newView, known)) continue;
-        if (this.#instance.context.leadership?.isAgreed(newView.view, digest) === false) continue;
-      }
-      return this.#enter(newView, known);
+    for (const offer of this.#newViews.offers()) {
+      if (this.#instance.isLate(offer.newView.view)) continue;
+      const changes = this.#review.judge(offer, this.#ownHeld());
+      if (changes !== null) return this.#enter(offer.newView, changes);
     }
-  }
-
-  /** Whether the NewView matches the decision recomputed from the view changes that it names. */
-  #isDue(newView: PbftNewView, changes: readonly Held<C>[]): boolean {
-    const decision = this.#rules.decide(changes.map(({ message }) => message));
-    return decision !== null && follows(newView, decision);
-  }
-
-  #changesOf({ view, changes }: PbftNewView): readonly (Held<C> | null)[] {
-    const own = this.#ownHeld();
-    return changes.map((name) => {
-      if (name.sender === this.#instance.self) {
-        return own !== null && own.message.view === view && own.digest === name.digest ? own : null;
-      }
-      return this.#store.find(name, view);
-    });
   }
 
   /** Asks all replicas for the missing view changes that the offered NewViews of the target view name. */
   #askMissing(): void {
-    const { view, active, context } = this.#instance;
+    const { view, active } = this.#instance;
     if (active) return;
     for (const { newView } of this.#newViews.offers()) {
-      if (newView.view !== view) continue;
-      const held = this.#changesOf(newView);
-      const wanted = newView.changes.filter((_, i) => held[i] === null);
-      if (wanted.length > 0) context.port.broadcast(new PbftStatus(view, wanted));
+      if (newView.view === view) this.#review.askMissing(newView, this.#ownHeld());
     }
   }
 
