@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { Protocol } from "@destiny/core/catalogue";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest, Micros } from "@destiny/core/kernel/ids";
@@ -11,6 +10,7 @@ import {
   type Handover,
   handoverChecks,
 } from "@destiny/core/wire/handover";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Engine } from "@destiny/simulator/engine/engine";
 import { Trace } from "@destiny/simulator/engine/trace";

@@ -1,9 +1,9 @@
-import type { Verdicts } from "@destiny/core/wire/verdicts";
 import type { Check, ClientCheck } from "@destiny/core/wire/check";
 import { statementOf } from "@destiny/core/wire/claim";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { approvalStatement, type Preamble } from "@destiny/core/wire/statement";
 import type { Hash } from "@destiny/core/wire/value";
+import type { Verdicts } from "@destiny/core/wire/verdicts";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme, type SchemeKeys } from "@destiny/crypto/certificates/keys";

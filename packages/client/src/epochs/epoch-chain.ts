@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { decodeJson } from "@destiny/core/service/canonical-json";
@@ -11,6 +10,7 @@ import {
 } from "@destiny/core/wire/handover";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import {
   type ClusterDescription,
   ClusterDescriptionError,

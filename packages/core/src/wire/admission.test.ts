@@ -1,4 +1,3 @@
-import { applyVerdicts } from "./verdicts.ts";
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { Admission, type AdmissionApprovals, admissionOf, encodeAdmission } from "./admission.ts";
@@ -6,6 +5,7 @@ import { ADMINISTRATORS_MAX } from "./approval.ts";
 import { requestChecks } from "./client-checks.ts";
 import { Request } from "./request.ts";
 import type { Hash } from "./value.ts";
+import { applyVerdicts } from "./verdicts.ts";
 
 const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary");
 const [identityKey, shareKey, attestation] = [Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)];

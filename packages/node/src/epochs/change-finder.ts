@@ -1,9 +1,9 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, approvalChecks, isApproved, readChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { fromDigest, Reader, unlessMalformed } from "@destiny/core/wire/reader";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";

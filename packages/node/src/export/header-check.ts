@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
@@ -13,6 +12,7 @@ import { decodeHandover } from "@destiny/core/wire/handover";
 import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { Effect, SavedCheckpoint } from "@destiny/core/effects/effects";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { ROOT } from "@destiny/core/kernel/ids";
@@ -9,6 +8,7 @@ import { holdsState } from "@destiny/core/replica/epochs/learner";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
 import { TAKING_TIMER } from "@destiny/core/replica/root-timers";
 import { rootIn } from "@destiny/core/replica/tree-form";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { openBls } from "@destiny/crypto/bls/open";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";

@@ -1,10 +1,10 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { setImmediate } from "node:timers/promises";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { requestsOf } from "@destiny/core/wire/batch";
 import type { Check } from "@destiny/core/wire/check";
 import { addRequestChecks, assignCheck } from "@destiny/core/wire/client-checks";
 import { unlessMalformed } from "@destiny/core/wire/reader";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile } from "../epochs/folder/chain-files.ts";
 import type { EpochKeys } from "./epoch-keys.ts";

@@ -1,8 +1,8 @@
-import type { Verdicts } from "@destiny/core/wire/verdicts";
 import { ProofVerifier } from "@destiny/client/proof-verifier";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { Check } from "@destiny/core/wire/check";
 import { lastingOf } from "@destiny/core/wire/statement";
+import type { Verdicts } from "@destiny/core/wire/verdicts";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";

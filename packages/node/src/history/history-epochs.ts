@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
@@ -10,6 +9,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { approvalChecks } from "@destiny/core/wire/change";
 import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
 import { toHex } from "@destiny/core/wire/hex";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile, readHandover } from "../epochs/folder/chain-files.ts";
 import { describeCluster } from "../genesis/describe-cluster.ts";

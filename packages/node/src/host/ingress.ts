@@ -1,10 +1,10 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { decodeFrame } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type Check, isLater } from "@destiny/core/wire/check";
 import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import { FairQueue } from "./fair-queue.ts";

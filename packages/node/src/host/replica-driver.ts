@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type {
   Effect,
   EpochNews,
@@ -19,6 +18,7 @@ import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import type { ReadHandler } from "../clients/options.ts";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../store/state/checkpoint.ts";

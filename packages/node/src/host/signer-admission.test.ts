@@ -1,5 +1,5 @@
 // Admissions of external signers, with real keys, from a request's bytes through the verifier to the executor.
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
+
 import { randomBytes } from "node:crypto";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { createExecutionState } from "@destiny/core/replica/execution-state";
@@ -16,6 +16,7 @@ import { clientStatementOf, requestChecks } from "@destiny/core/wire/client-chec
 import { toDigest } from "@destiny/core/wire/reader";
 import { Request } from "@destiny/core/wire/request";
 import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { openInline } from "@destiny/crypto/bls/javascript";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";

@@ -88,7 +88,8 @@ export class Verifier {
       const check = checks[index] as Check;
       const known = hasSubject(check) ? this.#knownVerdict(check) : true;
       if (known !== null) verdicts[index] = known;
-      else if (check.type === "admission") verdicts[index] = (await this.#options.admission?.(check)) === true;
+      else if (check.type === "admission")
+        verdicts[index] = (await this.#options.admission?.(check)) === true;
       else (isOfRequest(check) ? requests : others).push(index);
     }
     if (others.length > 0) await this.#verifyOthers(checks, others, verdicts);
@@ -104,7 +105,11 @@ export class Verifier {
   }
 
   /** Verifies the requests' signatures at these indexes of `checks`, and fills in `verdicts` at the same indexes. */
-  async #verifyRequests(checks: readonly Check[], indexes: readonly number[], verdicts: boolean[]): Promise<void> {
+  async #verifyRequests(
+    checks: readonly Check[],
+    indexes: readonly number[],
+    verdicts: boolean[],
+  ): Promise<void> {
     for (let first = 0; first < indexes.length; first += CLIENTS_MAX) {
       const some = indexes.slice(first, first + CLIENTS_MAX);
       const signed = some.map((index) => this.#signedOf(checks[index] as ClientCheck));
@@ -123,7 +128,11 @@ export class Verifier {
    * relays such a request and it appears again in the order. The cache key includes the public key, which the
    * statement does not name.
    */
-  async #verifyOthers(checks: readonly Check[], indexes: readonly number[], verdicts: boolean[]): Promise<void> {
+  async #verifyOthers(
+    checks: readonly Check[],
+    indexes: readonly number[],
+    verdicts: boolean[],
+  ): Promise<void> {
     const pending = indexes.map(async (index) => {
       const signed = this.#signedOf(checks[index] as ClientCheck);
       const about = [signed.message, signed.publicKey, signed.signature];

@@ -1,4 +1,3 @@
-import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
 import type { Effect, Job, JobResult, LogRecord } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
@@ -10,6 +9,7 @@ import { type Check, isLater } from "@destiny/core/wire/check";
 import { assignCheck, requestChecks } from "@destiny/core/wire/client-checks";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
+import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { SimulatedDisk } from "../disk/disk.ts";
@@ -227,7 +227,8 @@ export class ReplicaHost {
     const message = content as Message;
     const checks = driven.checks(instance, message);
     if (checks !== null && isLater(checks)) return false;
-    if (checks !== null && trust.authenticate(instance, message, checks)) return this.#verify(checks.filter(hasSubject));
+    if (checks !== null && trust.authenticate(instance, message, checks))
+      return this.#verify(checks.filter(hasSubject));
     const reason = checks === null ? Misbehaviour.BadFrame : Misbehaviour.BadCertificate;
     report(this.self, from, reason);
     return false;

@@ -1,4 +1,3 @@
-import { hasSubject } from "@destiny/core/wire/verdicts";
 import type { JobResult, Share } from "@destiny/core/effects/effects";
 import { type Configuration, configurationOf } from "@destiny/core/kernel/configurations";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -14,6 +13,7 @@ import { fromDigest } from "@destiny/core/wire/reader";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/roster";
 import { identityStatement, type Preamble } from "@destiny/core/wire/statement";
 import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
+import { hasSubject } from "@destiny/core/wire/verdicts";
 import { ModelScheme, modelShare } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { requestOfClaim } from "@destiny/signer/counters/request";

@@ -1,4 +1,3 @@
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -8,6 +7,7 @@ import { endsEpoch, handoverChecks } from "@destiny/core/wire/handover";
 import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
 import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Simulation } from "@destiny/simulator/cluster/simulation";
 import type { World } from "@destiny/simulator/cluster/world";

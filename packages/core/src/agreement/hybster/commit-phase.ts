@@ -86,7 +86,8 @@ export class CommitPhase implements Phase<Slot> {
     const signer = present(signerOf(vote.share), "a Commit that was checked");
     // A trusted counter certifies one digest per counter value, so a conflict means a faulty trusted
     // subsystem.
-    if (slot.commits.add(signer, vote) === "conflict") this.#context.port.report(signer, Misbehaviour.Equivocation);
+    if (slot.commits.add(signer, vote) === "conflict")
+      this.#context.port.report(signer, Misbehaviour.Equivocation);
   }
 
   lacksPrepare(slot: Slot, view: View): boolean {

@@ -29,7 +29,16 @@ export function createComponents(environment: DqbftEnvironment): Components {
   const isSlow = (instance: ReplicaId): boolean =>
     lagDetector.isSlow(instance) || slowCoordinators?.isSlow(instance) === true;
   const timer = Timer.OrderBatch;
-  const orderPrimary = new OrderPrimary({ context, port, timer, instances, headers, log, assignments, isSlow });
+  const orderPrimary = new OrderPrimary({
+    context,
+    port,
+    timer,
+    instances,
+    headers,
+    log,
+    assignments,
+    isSlow,
+  });
   return { state, failures, sequencer, orderPrimary };
 }
 

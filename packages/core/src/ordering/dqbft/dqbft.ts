@@ -72,7 +72,8 @@ class Dqbft implements Orderer {
       get away() {
         return router.away;
       },
-      expect: (request, coordinator) => failures.detector.expect(request, coordinator, sequencer.cut[coordinator] ?? 0),
+      expect: (request, coordinator) =>
+        failures.detector.expect(request, coordinator, sequencer.cut[coordinator] ?? 0),
       served: (client, timestamp) => failures.detector.served(client, timestamp),
       reassign: (request) => this.#reassign(request),
     };

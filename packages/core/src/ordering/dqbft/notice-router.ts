@@ -93,7 +93,8 @@ export class NoticeRouter {
   /** The low watermark of an instance moves. */
   advance(instance: InstanceId, low: SequenceNumber, anchor: Anchor): void {
     this.#state.instances.of(instance).advance(low, anchor);
-    if (instance === this.#state.instances.orderInstance) return this.#failures.orderPace.onOrdered(this.#state.log);
+    if (instance === this.#state.instances.orderInstance)
+      return this.#failures.orderPace.onOrdered(this.#state.log);
     this.#state.headers.advance(instance, low);
     this.#failures.slowCoordinators?.onProgress(instance);
     this.#failures.lagDetector.forget(instance, low);

@@ -3,7 +3,14 @@ import type { ReplicaId, SequenceNumber, Ticket, View } from "../../../kernel/id
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { SlotRing } from "../../../kernel/slot-ring.ts";
-import { type Certificate, type Evidence, MessageKind, NOTHING, Proposal, type Vote } from "../../../wire/messages.ts";
+import {
+  type Certificate,
+  type Evidence,
+  MessageKind,
+  NOTHING,
+  Proposal,
+  type Vote,
+} from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
 import { type AgreementContext, Verdict } from "../../agreement.ts";
 import { CatchUp } from "../catch-up.ts";

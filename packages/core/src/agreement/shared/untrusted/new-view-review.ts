@@ -1,4 +1,4 @@
-import type { Held, ChangeStore } from "./change-store.ts";
+import type { ChangeStore, Held } from "./change-store.ts";
 import type { Change, ChangeRules } from "./changes.ts";
 import { follows } from "./decision.ts";
 import type { Instance } from "./instance.ts";
