@@ -67,7 +67,6 @@ class Rcc implements Orderer {
   readonly #reinstatement: Reinstatement;
   readonly #progress: InstanceProgress;
   readonly #proposing: Proposing;
-  #stable: SequenceNumber = 0;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext) {
     const { self, faults, hash, outbox, parameters, members } = context;
@@ -93,8 +92,6 @@ class Rcc implements Orderer {
       rejoinTimer: Timer.Rejoin,
       grantTimer: Timer.Grant,
       delay: parameters.reinstatementDelay,
-      executed: () => this.#rounds.executed,
-      stable: () => this.#stable,
       granted: (instance) => this.#detector.reinstated(instance),
     });
     const [proposing, detector] = [this.#proposing, this.#detector];
@@ -128,7 +125,7 @@ class Rcc implements Orderer {
   #restore(part: RccPart, anchor: Anchor | null): void {
     const covered = anchor === null ? null : decodePart(anchor.part, this.#n);
     this.#rounds.restore(part);
-    this.#stable = Math.max(this.#stable, anchor?.seq ?? 0);
+    if (anchor !== null) this.#reinstatement.onStable(anchor.seq);
     for (const [instance, executed] of part.cut.entries()) {
       const low = Math.min(covered?.cut[instance] ?? 0, executed);
       this.#instances.of(instance).startFrom(low, anchor, executed);
@@ -214,7 +211,7 @@ class Rcc implements Orderer {
     const part = decodePart(own ?? anchor.part, this.#n);
     if (own === null) this.#jump(part);
     for (const [instance, low] of part.cut.entries()) this.#instances.of(instance).advance(low, anchor);
-    this.#stable = Math.max(this.#stable, anchor.seq);
+    this.#reinstatement.onStable(anchor.seq);
     this.#settleAll();
     return part.cut.map((seq, instance) => ({ instance, seq }));
   }
@@ -236,7 +233,7 @@ class Rcc implements Orderer {
     if (message instanceof Complaint) this.#detector.blame.receive(message);
     else if (message instanceof Contradiction) this.#detector.blame.convict(message);
     else if (message instanceof Rejoin) this.#reinstatement.onRejoin(from, message);
-    else if (message instanceof Challenge) this.#reinstatement.onChallenge(from, message);
+    else if (message instanceof Challenge) this.#reinstatement.onChallenge(from, message, this.executed);
     else if (message instanceof Health) this.#reinstatement.onHealth(from, message);
     else if (message instanceof Reinstate) this.#reinstatement.onReinstate(message);
     else if (message instanceof AssignRequest && message.valid === true) this.#proposing.keep(message);
