@@ -31,12 +31,13 @@ function open(
   const witness = { done: [] as ReplicaId[], pauses: [] as string[], asked: [] as (() => void)[] };
   const verify: Verifier["verify"] = (checks) =>
     new Promise((resolve) => witness.asked.push(() => resolve(checks.map(() => true))));
+  const needed = new Array<Check>(checks).fill({ type: "later" });
   const ingress = new Ingress({
     verifier: { verify } as unknown as Verifier,
     recorder: { verified: () => undefined } as unknown as HostRecorder,
     frames: new Frames(),
     admits,
-    checks: () => new Array<Check>(checks),
+    checks: () => needed,
     deliver: (from) => void witness.done.push(from),
     report: (from) => void witness.done.push(from),
     pause: (peer) => void witness.pauses.push(`pause ${peer}`),
