@@ -2,6 +2,7 @@ import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
 import { paperScenario } from "../experiments/scenarios.ts";
 import { PAPER } from "../experiments/specifications/common.ts";
+import { openProfile } from "../profiles/open-profile.ts";
 import type { PointRecord } from "../records/record.ts";
 import type { Scenario } from "../run/scenario.ts";
 import { type Ablation, ablationCourses } from "./ablation.ts";
@@ -75,5 +76,16 @@ test("a reason belongs to a claim, and its ablations measure that claim's number
     const labels = METRICS[id]?.map(({ label }) => label);
     expect(labels, id).toEqual(expect.arrayContaining(ablations.flatMap(({ measures }) => measures)));
     for (const { set } of ablations.flatMap(({ runs }) => runs)) expect(set, id).not.toHaveProperty("load");
+  }
+});
+
+test("an ablation removes a price, or takes the price to an end of its stated uncertainty", () => {
+  const groups = Object.values(openProfile(PAPER.profile).uncertainty ?? {});
+  const factors = Object.values(readReasons())
+    .flatMap(({ ablations = [] }) => ablations.flatMap(({ runs }) => runs))
+    .flatMap(({ set }) => Object.entries(set?.scale ?? {}));
+  for (const [path, factor] of factors) {
+    const stated = groups.filter(({ paths }) => paths.some((each) => each.startsWith(path)));
+    expect([0, ...stated.flatMap(({ low, high }) => [low, high])], path).toContain(factor);
   }
 });

@@ -12,6 +12,8 @@ export interface PaperClaim {
   readonly expected: number | string;
   /** Least and most; null has no limit. */
   readonly accept: Range;
+  /** Present if the profile takes a constant from this claim. A pass then confirms nothing. */
+  readonly input?: true;
   readonly setup: string;
   readonly note: string;
 }

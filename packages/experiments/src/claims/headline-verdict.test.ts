@@ -83,7 +83,7 @@ test("a variant that lacks a rival is not counted, and the verdict says what it 
   expect(latency?.caveats[0]).toContain("lower loads at N = 97");
 });
 
-test("one slow replica, against the better rival; the summary follows the verdicts", () => {
+test("one slow replica, against the rival that keeps more; the summary follows the verdicts", () => {
   const lag = (replicas: number[]): Where => ({
     replicas: 19,
     loads: [50],
@@ -91,7 +91,8 @@ test("one slow replica, against the better rival; the summary follows the verdic
   });
   const slow = [
     ...runs({ dqpbft: 10, rcc: 10 }, lag([0])),
-    ...runs({ dqpbft: 150, rcc: 30, "mirbft-static": 50 }, lag([7])),
+    ...runs({ dqpbft: 200, rcc: 200, "mirbft-static": 100 }, lag([])),
+    ...runs({ dqpbft: 150, rcc: 30, "mirbft-static": 25 }, lag([7])),
   ];
   const results = judgeHeadlines({
     slow,
@@ -103,7 +104,7 @@ test("one slow replica, against the better rival; the summary follows the verdic
     sizes: [{ value: 3, rival: "mirbft-static" }],
   });
   expect(summaryOf(results)).toMatch(
-    /^The simulation provisionally confirms .* when a replica lags \(simulated: 3\.00×\)\. It does not confirm that Destiny has 35 .*DQSBFT \(simulated: 1\.00×\)\. It has not yet measured 5 of the 7 /,
+    /^The simulation provisionally confirms .* when a replica lags \(the share .* is 3\.00× the greater share of RCC and MirBFT\)\. It does not confirm that Destiny has 35 .* \(Destiny's peak is 1\.00× DQSBFT's\); it has not yet measured 5 of the 7 headline results\.$/,
   );
 });
 

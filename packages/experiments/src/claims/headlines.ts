@@ -32,8 +32,8 @@ export interface Headline {
   readonly id: string;
   /** Completes "The paper says that". */
   readonly statement: string;
-  /** What is divided by what. */
-  readonly ratio: string;
+  /** What is divided by what. The two complete "`of` is 1.2× `to`". */
+  readonly ratio: { readonly of: string; readonly to: string };
   /** At the size that is run on every variant of the profile. */
   readonly target: Target;
   /** At the paper's own size, which is too costly for that. */
@@ -68,7 +68,7 @@ function againstPriorArt(as: AsClaim): Headline[] {
     {
       id: "throughput",
       statement: "DQBFT has three times the throughput of prior systems",
-      ratio: "peak of the best DQBFT protocol / peak of the best prior one",
+      ratio: { of: "the best DQBFT peak", to: "the best prior peak" },
       ...{ target: as("S7", 97), also: as("S7", 301) },
       read: (runs, replicas) =>
         against(best(runs, names.DQBFT, replicas), priorArt(runs, replicas), peakRatio),
@@ -76,7 +76,10 @@ function againstPriorArt(as: AsClaim): Headline[] {
     {
       id: "latency",
       statement: "DQBFT has half the latency of prior systems",
-      ratio: "latencies of the DQBFT protocol and the prior one with the highest peaks, at equal throughput",
+      ratio: {
+        of: "the latency of the DQBFT protocol with the highest peak",
+        to: "that of the prior system with the highest peak, at equal throughput",
+      },
       ...{ target: as("S8", 97), also: as("S8", 301) },
       read: (runs, replicas) =>
         against(best(runs, names.DQBFT, replicas), priorArt(runs, replicas), latencyRatioOf),
@@ -93,22 +96,22 @@ function ofDestiny(as: AsClaim): Headline[] {
     {
       id: "throughput-dqsbft",
       statement: "Destiny has 35 to 40 % more throughput than DQSBFT",
-      ratio: "Destiny's peak / DQSBFT's",
+      ratio: { of: "Destiny's peak", to: "DQSBFT's" },
       ...{ target: as("B11", 97), also: as("S5", 301) },
       read: againstDqsbft(peakRatio),
     },
     {
       id: "latency-dqsbft",
       statement: "Destiny has 40 to 70 % lower latency than DQSBFT",
-      ratio: "Destiny's latency / DQSBFT's, at equal throughput",
+      ratio: { of: "Destiny's latency", to: "DQSBFT's at equal throughput" },
       ...{ target: as("B12", 97), also: as("S6", 301) },
       read: againstDqsbft(latencyRatioOf),
     },
     {
       id: "scale",
       statement: "Destiny scales to 301 replicas",
-      ratio: `Destiny's peak / its peak at N = ${SMALLEST}`,
-      // The paper has no number for this. The bound is that of "similar" in the claims.
+      ratio: { of: "Destiny's peak with 301 replicas", to: `its peak with ${SMALLEST}` },
+      // The paper has no number for this. The bound allows 20 %, the smallest difference that the paper reports.
       target: { replicas: 301, paper: null, accept: [0.833, null] },
       read: (runs, replicas) => {
         const [large, small] = [best(runs, [names.DESTINY], replicas), best(runs, [names.DESTINY], SMALLEST)];
@@ -122,8 +125,11 @@ function underImbalance(as: AsClaim): Headline[] {
   return [
     {
       id: "uneven-load",
-      statement: "DQPBFT gains 25 % from uneven load where RCC and MirBFT gain nothing",
-      ratio: "DQPBFT's gain / the greater gain of RCC and MirBFT",
+      statement: "DQPBFT gains 25 % more from uneven load than RCC and MirBFT",
+      ratio: {
+        of: "the factor by which DQPBFT's throughput grows",
+        to: "the greater factor of RCC and MirBFT",
+      },
       ...{ target: as("T3", 20), also: as("T3", 97) },
       read: ({ timelines }, replicas) =>
         dqpbftAgainstRoundRobin(replicas, (protocol) => {
@@ -134,18 +140,20 @@ function underImbalance(as: AsClaim): Headline[] {
     },
     {
       id: "slow-replica",
-      statement: "DQPBFT has at least 20 % more throughput than RCC and MirBFT when a replica lags",
-      ratio: "DQPBFT's throughput / the greater of RCC's and MirBFT's, with one slow replica",
-      target: as("T5", SMALLEST),
-      read: ({ slow }, replicas) => {
-        const runs = slow.filter(
-          (each) => each.replicas === replicas && each.slow === 1 && !each.withPrimary,
-        );
-        return dqpbftAgainstRoundRobin(
-          replicas,
-          (name) => runs.find((each) => each.protocol === name)?.throughput,
-        );
+      statement: "DQPBFT keeps at least 20 % more of its throughput than RCC and MirBFT when a replica lags",
+      ratio: {
+        of: "the share of its throughput that DQPBFT keeps with one slow replica",
+        to: "the greater share of RCC and MirBFT",
       },
+      target: as("T5", SMALLEST),
+      read: ({ slow }, replicas) =>
+        dqpbftAgainstRoundRobin(replicas, (protocol) => {
+          const runs = slow.filter(
+            (each) => each.protocol === protocol && each.replicas === replicas && !each.withPrimary,
+          );
+          const [without, withOne] = [0, 1].map((count) => runs.find((each) => each.slow === count));
+          return without && withOne && withOne.throughput / without.throughput;
+        }),
     },
   ];
 }

@@ -30,7 +30,7 @@ export function claimsTable(verdicts: readonly ClaimResult[]): Table {
       measuredText(verdict.measured),
       String(verdict.expected),
       rangeText(verdict.accept),
-      verdict.verdict,
+      verdictWords(verdict),
       missingText(verdict.missing),
     ]),
   };
@@ -98,7 +98,8 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: Origin): st
     ...warningsOf(origin).map((warning) => `> **${warning}**`),
     "[The headline results](results.md) have ranges; this page has every claim, on the profile alone. The claims differ in weight and " +
       "overlap, so their count says little. A claim passes if everything measured for it is within what is accepted. Where some of it " +
-      "was not run, the verdict is about the rest, and says so. No constant of the simulator is fitted to a claim.",
+      "was not run, the verdict is about the rest, and says so. The modelled machine takes its bandwidth and the sizes of messages " +
+      "from the paper, so the claims marked as inputs confirm nothing. No other constant comes from a claim.",
     markdownTable({
       headings: ["id", "figure", "claim", "measured", "expected", "accepted", "verdict"],
       rows: verdicts.map((verdict) => [
@@ -143,8 +144,13 @@ function readings(verdicts: readonly ClaimResult[]): string[] {
   ];
 }
 
-function verdictText({ verdict, missing }: ClaimResult): string {
-  const of = verdict === "not yet" ? verdict : `**${verdict}**`;
+function verdictWords({ verdict, input }: ClaimResult): string {
+  return input && verdict === "pass" ? "pass (input of the model)" : verdict;
+}
+
+function verdictText(result: ClaimResult): string {
+  const { verdict, missing } = result;
+  const of = verdict === "not yet" ? verdict : `**${verdictWords(result)}**`;
   return missing.length === 0 ? of : `${of}; not run: ${missingText(missing)}`;
 }
 

@@ -32,42 +32,38 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
 
 /** What is divided by what, and what the verdict lacks. */
 export function detailText({ ratio, caveats }: HeadlineResult): string {
-  return [`Ratio: ${ratio}`, ...caveats]
+  return [`Ratio: ${ratio.of}, divided by ${ratio.to}`, ...caveats]
     .map((part) => `${part.charAt(0).toUpperCase()}${part.slice(1)}.`)
     .join(" ");
 }
 
-/** Two sentences: which results hold and which do not. A third speaks of the rest, if there is any. */
+/** Two sentences: the results that hold, and all others. */
 export function summaryOf(results: readonly HeadlineResult[]): string {
-  const those = (verdict: HeadlineVerdict): string =>
-    listed(results.filter((each) => each.verdict === verdict).map(clauseOf));
-  const [holding, failing] = [those("holds"), those("does not hold")];
+  const those = (verdict: HeadlineVerdict, word: string): string[] =>
+    results.filter((each) => each.verdict === verdict).map((each) => `${word} ${clauseOf(each)}`);
+  const holding = those("holds", "that");
+  const failing = those("does not hold", "that");
+  const undecided = those("undecided", "whether");
   const unmeasured = results.filter(({ verdict }) => verdict === "not measured").length;
-  const open = [
-    ...(those("undecided") === ""
-      ? []
-      : [`leaves undecided ${those("undecided").replaceAll(/\bthat /g, "whether ")}`]),
-    ...(unmeasured === 0
-      ? []
-      : [`has not yet measured ${unmeasured} of the ${results.length} headline results`]),
-  ];
   const isProvisional = results.some(
     ({ verdict, caveats }) => verdict !== "not measured" && caveats.length > 0,
   );
-  return [
-    `The simulation ${isProvisional ? "provisionally " : ""}confirms ${holding === "" ? "none of the paper's headline results" : `the paper's finding ${holding}`}.`,
-    failing === ""
-      ? "It contradicts none."
-      : `It does not confirm ${failing.replace(/ and (?=that )/, ", or ")}.`,
-    ...(open.length === 0 ? [] : [`It ${open.join(", and ")}.`]),
-  ].join(" ");
+  const confirmed =
+    holding.length === 0 ? "none of the paper's headline results" : `the paper's finding ${listed(holding)}`;
+  const others = [
+    failing.length === 0 ? "contradicts none" : `does not confirm ${failing.join(", nor ")}`,
+    undecided.length > 0 && `leaves undecided ${listed(undecided)}`,
+    unmeasured > 0 && `has not yet measured ${unmeasured} of the ${results.length} headline results`,
+  ];
+  const first = `The simulation ${isProvisional ? "provisionally " : ""}confirms ${confirmed}.`;
+  return `${first} It ${others.filter(Boolean).join("; it ")}.`;
 }
 
 /** A statement with the simulated ratio, because a result can meet its bound and still be short of the paper's number. */
-function clauseOf({ statement, sizes, range }: HeadlineResult): string {
+function clauseOf({ statement, ratio, sizes, range }: HeadlineResult): string {
   const values = [...sizes.flatMap(({ value }) => value ?? []), ...(range ?? [])];
   const [low, high] = [Math.min(...values).toFixed(2), Math.max(...values).toFixed(2)];
-  return `that ${statement} (simulated: ${low === high ? low : `${low} to ${high}`}×)`;
+  return `${statement} (${ratio.of} is ${low === high ? low : `${low} to ${high}`}× ${ratio.to})`;
 }
 
 /** The page of results in Markdown, for the manual's folder `experiments`. */

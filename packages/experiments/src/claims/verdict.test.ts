@@ -248,6 +248,17 @@ test("DQPBFT's gain counts for nothing if the others gain as much", () => {
   expect(verdicts.get("T3")).toMatchObject({ verdict: "fail", measured: [{ value: 1 }] });
 });
 
+test("a lead that DQPBFT had before the imbalance is no tolerance of lag", () => {
+  const ahead = timelines(["dqpbft"]).map((record) => ({
+    ...record,
+    outcome: { ...record.outcome, timeline: record.outcome.timeline.map((each) => 2 * each) },
+  }));
+  expect(judge({ fig10: [...ahead, ...timelines(["rcc", "mirbft-static"], 125)] }).get("T5")).toMatchObject({
+    verdict: "fail",
+    measured: [{ value: 2 }, { value: 1 }],
+  });
+});
+
 test("latency is compared with each rival, and never between saturated loads", () => {
   const { fig7 = [] } = sweeps(even);
   const slower = fig7.map((record) => {
@@ -289,5 +300,6 @@ test("the page and the table say it all", () => {
   for (const { id } of verdicts) expect(page).toContain(`| ${id} |`);
   expect(page).toContain("| not yet; not run: DQPBFT, RCC, MirBFT at N = 97 |");
   expect(page).toMatch(/\*\*B11\*\* \(Destiny 35% better.*\): 1\. /);
+  expect(page).toMatch(/^\| A3 .*pass \(input of the model\)/m);
   expect(claimsTable(verdicts).rows).toHaveLength(46);
 });

@@ -29,11 +29,9 @@ function each(
 }
 
 /** DQPBFT against the better of RCC and MirBFT. */
-function lead(of: (reaction: Reaction) => number): Measure[] {
-  return names.perSize(PAPER_SIZE, (replicas) => {
-    const value = (protocol: string): Quantity => reaction(protocol, replicas, of);
-    return ratio(value(names.DQPBFT), largest([value(names.RCC), value(names.MIRBFT)]));
-  });
+function lead(label: string, of: (reaction: Reaction) => number): Measure {
+  const value = (protocol: string): Quantity => reaction(protocol, PAPER_SIZE[0], of);
+  return { label, quantity: ratio(value(names.DQPBFT), largest([value(names.RCC), value(names.MIRBFT)])) };
 }
 
 /** Figure 10. */
@@ -42,9 +40,9 @@ export const IMBALANCE: Readonly<Record<string, readonly Measure[]>> = {
     inequality(names.ALIKE.map((protocol) => reaction(protocol, replicas, ({ before }) => before))),
   ),
   T2: each(names.ALIKE, dip),
-  T3: lead(gain),
+  T3: [lead("", gain)],
   T4: each([names.RCC, names.MIRBFT], gain),
-  T5: lead(({ after }) => after),
+  T5: [lead("throughput", ({ after }) => after), lead("gain", gain)],
   T6: [
     ...each(names.ALIKE, stop, KILL_SIZES),
     ...each(names.ALIKE, recovery, KILL_SIZES).map((measure) => ({
