@@ -18,6 +18,8 @@ export interface ExpectedOrderOptions {
   readonly entriesMax: number;
   /** References to one instance in one list that count. */
   readonly referencesMax: number;
+  /** Ends the message about a slot that executes although no value is certified. */
+  readonly advice?: string;
 }
 
 /**
@@ -75,12 +77,10 @@ export class ExpectedOrder implements Observer {
 
   #demandCertified(instance: InstanceId, seq: SequenceNumber, digest: Digest): void {
     const certified = this.#options.certified(instance, seq, this.#replica);
-    demand(
-      certified === digest,
-      "S5 execution gate",
-      () =>
-        `instance ${instance} slot ${seq}: ${hex(digest)} is executed, and a quorum stands behind ${hex(certified ?? "none")}`,
-    );
+    demand(certified === digest, "S5 execution gate", () => {
+      const other = certified === null ? `no value${this.#options.advice ?? ""}` : hex(certified);
+      return `instance ${instance} slot ${seq}: ${hex(digest)} is executed, and a quorum stands behind ${other}`;
+    });
   }
 
   /** The next entry that counts. */
@@ -109,7 +109,8 @@ export class ExpectedOrder implements Observer {
     demand(
       digest !== null,
       "S5 execution gate",
-      () => `something is executed that no certified list up to slot ${this.#seq - 1} names`,
+      () =>
+        `something is executed that no certified list up to slot ${this.#seq - 1} names${this.#options.advice ?? ""}`,
     );
     this.#list = readOrderList(this.#values.get(digest) ?? new Uint8Array(0));
     this.#next = 0;

@@ -29,7 +29,7 @@ import { Memberships } from "./memberships.ts";
 import { Memory } from "./memory.ts";
 import type { ModelEpoch } from "./model-epoch.ts";
 import { NewViews } from "./new-views.ts";
-import { OwnProofs } from "./own-proofs.ts";
+import { adviceOnDecisions, OwnProofs } from "./own-proofs.ts";
 import { SequentialModel } from "./sequential-model.ts";
 import { SignedProofs } from "./signed-proofs.ts";
 import { Views } from "./views.ts";
@@ -156,6 +156,7 @@ function expectedOrder(
     certified,
     entriesMax: parameters.orderEntriesMax,
     referencesMax: parameters.referencesPerInstanceMax,
+    advice: adviceOnDecisions(ordering.messages),
   });
 }
 
