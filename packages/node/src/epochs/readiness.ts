@@ -148,9 +148,7 @@ export class Readiness {
     await this.#listenAtNextAddresses(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
-    const reasons = await Promise.all(
-      others.map((other) => whyUnreachable(other, epoch, shared.openSocket)),
-    );
+    const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
     return shared.services.readiness(next) ?? own;
