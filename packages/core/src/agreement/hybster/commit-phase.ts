@@ -44,7 +44,7 @@ export class CommitPhase implements Phase<Slot> {
 
   /** Records a backup's own Commit. The primary has none, because its Prepare counts as its commit. */
   onSigned(slot: Slot, { certificate }: Pick<Certified, "certificate">): void {
-    const proposal = present(slot.proposal, "a proposal that we signed");
+    const proposal = present(slot.proposal, "a signed slot must have a proposal");
     if (this.#isOwn(proposal)) return;
     const { self } = this.#context;
     slot.share = makeShare(self, certificate);
@@ -67,7 +67,9 @@ export class CommitPhase implements Phase<Slot> {
       const { view, digest, certificate: prepare } = proposal;
       if (prepare.length === 0 || slot.commits.count(view, digest) < needed) continue;
       const votes = slot.commits.supporting(digest, view).slice(0, needed);
-      const commits = votes.map(([, { share }]) => present(openShare(share), "a Commit that was checked"));
+      const commits = votes.map(([, { share }]) =>
+        present(openShare(share), "an authenticated Commit must name its signer"),
+      );
       slot.commits.close();
       return commitCertificate(proposal, { prepare, commits });
     }
@@ -83,7 +85,7 @@ export class CommitPhase implements Phase<Slot> {
   }
 
   onVote(_from: ReplicaId, slot: Slot, vote: Vote): void {
-    const signer = present(signerOf(vote.share), "a Commit that was checked");
+    const signer = present(signerOf(vote.share), "an authenticated Commit must name its signer");
     // A trusted counter certifies one digest per counter value, so a conflict means a faulty trusted
     // subsystem.
     if (slot.commits.add(signer, vote) === "conflict")
@@ -153,7 +155,7 @@ export class CommitPhase implements Phase<Slot> {
 }
 
 function ownCommit({ proposal, share }: Slot): Vote {
-  invariant(proposal !== null && share !== null, "a Commit of ours");
+  invariant(proposal !== null && share !== null, "this replica must have signed a Commit for the slot");
   const { view, seq, digest } = proposal;
   return new Vote({ kind: MessageKind.HybsterCommit, view, seq, digest, share });
 }

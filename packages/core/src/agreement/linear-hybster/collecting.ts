@@ -10,14 +10,14 @@ import { slotClaim } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
 /** A peer counts as an active signer if it sent a share within this many slots. */
-const LATELY = 8;
+const ACTIVE_SIGNER_SLOTS = 8;
 
 /** The collector's role: combines shares into commit certificates (linear-hybster.md 4). */
 export class Collecting {
   readonly #context: AgreementContext;
   readonly #position: ViewPosition;
   /** The last slot for which each peer sent a share. Kept only if two shares are a quorum (`pairDecides`). */
-  readonly #shared = new Map<ReplicaId, SequenceNumber>();
+  readonly #lastShareSlots = new Map<ReplicaId, SequenceNumber>();
 
   constructor(context: AgreementContext, position: ViewPosition) {
     this.#context = context;
@@ -30,7 +30,7 @@ export class Collecting {
    */
   onCommitSig(from: ReplicaId, slot: Slot, vote: Vote): void {
     slot.collecting = true;
-    if (this.#context.faults.pairDecides) this.#shared.set(from, slot.seq);
+    if (this.#context.faults.pairDecides) this.#lastShareSlots.set(from, slot.seq);
     slot.addShare(from, vote.digest, vote.share);
   }
 
@@ -83,7 +83,8 @@ export class Collecting {
     const { self, faults, port } = this.#context;
     if (!faults.pairDecides) return port.broadcast(commit);
     for (const peer of peersOf(self, faults.n)) {
-      if ((this.#shared.get(peer) ?? Number.NEGATIVE_INFINITY) < commit.seq - LATELY) port.send(peer, commit);
+      if ((this.#lastShareSlots.get(peer) ?? Number.NEGATIVE_INFINITY) < commit.seq - ACTIVE_SIGNER_SLOTS)
+        port.send(peer, commit);
     }
   }
 }

@@ -54,7 +54,7 @@ export class SharePhase implements Phase<Slot> {
   }
 
   onSigned(slot: Slot, { share }: Pick<Certified, "share">): void {
-    const { digest } = present(slot.proposal, "a proposal that we signed");
+    const { digest } = present(slot.proposal, "a signed slot must have a proposal");
     slot.share = share;
     slot.addShare(this.#context.self, digest, share);
   }

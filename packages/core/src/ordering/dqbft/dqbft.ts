@@ -40,7 +40,11 @@ import type { Sequencer } from "./sequencer.ts";
 import type { DqbftState } from "./state.ts";
 import { Timer } from "./timers.ts";
 
-/** DQBFT (paper 3.2): n D-instances disseminate batches, one O-instance orders their slots, concurrently. */
+/**
+ * The DQBFT orderer (DQBFT paper, 3.2). Each replica disseminates its batches in its own agreement instance,
+ * a D-instance. Concurrently one more instance, the O-instance, orders references to the slots of all n
+ * D-instances.
+ */
 class Dqbft implements Orderer {
   readonly routing: Routing;
   readonly #context: OrdererContext;
@@ -120,7 +124,7 @@ class Dqbft implements Orderer {
     }
   }
 
-  /** Every replica relays a client's reassignment request to the O-primary, which orders it. */
+  /** Relays a client's request for another coordinator to the O-instance's primary, which must order it. */
   #reassign(request: AssignRequest): void {
     const { assignments, instances } = this.#state;
     const { detector } = this.#failures;
@@ -207,7 +211,7 @@ class Dqbft implements Orderer {
 
   #jump(part: OrdererPart): void {
     const { log, submissions } = this.#state;
-    invariant(part.executed > this.#sequencer.executed, "a state is transferred forwards");
+    invariant(part.executed > this.#sequencer.executed, "a transferred state must be newer than this one");
     this.#sequencer.restore(part);
     log.restore(part);
     const covered = part.cut[this.#context.self] ?? 0;
@@ -246,7 +250,10 @@ class Dqbft implements Orderer {
     else reinstatement.expire(timer);
   }
 
-  /** A full window or this replica's own backlog delays the order under any O-primary. */
+  /**
+   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full or
+   * this replica is behind, because the order would then be delayed under any O-primary.
+   */
   #onPaceTimer(): void {
     const { orderPace, detector } = this.#failures;
     if (detector.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
@@ -260,7 +267,7 @@ class Dqbft implements Orderer {
   }
 }
 
-/** The composition over any agreements: one that disseminates, and one that orders. */
+/** DQBFT over two agreement protocols: one that disseminates batches, and one that orders them. */
 export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
   return {
     name: `dqbft(${recipe.disseminate.name},${recipe.order.name})`,

@@ -22,12 +22,15 @@ import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /**
- * O-slots that may pass without a reference to a disseminated slot: `F_O` of dqbft.md 11. After half as many,
- * the O-primary is sent the certificate.
+ * The O-primary may propose this many slots without a reference to a disseminated slot before it is overdue
+ * (`F_O` in dqbft.md 11). After half as many, it is sent the slot's certificate.
  */
-const ORDER_TWIN = 64;
-/** Windows of own-view slots that may pass without a client's command: `F_D`. */
-const PROPOSAL_TWIN_WINDOWS = 4;
+const ORDER_SLOTS_MAX = 64;
+/**
+ * A coordinator may fill this many windows of slots without proposing an awaited client request. After that
+ * the request is overdue (`F_D` in dqbft.md 11).
+ */
+const CENSORSHIP_WINDOWS_MAX = 4;
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
@@ -42,19 +45,24 @@ export interface FailureDetectorOptions {
 }
 
 /**
- * Starts and stops the stopwatches for the duties of every instance's primary, following the blame table of
- * dqbft.md 8.
+ * Times the duties of the primaries of all instances, following the table in dqbft.md 8. The primary of a
+ * dissemination instance (D-instance) must propose clients' requests and get its slots decided. The primary
+ * of the ordering instance (the O-primary) must order decided slots and reassignment requests. A timeout
+ * leads to a complaint about that primary.
  */
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #blame: Blame;
   readonly #watches: readonly Watch[];
   readonly #expectations: Expectations;
-  /** By D-instance: the slot that waits to be ordered, and the one that waits to be filled; 0 if none. */
+  /**
+   * By D-instance: the decided slot that waits to be ordered, and (`#unfilled`) the ordered slot that waits
+   * to be decided; 0 if there is none.
+   */
   readonly #unordered: SequenceNumber[];
   readonly #unfilled: SequenceNumber[];
-  /** Instances whose window is full, so that one of their rows is paused. */
-  readonly #full = new Set<InstanceId>();
+  /** Instances whose window is full. Their primaries cannot propose, so the wait for proposals is paused. */
+  readonly #fullWindows = new Set<InstanceId>();
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -66,7 +74,7 @@ export class FailureDetector {
     this.#watches = instances.all.map((agreement, instance) => {
       const period =
         instance < faults.n ? parameters.disseminationWindow : Math.max(1, parameters.checkpointPeriod);
-      const help = (row: Row, key: Key): void => this.#help(instance, row, key);
+      const help = (row: Row, key: Key): void => this.#onHalfTimeout(instance, row, key);
       return this.#blame.watch({ instance, agreement, period, help });
     });
     this.#expectations = new Expectations(faults.n);
@@ -82,7 +90,7 @@ export class FailureDetector {
     this.#blame.receive(complaint);
   }
 
-  /** The primary of an instance has signed two proposals for one slot. */
+  /** Handles proof that a primary has signed two proposals for one slot, which ends the primary's view. */
   convict(proof: Contradiction): void {
     this.#blame.convict(proof);
   }
@@ -101,17 +109,17 @@ export class FailureDetector {
     this.#watch(instance).accuse(view);
   }
 
-  /** The O-primary orders far more slowly than the D-instances decide. */
+  /** Complains about the O-primary, because it orders far more slowly than the D-instances decide. */
   complainOfSlowOrder(): void {
     this.#watch(this.#options.instances.orderInstance).complainOnce();
   }
 
   /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
   get isOrderWindowFull(): boolean {
-    return this.#full.has(this.#options.instances.orderInstance);
+    return this.#fullWindows.has(this.#options.instances.orderInstance);
   }
 
-  /** The D-instance goes to a view of its home. */
+  /** Resets the timeouts of a D-instance that returns to its original primary. */
   reinstated(instance: ReplicaId): void {
     this.#watch(instance).reinstated();
   }
@@ -130,7 +138,9 @@ export class FailureDetector {
     if (coordinator !== null) this.#watch(coordinator).stop(Row.Proposal, client);
   }
 
-  /** A D-instance has accepted a proposal. */
+  /**
+   * Called when a D-instance accepts a proposal. Stops timing the awaited requests that the batch contains.
+   */
   onDisseminating(instance: ReplicaId, { value }: Proposal): void {
     if (value === null || !this.#expectations.any(instance)) return;
     const watch = this.#watch(instance);
@@ -141,8 +151,8 @@ export class FailureDetector {
   }
 
   /**
-   * Called after a batch was delivered. Requests of its clients that are still expected must be proposed
-   * again.
+   * Called after a batch has executed. Requests of its clients that are still expected, and are not in a
+   * later proposal, are timed again.
    */
   onExecuted(coordinator: ReplicaId, value: Value, executed: SequenceNumber): void {
     if (!this.#expectations.any(coordinator) || !this.#isHome(coordinator)) return;
@@ -193,7 +203,7 @@ export class FailureDetector {
   /** Updates an instance's stopwatches, after an event of the instance or an O-slot that refers to it. */
   look(instance: InstanceId): void {
     this.#watch(instance).follow();
-    if (instance === this.#options.instances.orderInstance) return this.#lookAtOrder();
+    if (instance === this.#options.instances.orderInstance) return this.#updateOrderPause();
     const { context, log, instances } = this.#options;
     const { known, low, decided } = instances.of(instance);
     const high = low + context.parameters.disseminationWindow;
@@ -205,10 +215,10 @@ export class FailureDetector {
     const due = this.#unordered[instance] ?? 0;
     if (due > 0 && due !== log.next(instance)) this.awaitOrder(instance);
     const owed = Math.min(log.owed(instance), high);
-    this.#await(instance, decided < owed ? decided + 1 : 0);
+    this.#awaitFill(instance, decided < owed ? decided + 1 : 0);
   }
 
-  #lookAtOrder(): void {
+  #updateOrderPause(): void {
     const { context, log, instances } = this.#options;
     const { low } = instances.order;
     this.#pause(
@@ -219,20 +229,21 @@ export class FailureDetector {
   }
 
   #pause(instance: InstanceId, row: Row, full: boolean): void {
-    if (full === this.#full.has(instance)) return;
+    if (full === this.#fullWindows.has(instance)) return;
     if (full) {
-      this.#full.add(instance);
+      this.#fullWindows.add(instance);
       this.#watch(instance).pause(row);
     } else {
-      this.#full.delete(instance);
+      this.#fullWindows.delete(instance);
       this.#watch(instance).resume(row);
     }
   }
 
   /**
-   * Starts timing the O-primary for a slot that has been decided but unordered for some time, if this replica
-   * holds the slot's certificate (H30: the same bytes at every step). This is not done at the decision
-   * itself, because in protocols whose votes are no proof the certificate has to be fetched.
+   * Starts timing the O-primary for a slot that has been decided but not ordered for some time. This replica
+   * must hold the slot's certificate, so that it can give the O-primary all that is needed (dqbft.md H30).
+   * Timing does not start at the decision itself, because in protocols with MACs the certificate first has to
+   * be fetched.
    */
   awaitOrder(instance: ReplicaId): void {
     const { log, instances, context } = this.#options;
@@ -247,10 +258,10 @@ export class FailureDetector {
     const { referencesPerInstanceMax, orderEntriesMax } = context.parameters;
     const { n } = context.faults;
     const turn = Math.ceil(((n + 1) * referencesPerInstanceMax) / orderEntriesMax);
-    watch.start(Row.Order, instance, ORDER_TWIN + turn);
+    watch.start(Row.Order, instance, ORDER_SLOTS_MAX + turn);
   }
 
-  #await(instance: ReplicaId, slot: SequenceNumber): void {
+  #awaitFill(instance: ReplicaId, slot: SequenceNumber): void {
     if (slot === this.#unfilled[instance]) return;
     const watch = this.#watch(instance);
     watch.stop(Row.Fill, this.#unfilled[instance]);
@@ -274,11 +285,11 @@ export class FailureDetector {
 
   #expectFrom(coordinator: ReplicaId, client: Digest): void {
     const { disseminationWindow } = this.#options.context.parameters;
-    this.#watch(coordinator).start(Row.Proposal, client, PROPOSAL_TWIN_WINDOWS * disseminationWindow);
+    this.#watch(coordinator).start(Row.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);
   }
 
   /** Called at half of a timeout: sends the primary the data that it may lack, before it is blamed. */
-  #help(instance: InstanceId, row: Row, key: Key): void {
+  #onHalfTimeout(instance: InstanceId, row: Row, key: Key): void {
     const { context, gapFilling, instances, log, assignments, port } = this.#options;
     if (row === Row.Proposal) {
       if (!context.superior.forward(String(key))) this.#watch(instance).stop(row, key);
@@ -302,6 +313,6 @@ export class FailureDetector {
   }
 
   #watch(instance: InstanceId): Watch {
-    return present(this.#watches[instance], "an instance of this cluster");
+    return present(this.#watches[instance], "the instance must exist in this cluster");
   }
 }

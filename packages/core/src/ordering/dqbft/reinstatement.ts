@@ -28,13 +28,17 @@ export interface ReinstatementOptions {
 }
 
 /**
- * Returns a D-instance to its home (DQBFT 3.2.5, dqbft.md 6). The home broadcasts `Rejoin`. Each peer sends a
- * `Challenge`, and signs a `Reinstate` if the `Health` answer shows that the home has caught up. With f + 1
- * `Reinstate` messages for one view, every replica moves directly to that view.
+ * Returns a dissemination instance (D-instance) to its home, the replica that was its first primary (DQBFT
+ * paper, 3.2.5; dqbft.md 6).
+ *
+ * 1. While a substitute leads the instance, the home broadcasts `Rejoin`.
+ * 2. Each peer sends the home a `Challenge`, which the home answers with `Health`.
+ * 3. If the answer shows that the home has caught up, the peer signs and broadcasts a `Reinstate` vote.
+ * 4. With f + 1 votes for one view, every replica moves directly to that view, whose primary is the home.
  *
  * Deviation: a replica that answers counts as healthy. dqbft.md 6 also looks for its votes, but in linear
  * protocols only collectors see votes. A replica that answers and does not vote costs one view change per
- * back-off period (H16).
+ * back-off period (dqbft.md H16).
  *
  * Deviation: a D-instance is not returned during a view change, although dqbft.md 6 allows that. The home may
  * be unable to open a view (a new subsystem may not vote before the instance has entered a view), and so may
@@ -44,26 +48,26 @@ export interface ReinstatementOptions {
 export class Reinstatement {
   readonly #options: ReinstatementOptions;
   readonly #rejoining: BackOff;
-  /** The back-off for grants to each replica, allocated on the first grant. */
+  /** For each home, the back-off that limits how often its instance is returned. Allocated on first use. */
   readonly #grants: (BackOff | null)[];
   #nonce = 0;
   /** The slot of the newest stable checkpoint. A home that has executed less has not caught up. */
   #stable: SequenceNumber = 0;
-  /** Replicas that have asked for their D-instance, while it was between views. */
+  /** Replicas whose `Rejoin` is deferred, because their D-instance was in a view change when it arrived. */
   readonly #requesters = new Set<ReplicaId>();
   /** The nonce of the open challenge to each replica. */
   readonly #challenges = new Map<ReplicaId, number>();
   /** The newest `Reinstate` vote, by D-instance and signer. */
   readonly #votes = new Map<ReplicaId, Map<ReplicaId, Reinstate>>();
-  /** D-instances that were given back, and have entered no view since. */
-  readonly #unopened = new Set<ReplicaId>();
-  /** By D-instance: the view that we have signed or are about to sign. */
-  readonly #signed = new Map<ReplicaId, View>();
+  /** D-instances that were returned to their homes and have not entered a view since. */
+  readonly #awaitingFirstView = new Set<ReplicaId>();
+  /** By D-instance: the newest view for which this replica has signed, or is signing, a `Reinstate` vote. */
+  readonly #signedViews = new Map<ReplicaId, View>();
   /**
    * For each D-instance, the newest view whose f + 1 votes were relayed. The instance may never enter that
    * view.
    */
-  readonly #passed = new Map<ReplicaId, View>();
+  readonly #relayedViews = new Map<ReplicaId, View>();
 
   constructor(options: ReinstatementOptions) {
     this.#options = options;
@@ -72,21 +76,21 @@ export class Reinstatement {
     this.#grants = new Array<null>(faults.n).fill(null);
   }
 
-  /** A D-instance has left its view, or entered one. */
+  /** Called when a D-instance leaves or enters a view. Sends or handles a `Rejoin` that is now due. */
   onView(instance: ReplicaId): void {
     this.#grants[instance]?.disturb();
-    this.#lookWhoOpened(instance);
+    this.#backOffIfHomeFailed(instance);
     if (instance === this.#options.self) this.#rejoin();
-    this.#hear(instance);
+    this.#handleRejoin(instance);
   }
 
   /**
-   * Restarts the back-off of a reinstated home that failed to open its view, once a substitute has opened one
-   * (H16).
+   * Restarts the back-off of a reinstated home that failed to open its view, once a substitute has opened a
+   * later view (dqbft.md H16).
    */
-  #lookWhoOpened(instance: ReplicaId): void {
-    if (this.#isBetweenViews(instance) || !this.#unopened.delete(instance)) return;
-    if (this.#isAway(instance)) this.#grants[instance]?.start();
+  #backOffIfHomeFailed(instance: ReplicaId): void {
+    if (this.#isBetweenViews(instance) || !this.#awaitingFirstView.delete(instance)) return;
+    if (this.#hasSubstitute(instance)) this.#grants[instance]?.start();
   }
 
   /** Handles the expiry of the rejoin timer or of a grant timer. */
@@ -99,18 +103,18 @@ export class Reinstatement {
 
   onRejoin(from: ReplicaId, _message: Rejoin): void {
     this.#requesters.add(from);
-    this.#hear(from);
+    this.#handleRejoin(from);
   }
 
   /**
    * Handles a pending `Rejoin` by challenging the home. The request is deferred until the instance has
    * entered a view.
    */
-  #hear(instance: ReplicaId): void {
+  #handleRejoin(instance: ReplicaId): void {
     if (!this.#requesters.has(instance) || this.#isBetweenViews(instance)) return;
     this.#requesters.delete(instance);
     if (!this.#mayGrant(instance)) return;
-    if (instance === this.#options.self) return this.#sign(instance, this.#next(instance));
+    if (instance === this.#options.self) return this.#sign(instance, this.#nextHomeView(instance));
     this.#nonce += 1;
     this.#challenges.set(instance, this.#nonce);
     this.#options.port.send(instance, new Challenge(this.#nonce));
@@ -130,41 +134,41 @@ export class Reinstatement {
     if (this.#challenges.get(from) !== nonce) return;
     this.#challenges.delete(from);
     if (executed < this.#stable || !this.#mayGrant(from)) return;
-    this.#sign(from, this.#next(from));
+    this.#sign(from, this.#nextHomeView(from));
   }
 
   /** Handles a signed vote for a reinstatement, received from its signer or from a relay. */
   onReinstate(reinstate: Reinstate): void {
     const { instance, view, signer } = reinstate;
     const { n } = this.#options.faults;
-    if (instance >= n || view % n !== 0 || view <= this.#known(instance)) return;
+    if (instance >= n || view % n !== 0 || view <= this.#newestView(instance)) return;
     const votes = this.#votes.get(instance) ?? new Map<ReplicaId, Reinstate>();
     this.#votes.set(instance, votes);
     if ((votes.get(signer)?.view ?? 0) >= view) return;
     votes.set(signer, reinstate);
-    this.#count(instance, view, votes);
+    this.#countVotes(instance, view, votes);
   }
 
   /**
    * With f + 1 votes for a view, relays the votes so that the peers follow, and moves directly to that view.
    */
-  #count(instance: ReplicaId, view: View, votes: ReadonlyMap<ReplicaId, Reinstate>): void {
+  #countVotes(instance: ReplicaId, view: View, votes: ReadonlyMap<ReplicaId, Reinstate>): void {
     const { self, faults, instances, granted, port, hash } = this.#options;
     const equal = [...votes.values()].filter((vote) => vote.view === view);
     if (equal.length < faults.oneCorrect) return;
     for (const vote of equal)
       passOn(port, { self, n: faults.n }, vote, seedOf(hash(reinstateClaim(vote).message)));
     this.#votes.delete(instance);
-    this.#passed.set(instance, view);
+    this.#relayedViews.set(instance, view);
     this.#grant(instance).start();
-    this.#unopened.add(instance);
+    this.#awaitingFirstView.add(instance);
     instances.of(instance).suspect(view);
     granted(instance);
   }
 
   #sign(instance: ReplicaId, view: View): void {
-    if ((this.#signed.get(instance) ?? 0) >= view) return this.#sayAgain(instance, view);
-    this.#signed.set(instance, view);
+    if ((this.#signedViews.get(instance) ?? 0) >= view) return this.#repeatVote(instance, view);
+    this.#signedViews.set(instance, view);
     const { jobs, self, port } = this.#options;
     jobs.certify(reinstateClaim({ instance, view }), (result) => {
       if (result.type !== "certified") return;
@@ -177,7 +181,7 @@ export class Reinstatement {
   /**
    * Broadcasts this replica's vote again. The home has repeated its request, so the vote may have been lost.
    */
-  #sayAgain(instance: ReplicaId, view: View): void {
+  #repeatVote(instance: ReplicaId, view: View): void {
     const own = this.#votes.get(instance)?.get(this.#options.self);
     if (own?.view === view) this.#options.port.broadcast(own);
   }
@@ -189,17 +193,17 @@ export class Reinstatement {
   #rejoin(): void {
     const { self, port } = this.#options;
     const { ownSince, configuration } = this.#options.members;
-    if (!this.#isAway(self) || ownSince > configuration) return;
+    if (!this.#hasSubstitute(self) || ownSince > configuration) return;
     if (this.#rejoining.running) return;
     this.#nonce += 1;
     port.broadcast(new Rejoin(this.#nonce));
     this.#rejoining.start();
     this.#requesters.add(self);
-    this.#hear(self);
+    this.#handleRejoin(self);
   }
 
   #mayGrant(instance: ReplicaId): boolean {
-    if (!this.#isAway(instance) || this.#isBetweenViews(instance)) return false;
+    if (!this.#hasSubstitute(instance) || this.#isBetweenViews(instance)) return false;
     const grant = this.#grants[instance];
     return grant === null || grant?.running === false;
   }
@@ -215,17 +219,17 @@ export class Reinstatement {
     return !this.#options.instances.of(instance).active;
   }
 
-  #isAway(instance: ReplicaId): boolean {
+  #hasSubstitute(instance: ReplicaId): boolean {
     return this.#options.instances.of(instance).view % this.#options.faults.n !== 0;
   }
 
   /** The higher of the instance's current view and the newest view whose votes were relayed. */
-  #known(instance: ReplicaId): View {
-    return Math.max(this.#options.instances.of(instance).view, this.#passed.get(instance) ?? 0);
+  #newestView(instance: ReplicaId): View {
+    return Math.max(this.#options.instances.of(instance).view, this.#relayedViews.get(instance) ?? 0);
   }
 
   /** The next view in which the instance's home is the primary. */
-  #next(instance: ReplicaId): View {
+  #nextHomeView(instance: ReplicaId): View {
     const { n } = this.#options.faults;
     return (Math.floor(this.#options.instances.of(instance).view / n) + 1) * n;
   }

@@ -18,18 +18,18 @@ export interface RelaysOptions {
    * relays.
    */
   readonly delay: Micros;
-  /** Replicas that each replica passes a header on to: `r`. */
+  /** The number of peers to which each replica relays a header. */
   readonly fanout: number;
   readonly headers: Headers;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
-  /** Whether this D-instance's protocol answers a Pull. */
+  /** Whether the protocol of the D-instances supports Pull messages. */
   readonly answersPulls: boolean;
-  /** A slot of this D-instance is decided and was not ordered for the time of a delay. */
+  /** Called when the next slot of a D-instance has been decided but not ordered for at least `delay`. */
   readonly unordered: (instance: ReplicaId) => void;
 }
 
-/** Headers that one tick passes on, the lowest slots of each D-instance first. */
+/** Maximum number of headers relayed in one tick. The lowest slots of each D-instance go first. */
 const RELAYS_PER_TICK = 64;
 /**
  * Maximum relays of one peer that are verified per tick. The factor allows for each header arriving twice and
@@ -38,43 +38,51 @@ const RELAYS_PER_TICK = 64;
 const ADMITTED_PER_TICK: number = 4 * RELAYS_PER_TICK;
 
 /**
- * Relays the headers of D-proposals (DQBFT 3.2.4, 3.2.5 case 2; dqbft.md 7). A header goes once to a few
- * peers, so that all replicas learn of a proposal that only some received, and repeatedly to the O-primary
- * until it is ordered. The receiver pulls the batch from the relaying peer.
+ * Relays the headers of proposals of the dissemination instances (D-instances) (DQBFT paper, 3.2.4 and 3.2.5;
+ * dqbft.md 7). A header goes once to a few peers, so that all replicas learn of a proposal that only some
+ * received. It also goes repeatedly to the primary of the ordering instance until its slot is ordered. The
+ * receiver pulls the batch from the relaying peer.
  *
  * Deviation: only the headers of late slots are relayed, so there are no relays without faults. Correctness
- * never depends on relays: evidence is embedded in O-proposals, and missing data is pulled (dqbft.md 7).
+ * never depends on relays: proposals of the ordering instance carry their evidence, and missing data is
+ * pulled (dqbft.md 7).
  */
 export class Relays {
   readonly #options: RelaysOptions;
-  #timing = false;
+  #isTimerSet = false;
   /** For each D-instance, the highest slot known at the last tick. Later slots are not late yet. */
-  readonly #rule: SequenceNumber[];
-  /** By D-instance: headers up to this slot were passed on to a few. */
-  readonly #flooded: SequenceNumber[];
-  /** By D-instance: batches up to this slot were asked for since the last tick. */
-  readonly #asked = new Map<ReplicaId, SequenceNumber>();
+  readonly #knownAtLastTick: SequenceNumber[];
+  /** By D-instance: the headers up to this slot have already been relayed to `fanout` peers. */
+  readonly #relayedUpTo: SequenceNumber[];
+  /** By D-instance: the highest slot whose batch this replica has pulled since the last tick. */
+  readonly #pulledUpTo = new Map<ReplicaId, SequenceNumber>();
   /** Number of relays with new headers from each peer since the last tick. */
-  readonly #admitted = new Map<ReplicaId, number>();
-  /** By D-instance: its next slot to be ordered, if that was decided at the last tick; else 0. */
-  readonly #waiting: SequenceNumber[];
+  readonly #relayCounts = new Map<ReplicaId, number>();
+  /**
+   * By D-instance: the next slot to be ordered, if that slot was already decided at the last tick; otherwise
+   * 0.
+   */
+  readonly #unorderedSlots: SequenceNumber[];
 
   constructor(options: RelaysOptions) {
     this.#options = options;
-    this.#rule = new Array<SequenceNumber>(options.n).fill(0);
-    this.#flooded = [...this.#rule];
-    this.#waiting = [...this.#rule];
+    this.#knownAtLastTick = new Array<SequenceNumber>(options.n).fill(0);
+    this.#relayedUpTo = [...this.#knownAtLastTick];
+    this.#unorderedSlots = [...this.#knownAtLastTick];
   }
 
   /** Arms the timer after a header or a decision, to check later that the slot is decided and ordered. */
   onSlot(): void {
-    this.#time();
+    this.#startTimer();
   }
 
-  /** A D-instance has left its view: its headers are void. */
+  /**
+   * Called when a D-instance changes its view. Forgets which headers were relayed, as the new view has
+   * others.
+   */
   onLeft(instance: ReplicaId): void {
-    this.#flooded[instance] = 0;
-    this.#rule[instance] = 0;
+    this.#relayedUpTo[instance] = 0;
+    this.#knownAtLastTick[instance] = 0;
   }
 
   /**
@@ -91,70 +99,70 @@ export class Relays {
   /** Whether a relay should be verified: its header may be new, and its sender is within the rate limit. */
   admits(from: ReplicaId, relay: HeaderRelay): boolean {
     const { n, port } = this.#options;
-    if (relay.instance < n && !this.#isNews(relay)) return false;
-    const count = (this.#admitted.get(from) ?? 0) + 1;
-    this.#admitted.set(from, count);
-    this.#time();
+    if (relay.instance < n && !this.#isNewHeader(relay)) return false;
+    const count = (this.#relayCounts.get(from) ?? 0) + 1;
+    this.#relayCounts.set(from, count);
+    this.#startTimer();
     if (count === ADMITTED_PER_TICK + 1) port.report(from, Misbehaviour.TooManyRelays);
     return count <= ADMITTED_PER_TICK;
   }
 
-  #isNews({ instance, header }: HeaderRelay): boolean {
+  #isNewHeader({ instance, header }: HeaderRelay): boolean {
     const { known } = this.#options.instances.of(instance);
-    return header.seq > Math.max(known, this.#asked.get(instance) ?? 0);
+    return header.seq > Math.max(known, this.#pulledUpTo.get(instance) ?? 0);
   }
 
   /** Handles a relayed header by pulling its batch from the sender. */
   onRelay(from: ReplicaId, relay: HeaderRelay): void {
-    if (!this.#isNews(relay)) return;
+    if (!this.#isNewHeader(relay)) return;
     const { instances, answersPulls } = this.#options;
     const { instance, header } = relay;
     const { seq } = header;
     const agreement = instances.of(instance);
-    this.#asked.set(instance, seq);
+    this.#pulledUpTo.set(instance, seq);
     agreement.pursue(seq);
     if (answersPulls) instances.port(instance).send(from, new Pull(seq, seq, true));
-    this.#time();
+    this.#startTimer();
   }
 
   expire(): void {
-    this.#timing = false;
-    this.#asked.clear();
-    this.#admitted.clear();
+    this.#isTimerSet = false;
+    this.#pulledUpTo.clear();
+    this.#relayCounts.clear();
     let budget = RELAYS_PER_TICK;
     let any = false;
     for (let instance = 0; instance < this.#options.n; instance += 1) {
       any = this.#lookForUnordered(instance) || any;
-      const late = this.#late(instance);
+      const late = this.#lateHeaders(instance);
       for (const header of late) {
         any = true;
-        if (header.seq > (this.#rule[instance] ?? 0) || budget <= 0) continue;
+        if (header.seq > (this.#knownAtLastTick[instance] ?? 0) || budget <= 0) continue;
         budget -= 1;
-        this.#pass(instance, header);
+        this.#relay(instance, header);
       }
-      this.#rule[instance] = this.#options.instances.of(instance).known;
+      this.#knownAtLastTick[instance] = this.#options.instances.of(instance).known;
     }
-    if (any) this.#time();
+    if (any) this.#startTimer();
   }
 
   #lookForUnordered(instance: ReplicaId): boolean {
     const { instances, log, unordered } = this.#options;
     const next = log.next(instance);
-    const before = this.#waiting[instance];
-    this.#waiting[instance] = instances.of(instance).hasDecided(next) ? next : 0;
-    if (this.#waiting[instance] === 0) return false;
+    const before = this.#unorderedSlots[instance];
+    this.#unorderedSlots[instance] = instances.of(instance).hasDecided(next) ? next : 0;
+    if (this.#unorderedSlots[instance] === 0) return false;
     if (before === next) unordered(instance);
     return true;
   }
 
   /** Headers of slots that are not both decided and ordered. */
-  #late(instance: ReplicaId): readonly Proposal[] {
+  #lateHeaders(instance: ReplicaId): readonly Proposal[] {
     const { headers, instances, log } = this.#options;
     const { decided } = instances.of(instance);
     return headers.above(instance, Math.min(decided, log.next(instance) - 1));
   }
 
-  #pass(instance: ReplicaId, header: Proposal): void {
+  #relay(instance: ReplicaId, header: Proposal): void {
     const { self, n, port, fanout, instances, log } = this.#options;
     const { seq, digest } = header;
     const { primary } = instances.order;
@@ -163,14 +171,14 @@ export class Relays {
       const ours = instances.of(instance).primary === self;
       if (ours || chosen.includes(primary)) port.send(primary, new HeaderRelay(instance, header));
     }
-    if (seq <= (this.#flooded[instance] ?? 0)) return;
-    this.#flooded[instance] = seq;
+    if (seq <= (this.#relayedUpTo[instance] ?? 0)) return;
+    this.#relayedUpTo[instance] = seq;
     for (const to of chosen) port.send(to, new HeaderRelay(instance, header));
   }
 
-  #time(): void {
-    if (this.#timing) return;
-    this.#timing = true;
+  #startTimer(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
   }
 }

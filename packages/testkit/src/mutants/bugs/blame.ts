@@ -81,17 +81,17 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "waits for ever for an O-primary that orders nothing",
     source: "dqbft.md 8, T_O",
     file: FAILURE_DETECTOR,
-    find: "watch.start(Row.Order, instance, ORDER_TWIN + turn);",
-    replace: "watch.stop(Row.Order, ORDER_TWIN + turn);",
+    find: "watch.start(Row.Order, instance, ORDER_SLOTS_MAX + turn);",
+    replace: "watch.stop(Row.Order, ORDER_SLOTS_MAX + turn);",
     test: ["packages/testkit/src/attacks/order.test.ts", "the O-primary crashes: D-instances go on"],
   },
   "proposals-untimed": {
     title: "waits for ever for a coordinator that proposes nothing",
     source: "dqbft.md 8, T_D",
     file: FAILURE_DETECTOR,
-    find: "this.#watch(coordinator).start(Row.Proposal, client, PROPOSAL_TWIN_WINDOWS * disseminationWindow);",
+    find: "this.#watch(coordinator).start(Row.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);",
     replace:
-      "this.#watch(coordinator).stop(Row.Proposal, client + PROPOSAL_TWIN_WINDOWS * disseminationWindow);",
+      "this.#watch(coordinator).stop(Row.Proposal, client + CENSORSHIP_WINDOWS_MAX * disseminationWindow);",
     test: ["packages/testkit/src/attacks/coordinator.test.ts", "H17, adversary (n)"],
   },
   "fill-untimed": {
@@ -165,8 +165,8 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes a word for a view that is not the home's",
     source: "dqbft.md 6",
     file: REINSTATEMENT,
-    find: "if (instance >= n || view % n !== 0 || view <= this.#known(instance)) return;",
-    replace: "if (instance >= n || view <= this.#known(instance)) return;",
+    find: "if (instance >= n || view % n !== 0 || view <= this.#newestView(instance)) return;",
+    replace: "if (instance >= n || view <= this.#newestView(instance)) return;",
     test: [`${DQBFT_FOLDER}/reinstatement.test.ts`, "words for foreign views"],
   },
   "reinstated-between-views": {

@@ -92,8 +92,8 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     title: "forgets in a crash that it has left its view",
     source: "pbft.md 7; S7",
     file: CHANGER,
-    find: "context.port.persist(0, this.#rules.state(this.#own, this.#help.newView));",
-    more: [{ file: CHANGER, find: "context.port.persist(0, this.#rules.state(this.#own, newView));" }],
+    find: "context.port.persist(0, this.#rules.state(this.#ownChange, this.#help.newView));",
+    more: [{ file: CHANGER, find: "context.port.persist(0, this.#rules.state(this.#ownChange, newView));" }],
   },
   "pbft-decided-on-one-word": {
     title: "takes one peer's word for a decision",
@@ -130,7 +130,7 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     title: "answers a late view change as its own is sent: two replicas that are in the view do so for ever",
     source: "a real bug of this program; L8",
     file: CHANGER,
-    find: "this.#instance.context.port.send(from, this.#rules.forward(this.#own));",
-    replace: "this.#instance.context.port.send(from, this.#own);",
+    find: "this.#instance.context.port.send(from, this.#rules.forward(this.#ownChange));",
+    replace: "this.#instance.context.port.send(from, this.#ownChange);",
   },
 });

@@ -41,7 +41,7 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     title: "a new primary leaves between its first re-proposal and its NewView",
     source: "hybster.md 14, leader leaves between re-certification and NewView",
     file: CHANGER,
-    find: "if (this.#newViewBuilder.opening !== null) this.#postponed = Math.max(this.#postponed, to);\n    else if (to > this.#position.view) {",
+    find: "if (this.#newViewBuilder.opening !== null) this.#postponedView = Math.max(this.#postponedView, to);\n    else if (to > this.#position.view) {",
     replace: "if (to > this.#position.view) {",
     more: [
       {

@@ -172,8 +172,8 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     title: "goes on voting in a view that it has left",
     source: "hybster.md 6.1; S7",
     file: VOTING,
-    find: "    if (!this.#position.active) return;\n    this.#signed = Math.max(this.#signed, this.#floor);",
-    replace: "    this.#signed = Math.max(this.#signed, this.#floor);",
+    find: "    if (!this.#position.active) return;\n    this.#lastSigned = Math.max(this.#lastSigned, this.#lastCovered);",
+    replace: "    this.#lastSigned = Math.max(this.#lastSigned, this.#lastCovered);",
     test: [VIEW_CHANGE_MOMENTS, "a replica asks for no vote in a view that it has left"],
   },
 });

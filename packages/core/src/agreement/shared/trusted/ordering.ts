@@ -227,7 +227,7 @@ export class Ordering<Slot extends TrustedSlot> {
   /** Sends the Prepare or the vote that this replica's trusted subsystem has certified. */
   #onSigned(slot: Slot, result: Certified): void {
     const { proposal } = slot;
-    invariant(proposal !== null, "a certificate that we asked for");
+    invariant(proposal !== null, "a certified slot must have a proposal");
     this.phase.onSigned(slot, result);
     if (this.#isPrimary) this.#publish(slot, proposal, result);
     else this.phase.sendVote(slot);

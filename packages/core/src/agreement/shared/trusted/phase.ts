@@ -15,12 +15,12 @@ export type Certified = JobResult & { readonly type: "certified" };
 export type Combined = JobResult & { readonly type: "combined" };
 
 /**
- * The voting step, which is the part that differs between Hybster and Linear Hybster: it leads from a
- * proposal of the base view to a commit certificate. View changes, logging and delivery are handled
- * elsewhere.
+ * The voting step, which is the part that differs between Hybster and Linear Hybster. It leads from a
+ * proposal of the base view (the last view whose NewView this replica accepted) to a commit certificate. View
+ * changes, logging and delivery are handled elsewhere.
  */
 export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
-  /** An empty slot, with room for the votes of this protocol. */
+  /** Creates an empty slot, with the fields for this protocol's votes. */
   slot(seq: SequenceNumber): Slot;
   /**
    * The claim that this replica's subsystem certifies at the slot's counter value, as primary or as backup.
@@ -55,7 +55,7 @@ export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
   onCombined?(slot: Slot, result: Combined): Certificate | null;
   /** Called for each commit certificate in the window. `first` is true if the slot had none before. */
   onServed(from: ReplicaId, commit: Certificate, first: boolean): void;
-  /** Called after the base view has changed and the slots have been rebased. */
+  /** Called after this replica has accepted a NewView and reset its slots for that view. */
   rebase(): void;
 }
 
@@ -67,13 +67,15 @@ export type PhaseFactory<Slot extends TrustedSlot> = (
 
 /** Notifications from `Ordering` to the view changer. */
 export interface OrderingEvents {
-  /** A peer's message is of a view above our base. */
+  /** Called when a peer's message belongs to a view above the base view. */
   ahead(view: View, from: ReplicaId): void;
-  /** The primary of an earlier view still proposes in it. */
+  /** Called when the primary of an ended view still sends proposals of that view. */
   behind(from: ReplicaId): void;
-  /** A commit certificate arrived. It proves that the NewView of the certificate's view is valid. */
+  /**
+   * Called when a commit certificate arrives. The certificate proves that the NewView of its view is valid.
+   */
   established(commit: Certificate): void;
   value(value: Value): void;
-  /** All pending `certify` jobs for slots have finished. */
+  /** Called when all pending `certify` jobs for slots have finished. */
   idle(): void;
 }

@@ -40,10 +40,12 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   readonly #context: AgreementContext;
   readonly #position: ViewPosition;
   readonly #ordering: Ordering<Slot>;
-  /** Created on first use to save memory: most of the tens of thousands of instances never leave view 0. */
+  /**
+   * The view changer, created on first use: most of the tens of thousands of instances never leave view 0.
+   */
   #changer: ViewChanger | null = null;
   readonly #bodies: Bodies;
-  /** Log records buffered during recovery until the base view is known. */
+  /** Log records that are buffered during recovery, because the view must be restored before the slots. */
   readonly #recovered: LogRecord[] = [];
 
   constructor(context: AgreementContext, phaseOf: PhaseFactory<Slot>) {
@@ -116,10 +118,10 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     else if (message instanceof Vote) this.#ordering.onVote(from, message);
     else if (message instanceof Certificate) this.#ordering.onCommit(from, message);
     else if (message instanceof Pull) this.#ordering.catchUp.onPull(from, message);
-    else this.#receiveOfViews(from, message);
+    else this.#receiveViewMessage(from, message);
   }
 
-  #receiveOfViews(from: ReplicaId, message: Message): void {
+  #receiveViewMessage(from: ReplicaId, message: Message): void {
     switch (message.kind) {
       case MessageKind.ViewChange:
         return this.#views.onViewChange(from, message as ViewChange);
@@ -147,7 +149,10 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     this.#changer?.onBehind(from);
   }
 
-  /** View 0 has no NewView to establish, so its commit certificates do not create the view changer. */
+  /**
+   * Passes a commit certificate to the view changer as proof that its view's NewView is valid. View 0 has no
+   * NewView, so its certificates do not cause the view changer to be created.
+   */
   established(commit: Certificate): void {
     if (commit.view > 0) this.#views.onDecided(commit);
     else this.#changer?.onDecided(commit);

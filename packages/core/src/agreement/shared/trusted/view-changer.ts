@@ -48,11 +48,11 @@ export class ViewChanger {
   readonly #timer: ViewChangeTimer;
   readonly #resends: Resends;
   /** The target of a view change that is postponed until this replica has finished its own NewView. */
-  #postponed: View = 0;
+  #postponedView: View = 0;
   /**
    * True after a restart while values that the base's NewView proposes are missing. Nothing may be signed.
    */
-  #incomplete = false;
+  #lacksBaseValues = false;
 
   constructor(context: AgreementContext, position: ViewPosition, ordering: Ordering<TrustedSlot>) {
     this.#context = context;
@@ -68,12 +68,15 @@ export class ViewChanger {
     this.#resends = new Resends(context);
   }
 
-  /** Leaves for a higher view. A NewView of ours that was begun is finished first (hybster.md 6.4). */
+  /**
+   * Starts a view change to a higher view. If this replica has begun a NewView as primary, it finishes that
+   * NewView first (hybster.md 6.4).
+   */
   leave(to: View): void {
     if (isOfLaterConfiguration(this.#context, to)) return; // Wait until the admission is executed here.
-    if (this.#newViewBuilder.opening !== null) this.#postponed = Math.max(this.#postponed, to);
+    if (this.#newViewBuilder.opening !== null) this.#postponedView = Math.max(this.#postponedView, to);
     else if (to > this.#position.view) {
-      this.#depart(to);
+      this.#beginViewChange(to);
       this.pump();
     }
   }
@@ -87,7 +90,7 @@ export class ViewChanger {
     if (to !== null) this.leave(to);
   }
 
-  #depart(to: View): void {
+  #beginViewChange(to: View): void {
     this.#position.view = to;
     this.#position.active = false;
     this.#views.departures.target(to);
@@ -113,7 +116,7 @@ export class ViewChanger {
   }
 
   onAck(from: ReplicaId, ack: NewViewAck): void {
-    this.#learn(() => this.#views.newViews.onAck(ack));
+    this.#recordProof(() => this.#views.newViews.onAck(ack));
     this.onAhead(ack.view, from);
     this.pump();
   }
@@ -133,16 +136,18 @@ export class ViewChanger {
     if (headers.length > 0) this.pump();
   }
 
-  /** A slot was decided in some view. */
+  /** Handles a commit certificate of any view, which proves that the NewView of that view is valid. */
   onDecided(commit: Certificate): void {
     // View 0 has no NewView to establish.
-    if (commit.view > 0) this.#learn(() => this.#views.newViews.onCommit(commit));
+    if (commit.view > 0) this.#recordProof(() => this.#views.newViews.onCommit(commit));
     const { baseView, active } = this.#position;
     if (commit.view === baseView && active) this.#timer.decided();
     if (commit.view > baseView) this.pump();
   }
 
-  /** A peer's message is of a view above the base: fetches that view's NewView unless it arrives soon. */
+  /**
+   * Handles a peer's message of a view above the base: fetches that view's NewView unless it arrives soon.
+   */
   onAhead(view: View, from: ReplicaId): void {
     const { newViews, fetcher } = this.#views;
     if (view <= this.#position.baseView || newViews.has(view) || fetcher.wantsView(view)) return;
@@ -151,14 +156,14 @@ export class ViewChanger {
     this.#resends.hurry();
   }
 
-  /** A peer is in a view below our base. */
+  /** Tells a peer that is in an earlier view about this replica's base view. */
   onBehind(from: ReplicaId): void {
     this.#acker.tellBase(from);
   }
 
   expire(timer: TimerId): void {
     if (this.#resends.expire(timer)) this.#resend();
-    else if (this.#timer.expire(timer)) this.#onOverdue();
+    else if (this.#timer.expire(timer)) this.#onTimeout();
   }
 
   /**
@@ -173,8 +178,8 @@ export class ViewChanger {
   complete(ticket: Ticket, result: JobResult): void {
     if (ticket === ACK_TICKET) this.#onAckCertified(result);
     else if (ticket !== VIEW_TICKET) this.#newViewBuilder.onProposalCertified(result);
-    else if (this.#viewChangeBuilder.busy) this.#onDeparted(result);
-    else this.#onOpened(result);
+    else if (this.#viewChangeBuilder.busy) this.#onViewChangeCertified(result);
+    else this.#onNewViewCertified(result);
     this.pump();
   }
 
@@ -187,13 +192,13 @@ export class ViewChanger {
     const busy =
       this.#ordering.voting.busy || this.#viewChangeBuilder.busy || this.#newViewBuilder.opening !== null;
     if (!busy) {
-      if (this.#incomplete) this.#fillBase();
+      if (this.#lacksBaseValues) this.#completeBase();
       else this.#proceed();
       this.#views.fetcher.settleBodies();
     }
     const { active, view } = this.#position;
     if (!active && this.#views.departures.supports(view)) this.#timer.start();
-    this.#resends.await(!this.#position.active || this.#incomplete || this.#views.fetcher.any);
+    this.#resends.await(!this.#position.active || this.#lacksBaseValues || this.#views.fetcher.any);
   }
 
   /** The steps that move the base or need the trusted counter. No `certify` job at the counter may be pending. */
@@ -207,8 +212,8 @@ export class ViewChanger {
 
   /**
    * Accepts a NewView as the base (hybster.md 6.4) and enters its view, unless this replica is already
-   * changing to a higher view (6.5). A replica whose signer refused may sign again, because its lost records precede the new
-   * base (10.2).
+   * changing to a higher view (hybster.md 6.5). A replica whose signer refused may sign again, because its
+   * lost records precede the new base (hybster.md 10.2).
    */
   #enter(base: Base, own: readonly Proposal[]): void {
     const { view } = base.standing;
@@ -216,7 +221,7 @@ export class ViewChanger {
     const entering = view >= position.view;
     position.base = base;
     position.signerRefused = false;
-    this.#incomplete = false;
+    this.#lacksBaseValues = false;
     this.#viewChangeBuilder.rebase(view, entering);
     this.#views.adopt(base.newView?.anchor ?? null);
     if (entering) {
@@ -239,20 +244,20 @@ export class ViewChanger {
   #onAckCertified(result: JobResult): void {
     const ack = this.#acker.complete(result);
     if (ack === null) return;
-    this.#learn(() => this.#views.newViews.onAck(ack));
+    this.#recordProof(() => this.#views.newViews.onAck(ack));
     this.#context.port.broadcast(ack);
     this.#acker.proceed();
   }
 
   /**
-   * Applies an update to the lineage. If the update establishes the base, drops the older NewViews that
-   * proved it and logs the state.
+   * Runs a function that records an ack or a commit certificate. If that record proves the base's NewView
+   * valid, drops the older NewViews that were kept as its proof, and logs the state.
    */
-  #learn(lesson: () => void): void {
+  #recordProof(record: () => void): void {
     const { newViews } = this.#views;
     const { baseView } = this.#position;
     const before = newViews.isEstablished(baseView);
-    lesson();
+    record();
     if (before || !newViews.isEstablished(baseView)) return;
     // The NewView that this replica is building may depend on the older NewViews.
     if (this.#newViewBuilder.opening === null) newViews.forget(baseView);
@@ -263,23 +268,26 @@ export class ViewChanger {
   #join(): void {
     const to = this.#views.departures.toJoin(this.#position.view);
     if (to === null) return;
-    this.#depart(to);
+    this.#beginViewChange(to);
     this.#join();
   }
 
-  #onDeparted(result: JobResult): void {
+  #onViewChangeCertified(result: JobResult): void {
     if (this.#viewChangeBuilder.complete(result)) this.#context.port.note(STATE_SEQ, this.#state());
     else this.#ordering.refused();
   }
 
-  #onOpened(result: JobResult): void {
+  #onNewViewCertified(result: JobResult): void {
     const opened = this.#newViewBuilder.complete(result);
     if (opened === null) return this.#ordering.refused();
     const { newView, opening } = opened;
-    this.#enter(present(this.#views.newViews.base(newView.view), "our own NewView"), opening.proposals);
+    this.#enter(
+      present(this.#views.newViews.base(newView.view), "this replica's NewView must be stored"),
+      opening.proposals,
+    );
     this.#context.port.broadcast(newView);
-    const postponed = this.#postponed;
-    this.#postponed = 0;
+    const postponed = this.#postponedView;
+    this.#postponedView = 0;
     this.leave(postponed);
   }
 
@@ -295,7 +303,7 @@ export class ViewChanger {
    * Moves to the next view because no NewView came in time. First relays the ViewChanges that led to this
    * view, so that faulty replicas cannot drive one replica far ahead of the others (hybster.md 6.6).
    */
-  #onOverdue(): void {
+  #onTimeout(): void {
     const { view, active, counts } = this.#position;
     if (active || !counts) return; // A replica without a vote only follows the others.
     const { self, faults, port } = this.#context;
@@ -323,7 +331,10 @@ export class ViewChanger {
   recover(state: ViewState): void {
     const position = this.#position;
     for (const kept of state.kept) this.#views.newViews.restore(kept);
-    position.base = present(this.#views.newViews.base(state.base), "the base that the log names");
+    position.base = present(
+      this.#views.newViews.base(state.base),
+      "the log must hold the NewView of the base view",
+    );
     position.view = state.view;
     position.active = state.view === state.base;
     position.entered = position.base.standing;
@@ -339,8 +350,8 @@ export class ViewChanger {
   /** The last step of a restart, after the slots are restored: continues the interrupted work. */
   resume(): void {
     const position = this.#position;
-    this.#incomplete = !gatherValues(this.#views, position.base);
-    if (this.#incomplete) position.active = false;
+    this.#lacksBaseValues = !gatherValues(this.#views, position.base);
+    if (this.#lacksBaseValues) position.active = false;
     this.#acker.proceed();
     if (!position.active) this.#context.superior.left();
     else if (position.baseView > 0) this.#context.superior.entered(position.entered);
@@ -351,10 +362,10 @@ export class ViewChanger {
   }
 
   /** Completes the base after a restart, once its values that were lost in the crash have been fetched. */
-  #fillBase(): void {
+  #completeBase(): void {
     const position = this.#position;
     if (!gatherValues(this.#views, position.base)) return;
-    this.#incomplete = false;
+    this.#lacksBaseValues = false;
     position.active = position.view === position.baseView;
     if (position.active) this.#context.superior.entered(position.entered);
     this.#ordering.rebase([]);

@@ -9,7 +9,7 @@ import { lowIn } from "./validity.ts";
 import { ViewChangeStore } from "./view-change-store.ts";
 import type { ViewPosition } from "./view-position.ts";
 
-/** The state shared by all parts of the view change. */
+/** The state that all parts of one instance's view change share. */
 export class Views {
   readonly context: AgreementContext;
   readonly position: ViewPosition;
@@ -19,8 +19,8 @@ export class Views {
   readonly fetcher: Fetcher;
   /** Persists the view state. Later effects wait until it is durable. */
   readonly save: () => void;
-  /** The checkpoint that the layer above was last told to get. */
-  #outrunAt: SequenceNumber = -1;
+  /** The sequence number of the last checkpoint whose state the layer above was told to fetch; -1 if none. */
+  #reportedCheckpoint: SequenceNumber = -1;
 
   constructor(
     context: AgreementContext,
@@ -38,7 +38,9 @@ export class Views {
     this.fetcher = new Fetcher(port, self, faults.n);
   }
 
-  /** Takes over a newer stable checkpoint, whether its state is here or not (hybster.md 6.4). */
+  /**
+   * Adopts a newer stable checkpoint, and has its state fetched if this replica lacks it (hybster.md 6.4).
+   */
   adopt(anchor: Anchor | null): void {
     this.position.adopt(anchor);
     this.outrun(this.position.anchor);
@@ -46,9 +48,9 @@ export class Views {
 
   /** Asks the layer above to fetch the checkpoint's state if it is ahead of the slots decided here. */
   outrun(anchor: Anchor | null): void {
-    if (anchor === null || anchor.seq <= this.#outrunAt) return;
+    if (anchor === null || anchor.seq <= this.#reportedCheckpoint) return;
     if (lowIn(this.position.law, anchor) <= this.ordering.window.decided) return;
-    this.#outrunAt = anchor.seq;
+    this.#reportedCheckpoint = anchor.seq;
     this.context.superior.outrun(anchor);
   }
 }

@@ -20,18 +20,21 @@ interface VotingOptions<Slot extends TrustedSlot> {
   readonly decisions: Pick<Decisions<Slot>, "expect">;
 }
 
-/** Signs slots in the base view in sequence order, because the trusted counter only grows (hybster.md 4). */
+/**
+ * Has the trusted subsystem certify the slots of the base view, the last view whose NewView this replica
+ * accepted. Slots are signed in sequence order, because the trusted counter only grows (hybster.md 4).
+ */
 export class Voting<Slot extends TrustedSlot> {
   readonly #context: AgreementContext;
   readonly #position: ViewPosition;
   readonly #slots: SlotRing<Slot>;
   readonly #phase: Pick<Phase<Slot>, "claim">;
   readonly #decisions: Pick<Decisions<Slot>, "expect">;
-  /** Last slot that we signed, or need not sign. */
-  #signed: SequenceNumber = 0;
-  /** Last slot that our subsystem was asked to certify in the base view: `oLast` of hybster.md 6.1. */
+  /** The last slot that this replica has signed or skipped. */
+  #lastSigned: SequenceNumber = 0;
+  /** The last slot that the subsystem was asked to certify in the base view (`oLast` in hybster.md 6.1). */
   #lastCertified: SequenceNumber = 0;
-  #underWay = 0;
+  #pendingJobs = 0;
 
   constructor({ context, position, slots, phase, decisions }: VotingOptions<Slot>) {
     this.#context = context;
@@ -47,12 +50,12 @@ export class Voting<Slot extends TrustedSlot> {
 
   /** Whether `certify` jobs are pending. The counter's value is unknown until they finish. */
   get busy(): boolean {
-    return this.#underWay > 0;
+    return this.#pendingJobs > 0;
   }
 
   /** The next slot to sign. */
   get next(): SequenceNumber {
-    return Math.max(this.#signed, this.#floor) + 1;
+    return Math.max(this.#lastSigned, this.#lastCovered) + 1;
   }
 
   /**
@@ -61,11 +64,14 @@ export class Voting<Slot extends TrustedSlot> {
    */
   rebase(lastCertified: SequenceNumber): void {
     this.#lastCertified = lastCertified;
-    this.#signed = Math.max(lastCertified, this.#floor);
+    this.#lastSigned = Math.max(lastCertified, this.#lastCovered);
   }
 
-  /** Slots up to this one need no signature: a ViewChange shows the checkpoint that covers them instead. */
-  get #floor(): SequenceNumber {
+  /**
+   * The slots up to this one need no signature, because a ViewChange shows the stable checkpoint that covers
+   * them instead of their Prepares.
+   */
+  get #lastCovered(): SequenceNumber {
     return Math.max(this.#position.stable, this.#slots.low);
   }
 
@@ -74,7 +80,7 @@ export class Voting<Slot extends TrustedSlot> {
    * certificate, otherwise null.
    */
   complete(slot: Slot | undefined, result: JobResult): Slot | null {
-    this.#underWay -= 1;
+    this.#pendingJobs -= 1;
     if (result.type !== "certified" || slot?.signing !== true) return null;
     slot.signing = false;
     return slot;
@@ -83,14 +89,14 @@ export class Voting<Slot extends TrustedSlot> {
   /** Signs consecutive slots until one lacks its Prepare or value, or may not be signed. */
   advance(): void {
     if (!this.#position.active) return;
-    this.#signed = Math.max(this.#signed, this.#floor);
+    this.#lastSigned = Math.max(this.#lastSigned, this.#lastCovered);
     for (;;) {
-      const slot = this.#slots.find(this.#signed + 1);
+      const slot = this.#slots.find(this.#lastSigned + 1);
       const proposal = slot?.proposal ?? null;
       if (slot === undefined || proposal === null || proposal.value === null) return;
-      if (isSpared(slot, proposal)) {
+      if (needsNoVote(slot, proposal)) {
         noteProposal(this.#context.port, slot, proposal);
-        this.#signed = slot.seq;
+        this.#lastSigned = slot.seq;
       } else if (this.#maySign(slot, proposal)) this.sign(slot, proposal);
       else return;
     }
@@ -115,16 +121,16 @@ export class Voting<Slot extends TrustedSlot> {
    * value whose Prepare this replica can never show (hybster.md 10.2).
    */
   sign(slot: Slot, proposal: Proposal): void {
-    invariant(slot.seq === this.next, "signatures follow the counter");
+    invariant(slot.seq === this.next, "slots must be signed in order");
     persistProposal(this.#context.port, slot, proposal);
-    this.#signed = slot.seq;
+    this.#lastSigned = slot.seq;
     this.#decisions.expect(slot.seq);
     this.#certify(slot, proposal);
   }
 
   #certify(slot: Slot, proposal: Proposal): void {
     slot.signing = true;
-    this.#underWay += 1;
+    this.#pendingJobs += 1;
     this.#lastCertified = Math.max(this.#lastCertified, slot.seq);
     this.#context.port.certify(certifyTicket(slot.seq), this.#phase.claim(proposal));
   }
@@ -135,15 +141,15 @@ export class Voting<Slot extends TrustedSlot> {
    * the last slot: signing it makes the counter's value known.
    */
   resume(): void {
-    this.#signed = this.#floor;
+    this.#lastSigned = this.#lastCovered;
     if (!this.#position.active || this.#position.cannotSign) return;
-    let last = this.#signed;
+    let last = this.#lastSigned;
     while (this.#slots.find(last + 1)?.proposal?.value) last += 1;
-    for (let seq = this.#signed + 1; seq <= last; seq += 1) {
+    for (let seq = this.#lastSigned + 1; seq <= last; seq += 1) {
       const slot = this.#slots.find(seq);
       const proposal = slot?.proposal ?? null;
       if (slot === undefined || proposal === null) return;
-      this.#signed = seq;
+      this.#lastSigned = seq;
       if (!slot.decided || !slot.certified || seq === last) this.#certify(slot, proposal);
     }
   }
@@ -153,6 +159,6 @@ export class Voting<Slot extends TrustedSlot> {
  * Whether the slot needs no vote because this value was decided in the proposal's view or a later one.
  * Skipping is allowed, since counter values only have to increase.
  */
-function isSpared({ commit }: TrustedSlot, { digest, view }: Proposal): boolean {
+function needsNoVote({ commit }: TrustedSlot, { digest, view }: Proposal): boolean {
   return commit !== null && commit.view >= view && commit.digest === digest;
 }

@@ -29,7 +29,7 @@ export interface Installer<C extends Change> {
 
 /**
  * Runs view changes (pbft.md 7, 8 and 11). `start` persists and broadcasts this replica's view change.
- * `ChangeStore` collects those of the others. On the new primary, `#tryOpen` passes them to `Opening`, which
+ * `ChangeStore` collects those of the others. On the new primary, `#tryBuildNewView` passes them to `Opening`, which
  * builds and signs the NewView. A backup keeps received NewViews in `NewViews` until `#tryEnter` has verified
  * one. `#enter` persists the NewView and installs its re-proposals. `#advance` drives these steps.
  */
@@ -42,7 +42,7 @@ export class ViewChanger<C extends Change> {
   readonly #review: NewViewReview<C>;
   readonly #opening: Opening<C>;
   /** This replica's view change for its current or target view; null in view 0. */
-  #own: C | null = null;
+  #ownChange: C | null = null;
   readonly #help: ViewHelp<C>;
   readonly #timer: ViewChangeTimer;
   #resends = 0;
@@ -50,7 +50,7 @@ export class ViewChanger<C extends Change> {
    * The NewView that this replica made as primary, until the replicas agree that it is the only one of its
    * view.
    */
-  #opened: PbftNewView | null = null;
+  #ownNewView: PbftNewView | null = null;
 
   constructor(instance: Instance<UntrustedSlot>, rules: ChangeRules<C>, installer: Installer<C>) {
     const { context } = instance;
@@ -65,7 +65,7 @@ export class ViewChanger<C extends Change> {
     this.#opening = new Opening(instance, rules.decide.bind(rules), (newView, changes) => {
       context.port.broadcast(newView);
       if (context.leadership === undefined) return this.#enter(newView, changes);
-      this.#opened = newView;
+      this.#ownNewView = newView;
       this.#newViews.offer(context.self, newView);
       this.#advance();
     });
@@ -75,19 +75,19 @@ export class ViewChanger<C extends Change> {
   start(view: View): void {
     if (view <= this.#instance.view) return;
     this.#leave(view);
-    this.#announce();
+    this.#signAndBroadcast();
     this.#advance();
   }
 
   /** Restores the view state from the log. Runs before the slots are restored. */
   restore({ viewChange, newView }: ViewState<C>): void {
-    this.#own = viewChange;
+    this.#ownChange = viewChange;
     this.#instance.view = viewChange.view;
     this.#instance.active = newView?.view === viewChange.view;
     this.#store.moveTo(viewChange.view);
     if (newView === null) return;
     this.#help.entered(newView, new Map());
-    this.#stand(newView);
+    this.#adoptStanding(newView);
   }
 
   /** Continues after a restart, once all slots are restored. */
@@ -100,7 +100,7 @@ export class ViewChanger<C extends Change> {
       return this.#installer.install(newView, this.#opening);
     }
     context.superior.left();
-    this.#announce();
+    this.#signAndBroadcast();
   }
 
   /** The active view's NewView, or null. Used to install further re-proposals when the window moves. */
@@ -132,7 +132,7 @@ export class ViewChanger<C extends Change> {
       return context.port.report(from, Misbehaviour.BadCertificate);
     }
     if (this.#instance.isLate(message.view)) return this.#answerLate(from, message.view);
-    const held = this.#hold(message);
+    const held = this.#withDigest(message);
     const kept = this.#store.add(held);
     if (kept === null) return;
     if (kept.digest !== held.digest) return context.port.report(from, Misbehaviour.Equivocation);
@@ -147,23 +147,23 @@ export class ViewChanger<C extends Change> {
    */
   #answerLate(from: ReplicaId, view: View): void {
     this.#help.answerLate(from, view);
-    if (this.#own?.view !== view || this.#isDraft) return;
+    if (this.#ownChange?.view !== view || this.#isDraft) return;
     // Send a Forward: if the peer has entered the view by now, a plain view change would be answered in turn,
     // without end.
-    this.#instance.context.port.send(from, this.#rules.forward(this.#own));
+    this.#instance.context.port.send(from, this.#rules.forward(this.#ownChange));
   }
 
   onAck(from: ReplicaId, ack: PbftViewChangeAck): void {
     const { faults } = this.#instance.context;
     if (ack.sender >= faults.n || this.#instance.isLate(ack.view)) return;
     const held = this.#store.current.get(ack.sender);
-    const isAwaited = held !== undefined && !this.#isBelieved(held);
+    const isAwaited = held !== undefined && !this.#isAuthenticated(held);
     this.#store.acknowledge(from, ack);
     // A new primary gets n² acknowledgements, but only the n that reach a threshold can enable a step.
-    if (isAwaited && this.#isBelieved(held)) this.#advance();
+    if (isAwaited && this.#isAuthenticated(held)) this.#advance();
   }
 
-  #isBelieved(held: Held<C>): boolean {
+  #isAuthenticated(held: Held<C>): boolean {
     const { context, self } = this.#instance;
     const acksNeeded = this.#rules.signed ? 0 : context.faults.quorumBeside(2);
     return this.#store.isAcknowledged(held, self, acksNeeded);
@@ -175,7 +175,7 @@ export class ViewChanger<C extends Change> {
       return this.#instance.context.port.report(from, Misbehaviour.BadCertificate);
     }
     this.#advance();
-    if (!this.#instance.isLate(newView.view)) this.#askMissing();
+    if (!this.#instance.isLate(newView.view)) this.#requestMissingChanges();
   }
 
   /**
@@ -184,7 +184,7 @@ export class ViewChanger<C extends Change> {
   onStatus(from: ReplicaId, { view, wanted }: PbftStatus): void {
     for (const name of wanted) {
       const entered = this.#help.change(view, name.digest);
-      const own = this.#ownHeld()?.digest === name.digest ? this.#own : undefined;
+      const own = this.#ownWithDigest()?.digest === name.digest ? this.#ownChange : undefined;
       const found = own ?? entered ?? this.#store.find(name, view)?.message;
       if (found?.view === view) this.#instance.context.port.send(from, this.#rules.forward(found));
     }
@@ -195,7 +195,7 @@ export class ViewChanger<C extends Change> {
     if (active || viewChange.view !== view) return;
     // A view change forwarded by its own sender needs no other voucher. After a crash there may be none.
     if (viewChange.sender === from) return this.onViewChange(from, viewChange);
-    const held = this.#hold(viewChange);
+    const held = this.#withDigest(viewChange);
     if (!this.#newViews.names(viewChange.sender, held.digest, view)) return;
     if (!this.#rules.isValid(viewChange)) return context.port.report(from, Misbehaviour.BadCertificate);
     this.#store.vouch(from, held);
@@ -238,35 +238,35 @@ export class ViewChanger<C extends Change> {
     if (joined !== null && joined > view) return this.start(joined);
     if (!active) {
       this.#startTimer();
-      this.#tryOpen();
+      this.#tryBuildNewView();
     }
     this.#tryEnter();
   }
 
   #leave(view: View): void {
     const { context } = this.#instance;
-    this.#own = this.#rules.make(view);
+    this.#ownChange = this.#rules.make(view);
     this.#instance.view = view;
     this.#instance.active = false;
     this.#opening.abandon();
-    this.#opened = null;
+    this.#ownNewView = null;
     this.#store.moveTo(view);
     this.#timer.stop();
     this.#resends = 0;
-    context.port.persist(0, this.#rules.state(this.#own, this.#help.newView));
+    context.port.persist(0, this.#rules.state(this.#ownChange, this.#help.newView));
     this.#installer.left();
     context.superior.left();
   }
 
   /** Broadcasts this replica's view change, after signing it if the protocol requires that. */
-  #announce(): void {
-    const own = this.#own;
-    invariant(own !== null, "a view change of our own");
+  #signAndBroadcast(): void {
+    const own = this.#ownChange;
+    invariant(own !== null, "this replica must have made a view change");
     this.#setResendTimer();
     if (!this.#isDraft) return this.#broadcastOwn();
     this.#instance.jobs.certify(this.#rules.claim(own), (result) => {
-      if (result.type !== "certified" || this.#own !== own) return;
-      this.#own = this.#rules.withSignature(own, result.certificate);
+      if (result.type !== "certified" || this.#ownChange !== own) return;
+      this.#ownChange = this.#rules.withSignature(own, result.certificate);
       if (this.#instance.active) return;
       this.#broadcastOwn();
       this.#advance();
@@ -274,8 +274,8 @@ export class ViewChanger<C extends Change> {
   }
 
   #broadcastOwn(): void {
-    if (this.#own === null) return;
-    this.#instance.context.port.broadcast(this.#own);
+    if (this.#ownChange === null) return;
+    this.#instance.context.port.broadcast(this.#ownChange);
     for (const held of this.#store.current.values()) this.#acknowledge(held);
   }
 
@@ -299,11 +299,11 @@ export class ViewChanger<C extends Change> {
     this.#resends += 1;
     this.#setResendTimer();
     // Acknowledgements are not resent here, but whenever their view change arrives again (pbft.md 7).
-    if (this.#own !== null && !this.#isDraft) this.#instance.context.port.broadcast(this.#own);
+    if (this.#ownChange !== null && !this.#isDraft) this.#instance.context.port.broadcast(this.#ownChange);
     this.#opening.askBodies();
-    this.#askMissing();
+    this.#requestMissingChanges();
     this.tick();
-    if (this.#opened !== null) this.#instance.context.port.broadcast(this.#opened);
+    if (this.#ownNewView !== null) this.#instance.context.port.broadcast(this.#ownNewView);
     if (this.#instance.context.leadership !== undefined) this.#advance();
   }
 
@@ -315,12 +315,12 @@ export class ViewChanger<C extends Change> {
     if (this.#store.askers + 1 >= this.#rules.needed) this.#timer.start();
   }
 
-  #tryOpen(): void {
+  #tryBuildNewView(): void {
     const { isPrimary, context } = this.#instance;
-    const own = isPrimary ? this.#ownHeld() : null;
+    const own = isPrimary ? this.#ownWithDigest() : null;
     if (own === null) return;
-    const believed = [...this.#store.current.values()].filter((held) => this.#isBelieved(held));
-    const all = [own, ...believed].sort((a, b) => a.message.sender - b.message.sender);
+    const authenticated = [...this.#store.current.values()].filter((held) => this.#isAuthenticated(held));
+    const all = [own, ...authenticated].sort((a, b) => a.message.sender - b.message.sender);
     const { leadership, faults } = context;
     const chosen = leadership === undefined ? all : chooseLeaders(all, leadership, faults.n, this.#resends);
     this.#opening.consider(chosen.slice(0, this.#rules.allowed));
@@ -330,28 +330,28 @@ export class ViewChanger<C extends Change> {
   #tryEnter(): void {
     for (const offer of this.#newViews.offers()) {
       if (this.#instance.isLate(offer.newView.view)) continue;
-      const changes = this.#review.judge(offer, this.#ownHeld());
+      const changes = this.#review.judge(offer, this.#ownWithDigest());
       if (changes !== null) return this.#enter(offer.newView, changes);
     }
   }
 
   /** Asks all replicas for the missing view changes that the offered NewViews of the target view name. */
-  #askMissing(): void {
+  #requestMissingChanges(): void {
     const { view, active } = this.#instance;
     if (active) return;
     for (const { newView } of this.#newViews.offers()) {
-      if (newView.view === view) this.#review.askMissing(newView, this.#ownHeld());
+      if (newView.view === view) this.#review.askMissing(newView, this.#ownWithDigest());
     }
   }
 
   #enter(newView: PbftNewView, changes: readonly Held<C>[]): void {
     const { context } = this.#instance;
     if (newView.view > this.#instance.view) this.#leave(newView.view);
-    invariant(this.#own !== null, "we have left the view before");
+    invariant(this.#ownChange !== null, "this replica must have left the previous view");
     this.#instance.active = true;
-    this.#stand(newView);
+    this.#adoptStanding(newView);
     this.#help.entered(newView, new Map(changes.map(({ digest, message }) => [digest, message])));
-    context.port.persist(0, this.#rules.state(this.#own, newView));
+    context.port.persist(0, this.#rules.state(this.#ownChange, newView));
     this.#timer.entered();
     context.port.cancelTimer(RESEND_TIMER);
     this.#newViews.forget(newView.view);
@@ -365,7 +365,7 @@ export class ViewChanger<C extends Change> {
   /**
    * Adopts a NewView's stable checkpoint, and derives the view's slot bounds and leaders from the NewView.
    */
-  #stand({ view, anchor, selections, count, extension, changes }: PbftNewView): void {
+  #adoptStanding({ view, anchor, selections, count, extension, changes }: PbftNewView): void {
     if (anchor !== null) this.#instance.adopt(anchor);
     const low = anchor === null ? 0 : (this.#instance.context.lowOf(anchor) ?? 0);
     const maximum: SequenceNumber = low + selections.length;
@@ -376,15 +376,15 @@ export class ViewChanger<C extends Change> {
 
   /** Whether this replica's own view change still waits for its signature. */
   get #isDraft(): boolean {
-    return this.#rules.signed && this.#own?.signature.length === 0;
+    return this.#rules.signed && this.#ownChange?.signature.length === 0;
   }
 
-  #ownHeld(): Held<C> | null {
-    const own = this.#own;
-    return own === null || this.#isDraft ? null : this.#hold(own);
+  #ownWithDigest(): Held<C> | null {
+    const own = this.#ownChange;
+    return own === null || this.#isDraft ? null : this.#withDigest(own);
   }
 
-  #hold(message: C): Held<C> {
+  #withDigest(message: C): Held<C> {
     return { message, digest: this.#rules.digest(message) };
   }
 }
