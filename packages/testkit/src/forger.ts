@@ -1,5 +1,6 @@
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { departureClaim } from "@destiny/core/agreement/shared/trusted/claims";
+import { FIRST_VIEW_DIGEST, ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import { headerClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import type { JobResult } from "@destiny/core/effects/effects";
 import type { InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
@@ -10,7 +11,6 @@ import type { TrustedClaim } from "@destiny/core/wire/claim";
 import { type Evidence, type Message, MessageKind, NOTHING, Proposal } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import type { Value } from "@destiny/core/wire/value";
-import { FIRST_VIEW_DIGEST, ViewChange } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { Cluster } from "./cluster.ts";

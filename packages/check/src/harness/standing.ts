@@ -1,6 +1,6 @@
+import { ViewState } from "@destiny/core/agreement/shared/trusted/messages";
 import { configurationOf } from "@destiny/core/kernel/configurations";
 import type { InstanceId, ReplicaId, View } from "@destiny/core/kernel/ids";
-import { ViewState } from "@destiny/core/wire/view-change";
 import type { Harness } from "./harness.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { encodeStatements } from "@destiny/core/agreement/pbft/codec";
 import { CommitStatement, PbftViewChange, PreparedCertificate } from "@destiny/core/agreement/pbft/messages";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
+import { HeaderRelay } from "@destiny/core/ordering/dqbft/messages";
 import type { Claim } from "@destiny/core/wire/claim";
-import { HeaderRelay } from "@destiny/core/wire/composition";
 import { Certificate, MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
 import { Writer } from "@destiny/core/wire/writer";
 import { digest, parcel, signed, trippedBy } from "@destiny/testkit/oracles/test-bed";

@@ -1,10 +1,10 @@
 import { type AgreementProtocol, type InstanceAddress, Verdict } from "../agreement/agreement.ts";
 import { isWellFormedBatch, requestsOf } from "../wire/batch.ts";
+import { Body } from "../wire/catch-up.ts";
 import type { Check } from "../wire/check.ts";
 import { addRequestChecks, assignCheck } from "../wire/client-checks.ts";
 import { type AssignRequest, type Message, Proposal } from "../wire/messages.ts";
 import type { Hash, Value } from "../wire/value.ts";
-import { Body } from "../wire/view-change.ts";
 
 /**
  * Backups reject a fresh batch that is malformed or has an invalid client signature. If a view change decides

@@ -1,5 +1,6 @@
 import { ANCHOR_MESSAGES, CHECKPOINT_PROOF } from "./anchor.ts";
 import { ASSIGNMENT } from "./assignments.ts";
+import { CATCH_UP_MESSAGES } from "./catch-up.ts";
 import { CONTRADICTION_MESSAGES } from "./contradiction.ts";
 import { codecOf, digest, flag, messageOf, numbers, share, u48 } from "./fields.ts";
 import { FORWARD_MESSAGES } from "./forward.ts";
@@ -12,7 +13,6 @@ import { READ_MESSAGES } from "./read-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
 import { SUSPICION_MESSAGES } from "./suspicion.ts";
-import { CATCH_UP_MESSAGES } from "./view-change-codec.ts";
 
 const execSig: MessageCodec = {
   write(message, out) {

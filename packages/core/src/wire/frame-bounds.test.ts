@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { PbftViewChange, PreparedCertificate } from "../agreement/pbft/messages.ts";
 import { SbftViewChange } from "../agreement/sbft/messages.ts";
+import { NewView, ViewChange } from "../agreement/shared/trusted/messages.ts";
 import { PbftNewView } from "../agreement/shared/untrusted/messages.ts";
 import { encodeFrame } from "../frames.ts";
 import { FaultModel } from "../kernel/fault-model.ts";
@@ -9,7 +10,6 @@ import { defaultParameters } from "../parameters.ts";
 import { Anchor } from "./anchor.ts";
 import { LIMITS } from "./limits.ts";
 import { CheckpointProof, type Message, MessageKind, Proposal } from "./messages.ts";
-import { NewView, ViewChange } from "./view-change.ts";
 
 // The longest messages that correct replicas send, in the largest cluster of the paper with the windows that it has by default.
 

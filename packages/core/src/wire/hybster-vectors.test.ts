@@ -1,11 +1,11 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { commitCertificate, proofOf } from "../agreement/hybster/codec.ts";
+import { NewView, NewViewAck, ViewState } from "../agreement/shared/trusted/messages.ts";
 import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
 import { LIMITS } from "./limits.ts";
 import { Certificate, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
 import { Value } from "./value.ts";
-import { NewView, NewViewAck, ViewState } from "./view-change.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f, digest: digest("value") };
 const proof = {

@@ -1,8 +1,11 @@
 import { bytes, digest, hash, pin, pinFrames } from "@destiny/testkit/wire/vectors";
 import { describe, expect, test } from "vitest";
+import { NewView, NewViewAck, ViewChange, ViewState } from "../agreement/shared/trusted/messages.ts";
 import { kindsWhere } from "../frames.ts";
+import { HeaderRelay, Need } from "../ordering/dqbft/messages.ts";
 import { Anchor } from "./anchor.ts";
 import { encodeBatch, requestsOf } from "./batch.ts";
+import { Body, FetchBodies, FetchNewView } from "./catch-up.ts";
 import { type Claim, statementOf } from "./claim.ts";
 import {
   type ClientMessage,
@@ -12,13 +15,13 @@ import {
   encodeReplicaMessage,
   type ReplicaMessage,
 } from "./client-protocol.ts";
-import * as composition from "./composition.ts";
 import { Contradiction } from "./contradiction.ts";
 import { Forward } from "./forward.ts";
 import { FetchAnchor, HandoverShare } from "./handover.ts";
 import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
 import { ReadAsk, ReadShare } from "./read-messages.ts";
+import { Challenge, Health, Reinstate, Rejoin } from "./reinstatement.ts";
 import {
   decodeOutcome,
   encodeOutcome,
@@ -34,7 +37,6 @@ import * as statements from "./statement.ts";
 import type { SubsystemIdentity } from "./subsystem-identity.ts";
 import { Complaint } from "./suspicion.ts";
 import { Value } from "./value.ts";
-import * as views from "./view-change.ts";
 
 const { MessageKind } = messages;
 /** Where the vectors of this name are. */
@@ -82,7 +84,7 @@ const subsystem: SubsystemIdentity = {
   ...{ bootEpoch: 77, tier: 1, identityKey: bytes(32, 1), shareKey: bytes(32, 2) },
   ...{ shareProof: bytes(0, 0), attestation: bytes(64, 3) },
 };
-const viewChange = views.ViewChange.of(
+const viewChange = ViewChange.of(
   {
     sender: 1,
     to: 5,
@@ -97,7 +99,7 @@ const viewChange = views.ViewChange.of(
   },
   hash,
 );
-const newView = views.NewView.of(
+const newView = NewView.of(
   {
     view: 5,
     viewChanges: [viewChange, viewChange.certified({ view: 4, seq: 0 }, bytes(5, 0xe0))],
@@ -108,7 +110,7 @@ const newView = views.NewView.of(
   },
   hash,
 );
-const ack = new views.NewViewAck({ view: 5, digest: digest("nv"), sender: 2, certificate: bytes(5, 0xc0) });
+const ack = new NewViewAck({ view: 5, digest: digest("nv"), sender: 2, certificate: bytes(5, 0xc0) });
 const place = { client: request.client, timestamp: request.timestamp, seq: 11, entry: 1 };
 const results = [encodeOutcome({ ok: true, result: bytes(2, 1) }), encodeOutcome({ ok: false, code: 1 })];
 
@@ -174,7 +176,7 @@ describe("frames between replicas", () => {
     viewChange,
     newView,
     newViewAck: ack,
-    viewState: new views.ViewState({
+    viewState: new ViewState({
       view: 6,
       base: 5,
       kept: [
@@ -185,14 +187,14 @@ describe("frames between replicas", () => {
       own: viewChange,
       opening: [viewChange],
     }),
-    fetchBodies: new views.FetchBodies([digest("a"), digest("b")]),
-    body: new views.Body(value),
-    fetchNewView: new views.FetchNewView(5),
-    headerRelay: new composition.HeaderRelay(2, header),
-    need: new composition.Need({ instance: 2, seq: 17, ordered: 9 }),
-    rejoin: new composition.Rejoin(3),
-    challenge: new composition.Challenge(4),
-    health: new composition.Health(4, 130),
+    fetchBodies: new FetchBodies([digest("a"), digest("b")]),
+    body: new Body(value),
+    fetchNewView: new FetchNewView(5),
+    headerRelay: new HeaderRelay(2, header),
+    need: new Need({ instance: 2, seq: 17, ordered: 9 }),
+    rejoin: new Rejoin(3),
+    challenge: new Challenge(4),
+    health: new Health(4, 130),
     roster: GENESIS_ROSTER.admit(2, subsystem, 40),
     complaint: new Complaint({ instance: 2, view: 5, decided: 40, signer: 1, signature: bytes(5, 0xd0) }),
     contradiction: new Contradiction(
@@ -201,7 +203,7 @@ describe("frames between replicas", () => {
       new messages.Proposal({ ...header, digest: digest("other") }),
     ),
     forward: new Forward(request),
-    reinstate: new composition.Reinstate({ instance: 2, view: 8, signer: 1, certificate: bytes(5, 0xc0) }),
+    reinstate: new Reinstate({ instance: 2, view: 8, signer: 1, certificate: bytes(5, 0xc0) }),
     readAsk: new ReadAsk({ topic: 1, question: bytes(3, 1) }),
     readShare: new ReadShare({
       subject: digest("question"),

@@ -4,6 +4,12 @@ import { checks } from "@destiny/core/agreement/linear-hybster/checks";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { departureClaim, openingClaim } from "@destiny/core/agreement/shared/trusted/claims";
+import {
+  type CounterStep,
+  FIRST_VIEW_DIGEST,
+  NewView,
+  ViewChange,
+} from "@destiny/core/agreement/shared/trusted/messages";
 import { NewViewStore } from "@destiny/core/agreement/shared/trusted/new-view-store";
 import type { Law } from "@destiny/core/agreement/shared/trusted/validity";
 import { outcomeOf } from "@destiny/core/agreement/shared/trusted/validity";
@@ -18,7 +24,6 @@ import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages
 import { Reader } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
-import { type CounterStep, FIRST_VIEW_DIGEST, NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assert, test } from "vitest";
 

@@ -1,8 +1,9 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
+import { FIRST_VIEW_DIGEST, NewView, ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { Body } from "@destiny/core/wire/catch-up";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
-import { Body, FIRST_VIEW_DIGEST, NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
 import {
   type Dialect,

@@ -1,12 +1,12 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import { FaultModel } from "@destiny/core/kernel/fault-model";
 import {
   FIRST_VIEW_DIGEST,
   NewView,
   NewViewAck,
   ViewChange,
   ViewState,
-} from "@destiny/core/wire/view-change";
+} from "@destiny/core/agreement/shared/trusted/messages";
+import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { expect, test } from "vitest";
 import { type Dialect, FaultyHybster, LINEAR, sentBy, TWO_PHASE } from "./faulty-hybster.ts";
 

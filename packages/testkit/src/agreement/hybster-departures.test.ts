@@ -1,6 +1,7 @@
 import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
+import { NewView, ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import {
   type Base,
   baseOf,
@@ -13,7 +14,6 @@ import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { View } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 import { Reader } from "@destiny/core/wire/reader";
-import { NewView, ViewChange } from "@destiny/core/wire/view-change";
 import { expect, test } from "vitest";
 import { RANDOM_RUN_WINDOW, randomRuns } from "./random-runs.ts";
 

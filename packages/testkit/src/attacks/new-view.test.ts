@@ -1,9 +1,9 @@
+import { NewView } from "@destiny/core/agreement/shared/trusted/messages";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Entry } from "@destiny/core/ordering/dqbft/order-value";
 import type { Proposal } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
-import { NewView } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { type Cluster, commandOf } from "../cluster.ts";

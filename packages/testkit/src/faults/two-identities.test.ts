@@ -1,11 +1,12 @@
+import { FIRST_VIEW_DIGEST, NewView } from "@destiny/core/agreement/shared/trusted/messages";
 import { firstViewOf } from "@destiny/core/kernel/configurations";
 import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { COMPOSITION } from "@destiny/core/ordering/orderer";
+import { Body } from "@destiny/core/wire/catch-up";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { Roster } from "@destiny/core/wire/roster";
 import { Complaint } from "@destiny/core/wire/suspicion";
-import { Body, FIRST_VIEW_DIGEST, NewView } from "@destiny/core/wire/view-change";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { RuleHandle } from "@destiny/simulator/network/network";

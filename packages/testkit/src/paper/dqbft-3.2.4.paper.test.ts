@@ -1,4 +1,4 @@
-import { HeaderRelay } from "@destiny/core/wire/composition";
+import { HeaderRelay } from "@destiny/core/ordering/dqbft/messages";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
 import {

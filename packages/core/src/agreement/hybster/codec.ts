@@ -6,8 +6,8 @@ import { type MessageTable, mergeTables } from "../../wire/message-table.ts";
 import type { Signed } from "../../wire/messages.ts";
 import { Certificate, MessageKind, type SlotContent } from "../../wire/messages.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
-import { TRUSTED_MESSAGES } from "../../wire/view-change-codec.ts";
 import { Writer } from "../../wire/writer.ts";
+import { TRUSTED_MESSAGES } from "../shared/trusted/codec.ts";
 
 /** Bytes that precede each signer's certificate: the signer's id and the certificate's length. */
 const SIGNER_BYTES = 6;

@@ -1,8 +1,8 @@
 import { CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
 import { type MessageTable, mergeTables } from "../../wire/message-table.ts";
 import { MessageKind } from "../../wire/messages.ts";
-import { TRUSTED_MESSAGES } from "../../wire/view-change-codec.ts";
 import type { AgreementProtocol } from "../agreement.ts";
+import { TRUSTED_MESSAGES } from "../shared/trusted/codec.ts";
 import type { PhaseFactory } from "../shared/trusted/phase.ts";
 import { TrustedInstance } from "../shared/trusted/trusted-instance.ts";
 import { checks } from "./checks.ts";

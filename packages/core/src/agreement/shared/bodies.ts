@@ -1,9 +1,9 @@
 import type { Port } from "../../effects/port.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
+import { Body, type FetchBodies } from "../../wire/catch-up.ts";
 import type { Proposal } from "../../wire/messages.ts";
 import type { Value } from "../../wire/value.ts";
-import { Body, type FetchBodies } from "../../wire/view-change.ts";
 
 /** The size limit of an answer to `FetchBodies`: 2 MiB. The last value of the answer may exceed it. */
 const BODIES_BYTES_MAX = 2_097_152;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { defaultParameters } from "../../parameters.ts";
-import { CHAIN_MAX } from "../../wire/view-change.ts";
+import { CHAIN_MAX } from "./trusted/messages.ts";
 import { ViewChangeTimer } from "./view-change-timer.ts";
 
 const YEAR_MICROS = 365 * 86_400 * 1_000_000;

@@ -1,7 +1,7 @@
 import { multiplierAfter } from "../../kernel/doublings.ts";
 import type { TimerId } from "../../kernel/ids.ts";
-import { CHAIN_MAX } from "../../wire/view-change.ts";
 import type { AgreementContext } from "../agreement.ts";
+import { CHAIN_MAX } from "./trusted/messages.ts";
 
 /**
  * The timeout grows at least once per this many failed view changes. Deviation: dqbft.md 8 doubles the

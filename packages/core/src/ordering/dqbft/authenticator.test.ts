@@ -4,10 +4,10 @@ import { type AgreementProtocol, GENESIS_MEMBERS } from "../../agreement/agreeme
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { defaultParameters } from "../../parameters.ts";
 import { encodeBatch } from "../../wire/batch.ts";
+import { Body } from "../../wire/catch-up.ts";
 import { AssignRequest } from "../../wire/messages.ts";
 import { Request } from "../../wire/request.ts";
 import { type Hash, Value } from "../../wire/value.ts";
-import { Body } from "../../wire/view-change.ts";
 import { Authenticator } from "./authenticator.ts";
 import { encodeOrderValue } from "./order-value.ts";
 

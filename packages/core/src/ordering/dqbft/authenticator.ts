@@ -4,20 +4,13 @@ import { present } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Check } from "../../wire/check.ts";
 import { assignCheck } from "../../wire/client-checks.ts";
-import {
-  Challenge,
-  HeaderRelay,
-  Health,
-  Need,
-  Reinstate,
-  Rejoin,
-  reinstateCheck,
-} from "../../wire/composition.ts";
 import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
 import { AssignRequest, type Evidence, type Message, Proposal, Pull } from "../../wire/messages.ts";
+import { Challenge, Health, Reinstate, Rejoin, reinstateCheck } from "../../wire/reinstatement.ts";
 import type { Hash } from "../../wire/value.ts";
 import { batchChecks, valueIn } from "../batch-gate.ts";
 import { COMPOSITION, type OrdererContext } from "../orderer.ts";
+import { HeaderRelay, Need } from "./messages.ts";
 import { orderListOf } from "./order-value.ts";
 import { lowIn } from "./orderer-part.ts";
 

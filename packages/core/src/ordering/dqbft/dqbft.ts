@@ -6,18 +6,10 @@ import type { InstanceId, ReplicaId, SequenceNumber, TimerId } from "../../kerne
 import { invariant } from "../../kernel/invariant.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
-import {
-  Challenge,
-  DQBFT_MESSAGES,
-  HeaderRelay,
-  Health,
-  Need,
-  Reinstate,
-  Rejoin,
-} from "../../wire/composition.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
 import { mergeTables } from "../../wire/message-table.ts";
 import { AssignRequest, type Message, type Status, Vote } from "../../wire/messages.ts";
+import { Challenge, Health, Reinstate, Rejoin } from "../../wire/reinstatement.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import {
   type Batches,
@@ -33,6 +25,7 @@ import {
 import type { DqbftRecipe } from "./authenticator.ts";
 import { createComponents } from "./components.ts";
 import type { FailureHandling } from "./failure-handling.ts";
+import { DQBFT_MESSAGES, HeaderRelay, Need } from "./messages.ts";
 import { NoticeRouter } from "./notice-router.ts";
 import type { OrderPrimary } from "./order-primary.ts";
 import { decodePart, type OrdererPart } from "./orderer-part.ts";

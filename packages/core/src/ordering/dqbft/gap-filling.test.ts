@@ -5,9 +5,9 @@ import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { ROOT } from "../../kernel/ids.ts";
 import { Anchor } from "../../wire/anchor.ts";
-import { Need } from "../../wire/composition.ts";
 import { CheckpointProof } from "../../wire/messages.ts";
 import { GapFilling } from "./gap-filling.ts";
+import { Need } from "./messages.ts";
 import { OrderLog } from "./order-log.ts";
 import { OrderList } from "./order-value.ts";
 

@@ -3,9 +3,9 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop } from "../../wire/batch.ts";
-import { Need } from "../../wire/composition.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { InstanceTable } from "./instances.ts";
+import { Need } from "./messages.ts";
 import type { OrderLog } from "./order-log.ts";
 
 export interface GapFillingOptions {

@@ -1,11 +1,11 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { HeaderRelay } from "../../wire/composition.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import { chosenFor, seedOf } from "../passing-on.ts";
 import type { Headers } from "./headers.ts";
 import type { InstanceTable } from "./instances.ts";
+import { HeaderRelay } from "./messages.ts";
 import type { OrderLog } from "./order-log.ts";
 
 export interface RelaysOptions {

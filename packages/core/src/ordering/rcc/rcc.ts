@@ -12,6 +12,9 @@ import { invariant } from "../../kernel/invariant.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import { assignCheck } from "../../wire/client-checks.ts";
+import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
+import { mergeTables } from "../../wire/message-table.ts";
+import { AssignRequest, type Message, type Proposal, type Status, Vote } from "../../wire/messages.ts";
 import {
   Challenge,
   Health,
@@ -19,10 +22,7 @@ import {
   Reinstate,
   Rejoin,
   reinstateCheck,
-} from "../../wire/composition.ts";
-import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
-import { mergeTables } from "../../wire/message-table.ts";
-import { AssignRequest, type Message, type Proposal, type Status, Vote } from "../../wire/messages.ts";
+} from "../../wire/reinstatement.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
 import { InstanceProgress } from "../dqbft/instance-progress.ts";

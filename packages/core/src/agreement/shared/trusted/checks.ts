@@ -1,19 +1,12 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import { type Anchor, anchorCheck } from "../../../wire/anchor.ts";
+import { Body, FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import { type Check, LATER } from "../../../wire/check.ts";
 import { type Message, type Proposal, Pull } from "../../../wire/messages.ts";
-import {
-  Body,
-  FetchBodies,
-  FetchNewView,
-  FIRST_VIEW_DIGEST,
-  NewView,
-  NewViewAck,
-  ViewChange,
-} from "../../../wire/view-change.ts";
 import { type InstanceAddress, primaryOf } from "../../agreement.ts";
 import { isOfLaterConfiguration, tableOf } from "../configurations.ts";
 import { ackClaim, departureClaim, openingClaim } from "./claims.ts";
+import { FIRST_VIEW_DIGEST, NewView, NewViewAck, ViewChange } from "./messages.ts";
 
 /** Messages that need no signature: requests for data, and values, which are verified by their digests. */
 const UNSIGNED = [Pull, FetchBodies, Body, FetchNewView] as const;

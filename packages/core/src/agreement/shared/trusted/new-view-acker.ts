@@ -1,8 +1,8 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, View } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { type NewView, NewViewAck } from "../../../wire/view-change.ts";
 import { ackClaim } from "./claims.ts";
+import { type NewView, NewViewAck } from "./messages.ts";
 import { ACK_TICKET } from "./tickets.ts";
 import type { Views } from "./views.ts";
 

@@ -1,7 +1,7 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import { present } from "../../../kernel/invariant.ts";
-import type { NewView, ViewChange } from "../../../wire/view-change.ts";
 import { openingClaim } from "./claims.ts";
+import type { NewView, ViewChange } from "./messages.ts";
 import { Opening } from "./opening.ts";
 import { certifyTicket, VIEW_TICKET } from "./tickets.ts";
 import { lowIn, outcomeOf } from "./validity.ts";

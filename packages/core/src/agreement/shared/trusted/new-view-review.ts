@@ -1,5 +1,5 @@
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
-import type { NewView } from "../../../wire/view-change.ts";
+import type { NewView } from "./messages.ts";
 import type { Base } from "./validity.ts";
 import type { Views } from "./views.ts";
 

@@ -1,6 +1,6 @@
 import type { ReplicaId, View } from "../../../kernel/ids.ts";
 import type { Certificate } from "../../../wire/messages.ts";
-import type { KeptNewView, NewView, NewViewAck, ViewChange } from "../../../wire/view-change.ts";
+import type { KeptNewView, NewView, NewViewAck, ViewChange } from "./messages.ts";
 import { type Base, baseOf, FIRST_BASE, follows, isValidViewChange, type Law } from "./validity.ts";
 
 /** Maximum number of NewViews awaiting validation. The lowest view is evicted first. */

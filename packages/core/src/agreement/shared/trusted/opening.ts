@@ -3,7 +3,7 @@ import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { MessageKind, NOTHING, Proposal } from "../../../wire/messages.ts";
 import type { Hash, Value } from "../../../wire/value.ts";
-import { NewView, type ViewChange } from "../../../wire/view-change.ts";
+import { NewView, type ViewChange } from "./messages.ts";
 import type { Certified } from "./phase.ts";
 import type { ViewStart } from "./validity.ts";
 

@@ -5,11 +5,11 @@ import { FaultModel } from "../../../kernel/fault-model.ts";
 import type { View } from "../../../kernel/ids.ts";
 import { LATER } from "../../../wire/check.ts";
 import { statementOf } from "../../../wire/claim.ts";
-import { FIRST_VIEW_DIGEST, NewView, NewViewAck, ViewChange } from "../../../wire/view-change.ts";
 import type { InstanceAddress, Members } from "../../agreement.ts";
 import { successorOf } from "../configurations.ts";
 import { viewChecks } from "./checks.ts";
 import { departureClaim, openingClaim } from "./claims.ts";
+import { FIRST_VIEW_DIGEST, NewView, NewViewAck, ViewChange } from "./messages.ts";
 import { baseOf, FIRST_BASE, isValidViewChange, type Law } from "./validity.ts";
 import { ViewPosition } from "./view-position.ts";
 

@@ -1,5 +1,5 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
-import { FetchBodies } from "../../../wire/view-change.ts";
+import { FetchBodies } from "../../../wire/catch-up.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import type { CatchUpRules } from "../catch-up.ts";
 import type { TrustedSlot } from "./slot.ts";

@@ -4,6 +4,7 @@ import type { ReplicaId, SequenceNumber, Ticket, TimerId, View } from "../../../
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import { noop } from "../../../wire/batch.ts";
+import type { Body, FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import {
   Certificate,
   type Evidence,
@@ -14,18 +15,10 @@ import {
   Vote,
 } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import {
-  type Body,
-  type FetchBodies,
-  type FetchNewView,
-  type NewView,
-  type NewViewAck,
-  type ViewChange,
-  ViewState,
-} from "../../../wire/view-change.ts";
 import type { Agreement, AgreementContext, Standing } from "../../agreement.ts";
 import { Bodies } from "../bodies.ts";
 import { successorOf } from "../configurations.ts";
+import { type NewView, type NewViewAck, type ViewChange, ViewState } from "./messages.ts";
 import { Ordering } from "./ordering.ts";
 import type { OrderingEvents, PhaseFactory } from "./phase.ts";
 import type { TrustedSlot } from "./slot.ts";

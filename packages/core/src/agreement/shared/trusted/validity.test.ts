@@ -6,7 +6,7 @@ import { Anchor } from "../../../wire/anchor.ts";
 import { CheckpointProof, MessageKind, Proposal } from "../../../wire/messages.ts";
 import type { CounterValue } from "../../../wire/statement.ts";
 import type { Hash } from "../../../wire/value.ts";
-import { type CounterStep, FIRST_VIEW_DIGEST, NewView, ViewChange } from "../../../wire/view-change.ts";
+import { type CounterStep, FIRST_VIEW_DIGEST, NewView, ViewChange } from "./messages.ts";
 import {
   type Base,
   baseOf,

@@ -3,13 +3,8 @@ import { present } from "../../../kernel/invariant.ts";
 import { type Anchor, newestAnchor } from "../../../wire/anchor.ts";
 import type { Proposal } from "../../../wire/messages.ts";
 import { type CounterValue, compareCounterValues } from "../../../wire/statement.ts";
-import {
-  type CounterStep,
-  FIRST_VIEW_DIGEST,
-  type NewView,
-  type ViewChange,
-} from "../../../wire/view-change.ts";
 import { FIRST_STANDING, faded, type InstanceAddress, type Standing } from "../../agreement.ts";
+import { type CounterStep, FIRST_VIEW_DIGEST, type NewView, type ViewChange } from "./messages.ts";
 
 /** The fixed parameters with which one instance validates ViewChanges and NewViews. */
 export interface Law extends Pick<InstanceAddress, "lowOf" | "probation"> {

@@ -2,15 +2,9 @@ import type { JobResult } from "../../../effects/effects.ts";
 import type { SequenceNumber, View } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { NOTHING } from "../../../wire/messages.ts";
-import {
-  CHAIN_MAX,
-  type CounterStep,
-  FIRST_VIEW_DIGEST,
-  ViewChange,
-  type ViewState,
-} from "../../../wire/view-change.ts";
 import { tableOf } from "../configurations.ts";
 import { departureClaim } from "./claims.ts";
+import { CHAIN_MAX, type CounterStep, FIRST_VIEW_DIGEST, ViewChange, type ViewState } from "./messages.ts";
 import { VIEW_TICKET } from "./tickets.ts";
 import type { Views } from "./views.ts";
 

@@ -1,5 +1,5 @@
 import type { ReplicaId, View } from "../../../kernel/ids.ts";
-import type { ViewChange } from "../../../wire/view-change.ts";
+import type { ViewChange } from "./messages.ts";
 
 /**
  * The received ViewChanges. Keeps two per replica: its newest, and the one for the view to which this replica

@@ -1,18 +1,13 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, SequenceNumber, Ticket, TimerId, View } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import type { FetchNewView } from "../../../wire/catch-up.ts";
 import type { Certificate, Proposal } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import {
-  type FetchNewView,
-  type NewView,
-  type NewViewAck,
-  type ViewChange,
-  ViewState,
-} from "../../../wire/view-change.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { isOfLaterConfiguration, successorOf } from "../configurations.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
+import { type NewView, type NewViewAck, type ViewChange, ViewState } from "./messages.ts";
 import { NewViewAcker } from "./new-view-acker.ts";
 import { NewViewBuilder } from "./new-view-builder.ts";
 import { findNextBase, gatherValues, judgeNewViews } from "./new-view-review.ts";

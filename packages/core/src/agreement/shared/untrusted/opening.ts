@@ -1,7 +1,7 @@
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
+import { BODIES_MAX, FetchBodies } from "../../../wire/catch-up.ts";
 import { NOTHING } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import { BODIES_MAX, FetchBodies } from "../../../wire/view-change.ts";
 import type { Held } from "./change-store.ts";
 import type { Change } from "./changes.ts";
 import { headerClaim, newViewClaim } from "./claims.ts";

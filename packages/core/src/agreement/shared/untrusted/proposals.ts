@@ -1,9 +1,9 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import { Body } from "../../../wire/catch-up.ts";
 import { type Evidence, type Message, MessageKind, NOTHING, Proposal, Pull } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import { Body } from "../../../wire/view-change.ts";
 import { Verdict } from "../../agreement.ts";
 import type { Change } from "./changes.ts";
 import { headerClaim } from "./claims.ts";

@@ -1,13 +1,13 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest, InstanceId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { ANCHOR, anchorCheck } from "../../../wire/anchor.ts";
+import { Body, FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import type { Check } from "../../../wire/check.ts";
 import type { StatementClaim } from "../../../wire/claim.ts";
 import * as field from "../../../wire/fields.ts";
 import { containedOf, type MessageTable, mergeTables } from "../../../wire/message-table.ts";
 import { type Message, type MessageKind, NOTHING, Proposal, Pull } from "../../../wire/messages.ts";
 import type { Hash } from "../../../wire/value.ts";
-import { Body, FetchBodies, FetchNewView } from "../../../wire/view-change.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { faded, type InstanceAddress } from "../../agreement.ts";
 import type { Change, ChangeRules, Forward } from "./changes.ts";

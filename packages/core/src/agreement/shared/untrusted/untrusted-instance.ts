@@ -3,6 +3,7 @@ import type { ReplicaId, SequenceNumber, Ticket, TimerId, View } from "../../../
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
+import type { Body, FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import {
   type Evidence,
   type Message,
@@ -12,7 +13,6 @@ import {
   Vote,
 } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import type { Body, FetchBodies, FetchNewView } from "../../../wire/view-change.ts";
 import type { Agreement, Standing } from "../../agreement.ts";
 import { Bodies } from "../bodies.ts";
 import type { Change, Forward } from "./changes.ts";

@@ -1,8 +1,8 @@
 import type { ReplicaId, SequenceNumber, TimerId, View } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import type { FetchNewView } from "../../../wire/catch-up.ts";
 import type { Value } from "../../../wire/value.ts";
-import type { FetchNewView } from "../../../wire/view-change.ts";
 import { pullPause } from "../catch-up.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { ChangeStore, type Held } from "./change-store.ts";

@@ -1,27 +1,23 @@
-import { DIGEST_BYTES, REPLICAS_MAX } from "../kernel/ids.ts";
-import { present } from "../kernel/invariant.ts";
-import { ANCHOR, type Anchor } from "./anchor.ts";
-import { PROPOSAL, readHeader, writeHeader } from "./common-codecs.ts";
-import { certificate, codecOf, digest, list, made, messageOf, u16, u48, value } from "./fields.ts";
-import { LIMITS } from "./limits.ts";
-import { containedOf, type MessageCodec, type MessageTable } from "./message-table.ts";
-import { Certificate, type Message, MessageKind, type Proposal } from "./messages.ts";
-import { DecodeError, type Reader } from "./reader.ts";
-import type { Hash } from "./value.ts";
+import { REPLICAS_MAX } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { ANCHOR, type Anchor } from "../../../wire/anchor.ts";
+import { PROPOSAL, readHeader, writeHeader } from "../../../wire/common-codecs.ts";
+import { certificate, codecOf, digest, list, made, u16, u48 } from "../../../wire/fields.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { containedOf, type MessageCodec, type MessageTable } from "../../../wire/message-table.ts";
+import { Certificate, type Message, MessageKind, type Proposal } from "../../../wire/messages.ts";
+import { DecodeError, type Reader } from "../../../wire/reader.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
 import {
-  BODIES_MAX,
-  Body,
   CHAIN_MAX,
   COUNTER_STEP,
-  FetchBodies,
-  FetchNewView,
   type KeptNewView,
   NewView,
   NewViewAck,
   ViewChange,
   ViewState,
-} from "./view-change.ts";
-import { Writer } from "./writer.ts";
+} from "./messages.ts";
 
 /**
  * Maximum number of headers in one ViewChange or NewView. It equals the largest window for which a trusted
@@ -320,28 +316,4 @@ export const TRUSTED_MESSAGES: MessageTable = {
     roles: ["view-change"],
   },
   [MessageKind.ViewState]: { name: "ViewState", ...packed(packState, unpackState), log: "state" },
-};
-
-/**
- * The messages by which a replica fetches values and views that it has missed, in every agreement protocol.
- */
-export const CATCH_UP_MESSAGES: MessageTable = {
-  [MessageKind.FetchBodies]: {
-    name: "FetchBodies",
-    limited: true,
-    ...messageOf(
-      { digests: list(digest, BODIES_MAX, DIGEST_BYTES) },
-      ({ digests }) => new FetchBodies(digests),
-    ),
-  },
-  [MessageKind.Body]: {
-    name: "Body",
-    roles: ["answer"],
-    ...messageOf({ value }, (fields) => new Body(fields.value)),
-  },
-  [MessageKind.FetchNewView]: {
-    name: "FetchNewView",
-    limited: true,
-    ...messageOf({ view: u48 }, ({ view }) => new FetchNewView(view)),
-  },
 };

@@ -1,49 +1,14 @@
 import { type InstanceId, type ReplicaId, ROOT, type SequenceNumber, type View } from "../kernel/ids.ts";
 import type { Check } from "./check.ts";
 import type { StatementClaim } from "./claim.ts";
-import { readHeader, readHeaderKind, writeHeader } from "./common-codecs.ts";
 import { certificate, messageOf, u16, u48 } from "./fields.ts";
 import type { MessageTable } from "./message-table.ts";
-import { type Message, MessageKind, type Proposal } from "./messages.ts";
+import { type Message, MessageKind } from "./messages.ts";
 import { Writer } from "./writer.ts";
 
 const REINSTATE_TAG = 0x5249; // "RI"
 
-/**
- * Relays the header of a D-proposal (DQBFT 3.2.4). The header's certificate authenticates it, and the batch
- * can be fetched from the sender.
- */
-export class HeaderRelay implements Message {
-  readonly kind: MessageKind = MessageKind.HeaderRelay;
-  readonly instance: InstanceId;
-  readonly header: Proposal;
-
-  constructor(instance: InstanceId, header: Proposal) {
-    this.instance = instance;
-    this.header = header;
-  }
-}
-
-/**
- * Reports that a slot of a D-instance is ordered, but not decided at the sender (dqbft.md 4.5). The message
- * carries no proof. A receiver that has not decided the ordering O-slot obtains that slot, with its proof,
- * through the O-instance. If f + 1 replicas report the same slot, at least one of them is correct.
- */
-export class Need implements Message {
-  readonly kind: MessageKind = MessageKind.Need;
-  readonly instance: InstanceId;
-  readonly seq: SequenceNumber;
-  /** The sender's decided prefix of the O-instance, in which the slot is ordered. */
-  readonly ordered: SequenceNumber;
-
-  constructor(fields: Omit<Need, "kind">) {
-    this.instance = fields.instance;
-    this.seq = fields.seq;
-    this.ordered = fields.ordered;
-  }
-}
-
-/** The sender asks to be the primary of its own D-instance again (DQBFT 3.2.5, dqbft.md 6). */
+/** The sender asks to be the primary of its own instance again, in DQBFT or RCC (DQBFT 3.2.5, dqbft.md 6). */
 export class Rejoin implements Message {
   readonly kind: MessageKind = MessageKind.Rejoin;
   readonly nonce: number;
@@ -76,7 +41,7 @@ export class Health implements Message {
 }
 
 /**
- * A vote to return a D-instance to its home replica in `view`. The vote is signed, so that f + 1 votes can be
+ * A vote to return an instance to its home replica in `view`. The vote is signed, so that f + 1 votes can be
  * forwarded as proof (dqbft.md 6).
  */
 export class Reinstate implements Message {
@@ -120,29 +85,5 @@ export const REINSTATEMENT_MESSAGES: MessageTable = {
   [MessageKind.Reinstate]: {
     name: "Reinstate",
     ...messageOf({ instance: u16, view: u48, signer: u16, certificate }, (fields) => new Reinstate(fields)),
-  },
-};
-
-export const DQBFT_MESSAGES: MessageTable = {
-  ...REINSTATEMENT_MESSAGES,
-  [MessageKind.HeaderRelay]: {
-    name: "HeaderRelay",
-    write(message, out) {
-      const { instance, header } = message as HeaderRelay;
-      out.u16(instance).u8(header.kind);
-      writeHeader(header, out);
-    },
-    read(_kind, input, _hash, table) {
-      const instance = input.u16();
-      return new HeaderRelay(instance, readHeader(readHeaderKind(input, table), input));
-    },
-    contains(message) {
-      const { instance, header } = message as HeaderRelay;
-      return [{ instance, message: header }];
-    },
-  },
-  [MessageKind.Need]: {
-    name: "Need",
-    ...messageOf({ instance: u16, seq: u48, ordered: u48 }, (fields) => new Need(fields)),
   },
 };

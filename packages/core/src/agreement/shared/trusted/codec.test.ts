@@ -1,13 +1,14 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
-import { decodeFrame, encodeFrame } from "../frames.ts";
-import { LIMITS } from "./limits.ts";
-import { MessageKind, Proposal } from "./messages.ts";
-import { DecodeError } from "./reader.ts";
-import { PROTOCOL_VERSION } from "./statement.ts";
-import type { Hash } from "./value.ts";
-import { FetchBodies, FIRST_VIEW_DIGEST, NewView, ViewChange } from "./view-change.ts";
-import { Writer } from "./writer.ts";
+import { decodeFrame, encodeFrame } from "../../../frames.ts";
+import { FetchBodies } from "../../../wire/catch-up.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { MessageKind, Proposal } from "../../../wire/messages.ts";
+import { DecodeError } from "../../../wire/reader.ts";
+import { PROTOCOL_VERSION } from "../../../wire/statement.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { FIRST_VIEW_DIGEST, NewView, ViewChange } from "./messages.ts";
 
 const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary");
 const digest = (name: string): string => hash(new TextEncoder().encode(name));

@@ -1,18 +1,16 @@
-import type { Digest, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
-import { ANCHOR, type Anchor } from "./anchor.ts";
-import { writeHeader } from "./common-codecs.ts";
-import { certificate, digest, type Field, nullable, record, u48 } from "./fields.ts";
-import { type Certificate, type Message, MessageKind, type Proposal } from "./messages.ts";
-import type { CounterValue } from "./statement.ts";
-import type { Hash, Value } from "./value.ts";
-import { Writer } from "./writer.ts";
+import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
+import { ANCHOR, type Anchor } from "../../../wire/anchor.ts";
+import { writeHeader } from "../../../wire/common-codecs.ts";
+import { certificate, digest, type Field, nullable, record, u48 } from "../../../wire/fields.ts";
+import { type Certificate, type Message, MessageKind, type Proposal } from "../../../wire/messages.ts";
+import type { CounterValue } from "../../../wire/statement.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
 
 /** The digest that stands for the NewView of view 0, which has no NewView message. */
 export const FIRST_VIEW_DIGEST: Digest = "\0".repeat(32);
 /** Maximum number of counter steps since the base view. Each consecutive failed view adds one step. */
 export const CHAIN_MAX = 1024;
-/** The maximum number of digests in one {@link FetchBodies}. */
-export const BODIES_MAX = 64;
 
 /**
  * One step of a replica's ordering counter: its continuing certificate at `[to|0]`, which reveals the
@@ -198,36 +196,6 @@ export class ViewState implements Message {
     this.chain = fields.chain;
     this.own = fields.own;
     this.opening = fields.opening;
-  }
-}
-
-/** Asks for values by their digests. */
-export class FetchBodies implements Message {
-  readonly kind: MessageKind = MessageKind.FetchBodies;
-  readonly digests: readonly Digest[];
-
-  constructor(digests: readonly Digest[]) {
-    this.digests = digests;
-  }
-}
-
-/** A value, in answer to {@link FetchBodies}. */
-export class Body implements Message {
-  readonly kind: MessageKind = MessageKind.Body;
-  readonly value: Value;
-
-  constructor(value: Value) {
-    this.value = value;
-  }
-}
-
-/** Asks for the NewView of a view and the evidence that the view is established. */
-export class FetchNewView implements Message {
-  readonly kind: MessageKind = MessageKind.FetchNewView;
-  readonly view: View;
-
-  constructor(view: View) {
-    this.view = view;
   }
 }
 
