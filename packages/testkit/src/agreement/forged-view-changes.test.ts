@@ -11,7 +11,7 @@ import {
   ViewChange,
 } from "@destiny/core/agreement/shared/trusted/messages";
 import { NewViewStore } from "@destiny/core/agreement/shared/trusted/new-view-store";
-import type { Law } from "@destiny/core/agreement/shared/trusted/validity";
+import type { ValidityRules } from "@destiny/core/agreement/shared/trusted/validity";
 import { outcomeOf } from "@destiny/core/agreement/shared/trusted/validity";
 import type { JobResult } from "@destiny/core/effects/effects";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -48,7 +48,7 @@ interface Said {
  * Three replicas, one instance, whose primary of view v is replica v mod 3.
  */
 class Counterfeit {
-  readonly law: Law = {
+  readonly law: ValidityRules = {
     lowOf,
     oldestBase: () => 0,
     probation: () => 0,

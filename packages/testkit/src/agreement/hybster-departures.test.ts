@@ -8,7 +8,7 @@ import {
   FIRST_BASE,
   follows,
   isValidViewChange,
-  type Law,
+  type ValidityRules,
 } from "@destiny/core/agreement/shared/trusted/validity";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { View } from "@destiny/core/kernel/ids";
@@ -19,7 +19,7 @@ import { RANDOM_RUN_WINDOW, randomRuns } from "./random-runs.ts";
 
 const SEEDS = 8;
 
-const LAW: Law = {
+const LAW: ValidityRules = {
   window: RANDOM_RUN_WINDOW,
   lowOf: ({ part }) => new Reader(part).u48(),
   probation: (count) => 2 * count,

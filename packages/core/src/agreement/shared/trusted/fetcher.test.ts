@@ -36,7 +36,7 @@ function open(): { fetcher: Fetcher; effects: Effect[]; asked: () => string[] } 
 
 function want(fetcher: Fetcher, seqs: readonly number[], source: number): void {
   for (const seq of seqs) fetcher.body(header(seq), source);
-  fetcher.settleBodies();
+  fetcher.finishListing();
 }
 
 test("values are asked for a few at a time, the next as soon as one is here", () => {
@@ -45,7 +45,7 @@ test("values are asked for a few at a time, the next as soon as one is here", ()
   want(fetcher, all, 1);
   expect(asked()).toEqual(["1 4"]);
   for (const seq of all) {
-    expect(fetcher.gotBody(digest(seq))).toEqual([header(seq)]);
+    expect(fetcher.onBodyReceived(digest(seq))).toEqual([header(seq)]);
     expect(asked()).toEqual(seq <= 16 ? ["1 1"] : []);
   }
   expect(fetcher.any).toBe(false);
@@ -60,7 +60,7 @@ test("who serves is not given up, who does not is", () => {
   );
   for (let seq = 1; seq <= 20; seq += 1) {
     fetcher.tick();
-    fetcher.gotBody(digest(seq));
+    fetcher.onBodyReceived(digest(seq));
   }
   expect(fetcher.any).toBe(true);
   asked();
@@ -72,21 +72,21 @@ test("who serves is not given up, who does not is", () => {
 
 test("what was not asked for is not wanted, and what is not wanted any more is not asked for", () => {
   const { fetcher, asked } = open();
-  expect(fetcher.gotBody(digest(1))).toEqual([]);
+  expect(fetcher.onBodyReceived(digest(1))).toEqual([]);
   want(fetcher, [1, 2], 1);
   want(fetcher, [2], 1);
   expect(asked()).toEqual(["1 2"]);
-  expect(fetcher.gotBody(digest(1))).toEqual([]);
+  expect(fetcher.onBodyReceived(digest(1))).toEqual([]);
 });
 
 test("a NewView is asked for at its source, then at all, and not for ever", () => {
   const { fetcher, asked } = open();
   fetcher.view(5, 2);
-  fetcher.viewNow(5, 1);
+  fetcher.requestViewNow(5, 1);
   expect(asked()).toEqual([]);
-  fetcher.viewNow(6, 1);
+  fetcher.requestViewNow(6, 1);
   expect(asked()).toEqual(["1 view 6"]);
-  fetcher.gotView(6);
+  fetcher.onViewReceived(6);
   for (let i = 0; i < 7; i += 1) fetcher.tick();
   expect(asked()).toEqual(["2 view 5", "2 view 5", "all view 5", "all view 5", "all view 5", "all view 5"]);
   expect(fetcher.any).toBe(false);

@@ -28,7 +28,7 @@ export class Fetcher {
   #bodies = new Map<Digest, MissingValue>();
   /** The digests of the values that were requested since the last tick. */
   readonly #requestedDigests = new Set<Digest>();
-  /** The missing values listed so far in the current pass. `settleBodies` moves them to `#bodies`. */
+  /** The missing values listed so far in the current pass. `finishListing` moves them to `#bodies`. */
   #listedBodies = new Map<Digest, MissingValue>();
 
   constructor(port: Port, self: ReplicaId, n: number) {
@@ -52,13 +52,13 @@ export class Fetcher {
   }
 
   /** Requests a NewView immediately, unless it is already wanted. */
-  viewNow(view: View, source: ReplicaId): void {
+  requestViewNow(view: View, source: ReplicaId): void {
     const known = this.#views.has(view);
     this.view(view, source);
     if (!known) this.#send(source, new FetchNewView(view));
   }
 
-  gotView(view: View): void {
+  onViewReceived(view: View): void {
     this.#views.delete(view);
   }
 
@@ -69,7 +69,7 @@ export class Fetcher {
 
   /**
    * Lists a missing value in the current pass. A value that is still missing must be listed in every pass,
-   * because {@link settleBodies} forgets the others.
+   * because {@link finishListing} forgets the others.
    */
   body(header: Proposal, source: ReplicaId): void {
     const { digest } = header;
@@ -80,7 +80,7 @@ export class Fetcher {
   }
 
   /** Ends the pass that lists missing values: requests the new ones and forgets those no longer listed. */
-  settleBodies(): void {
+  finishListing(): void {
     this.#bodies = this.#listedBodies;
     this.#listedBodies = new Map();
     for (const digest of this.#requestedDigests)
@@ -89,7 +89,7 @@ export class Fetcher {
   }
 
   /** Returns the headers that were waiting for a received value, and requests the next missing values. */
-  gotBody(digest: Digest): readonly Proposal[] {
+  onBodyReceived(digest: Digest): readonly Proposal[] {
     const want = this.#bodies.get(digest);
     if (want === undefined) return [];
     this.#bodies.delete(digest);

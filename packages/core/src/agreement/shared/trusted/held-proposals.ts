@@ -52,7 +52,7 @@ export class HeldProposals {
   /**
    * The slot's Prepare that arrived before the base view's NewView, if it is consistent with that NewView.
    */
-  promoted({ seq, later }: TrustedSlot): Proposal | null {
+  earlyPrepareOf({ seq, later }: TrustedSlot): Proposal | null {
     const { view, maximum, extension } = this.#position.base.standing;
     return later?.view === view && later.extension === extension && seq > maximum ? later : null;
   }

@@ -47,7 +47,7 @@ export class NewViewAcker {
   }
 
   /** Sends the ack of the base view to a peer, which can then fetch that view's NewView. */
-  tellBase(to: ReplicaId): void {
+  sendBaseAck(to: ReplicaId): void {
     const ack = this.#acks.get(this.#views.position.baseView);
     if (ack !== undefined) this.#views.context.port.send(to, ack);
   }

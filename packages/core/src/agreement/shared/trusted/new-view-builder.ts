@@ -39,7 +39,7 @@ export class NewViewBuilder {
     // possible, because each new ViewChange adds a counter step, and their number is limited.
     if (lowIn(position.law, own.anchor) < ordering.low) return this.#viewChangeBuilder.renew();
     const chosen = usable.slice(0, context.faults.oneCorrect);
-    if (newViews.canBear(chosen)) this.#begin(chosen);
+    if (newViews.hasFewDependencies(chosen)) this.#begin(chosen);
   }
 
   /**
@@ -52,7 +52,7 @@ export class NewViewBuilder {
     const { newViews, fetcher, position, ordering } = this.#views;
     const judgement = newViews.judgeViewChange(viewChange);
     if ("missing" in judgement) {
-      if (!newViews.has(judgement.missing)) fetcher.viewNow(judgement.missing, sender);
+      if (!newViews.has(judgement.missing)) fetcher.requestViewNow(judgement.missing, sender);
       return false;
     }
     if (!judgement.valid || base > position.baseView) return false;

@@ -9,18 +9,18 @@ import type { Views } from "./views.ts";
  * that needs acks before it may become a base, because it depends on too many unestablished NewViews; or null.
  */
 export function judgeNewViews({ newViews, fetcher, context, position }: Views): NewView | null {
-  let heavy: NewView | null = null;
+  let unestablished: NewView | null = null;
   for (const view of newViews.candidates) {
     const source = newViews.sourceOf(view);
     const judgement = newViews.judge(view);
     if ("missing" in judgement) {
       const { missing } = judgement;
-      if (source !== null && !newViews.has(missing)) fetcher.viewNow(missing, source);
+      if (source !== null && !newViews.has(missing)) fetcher.requestViewNow(missing, source);
     } else if (!judgement.valid) {
       context.port.report(position.primary(view), Misbehaviour.BadEvidence);
-    } else heavy = judgement.heavy ?? heavy;
+    } else unestablished = judgement.unestablished ?? unestablished;
   }
-  return heavy;
+  return unestablished;
 }
 
 /** The newest valid NewView above the base whose values are all here, or null. Requests missing values. */

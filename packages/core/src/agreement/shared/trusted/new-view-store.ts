@@ -1,7 +1,7 @@
 import type { ReplicaId, View } from "../../../kernel/ids.ts";
 import type { Certificate } from "../../../wire/messages.ts";
 import type { KeptNewView, NewView, NewViewAck, ViewChange } from "./messages.ts";
-import { type Base, baseOf, FIRST_BASE, follows, isValidViewChange, type Law } from "./validity.ts";
+import { type Base, baseOf, FIRST_BASE, follows, isValidViewChange, type ValidityRules } from "./validity.ts";
 
 /** Maximum number of NewViews awaiting validation. The lowest view is evicted first. */
 const CANDIDATES_MAX = 32;
@@ -15,9 +15,9 @@ const AHEAD_MAX = 32;
  * a base only once it is established itself. This bounds storage, and since all correct replicas obey the
  * limit, none rejects another's base.
  */
-const RESTS_MAX = 16;
+const DEPENDENCIES_MAX = 16;
 /** Maximum number of NewViews of one instance in memory, not counting established dependencies. */
-export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + RESTS_MAX + 1;
+export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + DEPENDENCIES_MAX + 1;
 /** Maximum number of acks kept per sender. */
 const ACKS_MAX = 4;
 
@@ -30,10 +30,12 @@ interface ValidNewView {
 }
 
 /**
- * The result of validating a message: a verdict, or the view whose NewView is needed first. `heavy` is a
- * valid NewView that exceeds `RESTS_MAX`, and which stays a candidate until it is established.
+ * The result of validating a message: a verdict, or the view whose NewView is needed first. `unestablished` is a
+ * valid NewView that exceeds `DEPENDENCIES_MAX`, and which stays a candidate until it is established.
  */
-export type Judgement = { readonly valid: boolean; readonly heavy?: NewView } | { readonly missing: View };
+export type Judgement =
+  | { readonly valid: boolean; readonly unestablished?: NewView }
+  | { readonly missing: View };
 
 /**
  * Keeps the valid NewViews, the candidates awaiting validation, and their acks (hybster.md 6.2). Each
@@ -42,7 +44,7 @@ export type Judgement = { readonly valid: boolean; readonly heavy?: NewView } | 
  * have acknowledged it or a slot was decided in its view.
  */
 export class NewViewStore {
-  readonly #law: Law;
+  readonly #law: ValidityRules;
   readonly #oneCorrect: number;
   readonly #validNewViews = new Map<View, ValidNewView>();
   readonly #candidates = new Map<View, { readonly newView: NewView; readonly from: ReplicaId }>();
@@ -52,7 +54,7 @@ export class NewViewStore {
   /** The commit certificate with the highest view seen so far. */
   #highestCommit: Certificate | null = null;
 
-  constructor(law: Law, oneCorrect: number) {
+  constructor(law: ValidityRules, oneCorrect: number) {
     this.#law = law;
     this.#oneCorrect = oneCorrect;
   }
@@ -114,7 +116,7 @@ export class NewViewStore {
 
   /**
    * Validates a candidate by recomputing it from its ViewChanges, unless it is established. A valid candidate
-   * becomes known unless it exceeds `RESTS_MAX`. An invalid one is dropped.
+   * becomes known unless it exceeds `DEPENDENCIES_MAX`. An invalid one is dropped.
    */
   judge(view: View): Judgement {
     const newView = this.#candidates.get(view)?.newView;
@@ -128,10 +130,10 @@ export class NewViewStore {
       const judgement = this.judgeViewChange(viewChange);
       if (!("valid" in judgement && judgement.valid)) return this.#refuse(view);
     }
-    if (this.canBear(newView.viewChanges)) {
+    if (this.hasFewDependencies(newView.viewChanges)) {
       return follows(this.#law, newView, bases) ? this.#accept(newView) : this.#refuse(view);
     }
-    return follows(this.#law, newView, bases) ? { valid: true, heavy: newView } : this.#refuse(view);
+    return follows(this.#law, newView, bases) ? { valid: true, unestablished: newView } : this.#refuse(view);
   }
 
   judgeViewChange(viewChange: ViewChange): Judgement {
@@ -192,10 +194,10 @@ export class NewViewStore {
     return [...needed].map((view) => this.kept(view)).filter((each) => each !== null);
   }
 
-  /** Whether a NewView built from these ViewChanges depends on at most `RESTS_MAX` unestablished NewViews. */
-  canBear(viewChanges: readonly ViewChange[]): boolean {
+  /** Whether a NewView built from these ViewChanges depends on at most `DEPENDENCIES_MAX` unestablished NewViews. */
+  hasFewDependencies(viewChanges: readonly ViewChange[]): boolean {
     const needed = this.neededFor(viewChanges.map(({ base }) => base));
-    return needed.filter(({ newView }) => !this.#isEstablished(newView)).length <= RESTS_MAX;
+    return needed.filter(({ newView }) => !this.#isEstablished(newView)).length <= DEPENDENCIES_MAX;
   }
 
   /**

@@ -317,7 +317,7 @@ export class Ordering<Slot extends TrustedSlot> {
   }
 
   #rebaseSlot(slot: Slot, again: Proposal | null): void {
-    const proposal = again ?? this.held.promoted(slot);
+    const proposal = again ?? this.held.earlyPrepareOf(slot);
     slot.rebase(proposal, !this.position.active);
     if (slot.later !== null && slot.later.view <= this.view) slot.later = null;
     if (again !== null && again.value !== null) persistProposal(this.context.port, slot, again);

@@ -10,7 +10,7 @@ import { successorOf } from "../configurations.ts";
 import { viewChecks } from "./checks.ts";
 import { departureClaim, openingClaim } from "./claims.ts";
 import { FIRST_VIEW_DIGEST, NewView, NewViewAck, ViewChange } from "./messages.ts";
-import { baseOf, FIRST_BASE, isValidViewChange, type Law } from "./validity.ts";
+import { baseOf, FIRST_BASE, isValidViewChange, type ValidityRules } from "./validity.ts";
 import { ViewPosition } from "./view-position.ts";
 
 // The broken variants of hybster.md 14 on re-admission, rule by rule. Replica 2 of three was admitted with configuration 1.
@@ -34,7 +34,7 @@ function addressOf(members: Partial<Members> = {}): InstanceAddress {
   return { instance: 0, home: 0, faults, members: all, lowOf: () => 0, probation: () => 0, hash };
 }
 
-const law: Law = {
+const law: ValidityRules = {
   ...{ lowOf: () => 0, probation: () => 0, window: 16, noop: hash(none) },
   oldestBase: (sender, to) => (sender === ADMITTED && to >= first ? first : 0),
 };

@@ -44,7 +44,7 @@ export class Resends {
   }
 
   /** Restarts the timer with the shortest delay, so that a new request does not inherit the backoff. */
-  hurry(): void {
+  restartAtShortestDelay(): void {
     this.#attempts = 0;
     if (this.#isTimerSet) this.#context.port.cancelTimer(RESEND_TIMER);
     this.#isTimerSet = false;

@@ -13,8 +13,8 @@ import {
   FIRST_BASE,
   follows,
   isValidViewChange,
-  type Law,
   outcomeOf,
+  type ValidityRules,
 } from "./validity.ts";
 
 fc.configureGlobal({ seed: 1, numRuns: 300 });
@@ -23,7 +23,7 @@ const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary"
 const digest = (name: string): string => hash(new TextEncoder().encode(name));
 const NOTHING = new Uint8Array(0);
 const WINDOW = 16;
-const law: Law = {
+const law: ValidityRules = {
   oldestBase: () => 0,
   lowOf: (anchor) => anchor.seq,
   probation: (count) => 4 * count,

@@ -7,7 +7,7 @@ import { FIRST_STANDING, faded, type InstanceAddress, type Standing } from "../.
 import { type CounterStep, FIRST_VIEW_DIGEST, type NewView, type ViewChange } from "./messages.ts";
 
 /** The fixed parameters with which one instance validates ViewChanges and NewViews. */
-export interface Law extends Pick<InstanceAddress, "lowOf" | "probation"> {
+export interface ValidityRules extends Pick<InstanceAddress, "lowOf" | "probation"> {
   readonly window: number;
   /**
    * The lowest base allowed in a ViewChange from `sender` to view `to`: the first view of the configuration
@@ -44,12 +44,12 @@ export interface ViewStart {
 /**
  * The last slot that an anchor covers, or 0 without one. The message checks have already verified the anchor.
  */
-export function lowIn(law: Pick<Law, "lowOf">, anchor: Anchor | null): SequenceNumber {
+export function lowIn(law: Pick<ValidityRules, "lowOf">, anchor: Anchor | null): SequenceNumber {
   return anchor === null ? 0 : present(law.lowOf(anchor), "a verified anchor must have a valid page");
 }
 
 /** Reads a base from a NewView without validating it. {@link follows} does the validation. */
-export function baseOf(law: Law, newView: NewView): Base {
+export function baseOf(law: ValidityRules, newView: NewView): Base {
   const low = lowIn(law, newView.anchor);
   const { view, count } = newView;
   const maximum = Math.max(low, newView.prepares.at(-1)?.seq ?? 0);
@@ -62,7 +62,7 @@ export function baseOf(law: Law, newView: NewView): Base {
  * on `base`, the valid NewView that the message names, so all correct replicas agree. A faulty replica cannot
  * produce a valid ViewChange if it skipped values of its trusted counter or omits a Prepare that it signed.
  */
-export function isValidViewChange(law: Law, viewChange: ViewChange, base: Base): boolean {
+export function isValidViewChange(law: ValidityRules, viewChange: ViewChange, base: Base): boolean {
   const { oLast, prepares } = viewChange;
   if (viewChange.base !== base.standing.view) return false;
   // The sender cannot show what its former identity signed before the admission (hybster.md 10.1).
@@ -105,7 +105,7 @@ function equal(a: CounterValue, b: CounterValue): boolean {
 
 /** Computes the content of the NewView for `view` from valid ViewChanges and their bases (hybster.md 6.4). */
 export function outcomeOf(
-  law: Law,
+  law: ValidityRules,
   view: View,
   viewChanges: readonly ViewChange[],
   bases: ReadonlyMap<View, Base>,
@@ -133,7 +133,7 @@ function newestPrepares(viewChanges: readonly ViewChange[]): ReadonlyMap<Sequenc
 }
 
 /** Whether a NewView matches the result recomputed from its ViewChanges, which must all be valid. */
-export function follows(law: Law, newView: NewView, bases: ReadonlyMap<View, Base>): boolean {
+export function follows(law: ValidityRules, newView: NewView, bases: ReadonlyMap<View, Base>): boolean {
   const outcome = outcomeOf(law, newView.view, newView.viewChanges, bases);
   const { anchor, prepares, count } = newView;
   const sameAnchor = anchor?.seq === outcome.anchor?.seq && anchor?.proof.root === outcome.anchor?.proof.root;

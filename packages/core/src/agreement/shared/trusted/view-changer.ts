@@ -95,9 +95,9 @@ export class ViewChanger {
   }
 
   onViewChange(from: ReplicaId, viewChange: ViewChange): void {
-    if (viewChange.to <= this.#position.baseView) return this.#acker.tellBase(from);
+    if (viewChange.to <= this.#position.baseView) return this.#acker.sendBaseAck(from);
     this.#views.departures.add(viewChange);
-    if (viewChange.base < this.#position.baseView) this.#acker.tellBase(from);
+    if (viewChange.base < this.#position.baseView) this.#acker.sendBaseAck(from);
     this.onAhead(viewChange.base, from);
     this.pump();
   }
@@ -105,7 +105,7 @@ export class ViewChanger {
   onNewView(from: ReplicaId, newView: NewView): void {
     const { view } = newView;
     if (view <= this.#position.baseView && !this.#views.fetcher.wantsView(view)) return;
-    this.#views.fetcher.gotView(view);
+    this.#views.fetcher.onViewReceived(view);
     this.#views.newViews.offer(newView, from);
     this.pump();
   }
@@ -126,7 +126,7 @@ export class ViewChanger {
 
   /** Stores a received value if a ViewChange or NewView was waiting for it. */
   onValue(value: Value): void {
-    const headers = this.#views.fetcher.gotBody(value.digest);
+    const headers = this.#views.fetcher.onBodyReceived(value.digest);
     for (const header of headers) this.#ordering.decisions.hold(header, value);
     if (headers.length > 0) this.pump();
   }
@@ -148,12 +148,12 @@ export class ViewChanger {
     if (view <= this.#position.baseView || newViews.has(view) || fetcher.wantsView(view)) return;
     if (isOfLaterConfiguration(this.#context, view)) return;
     fetcher.view(view, from);
-    this.#resends.hurry();
+    this.#resends.restartAtShortestDelay();
   }
 
   /** Tells a peer that is in an earlier view about this replica's base view. */
   onBehind(from: ReplicaId): void {
-    this.#acker.tellBase(from);
+    this.#acker.sendBaseAck(from);
   }
 
   expire(timer: TimerId): void {
@@ -181,15 +181,15 @@ export class ViewChanger {
   /** Takes every view change step that is possible now. Call it after each event that may enable a step. */
   pump(): void {
     this.reconfigure();
-    const heavy = judgeNewViews(this.#views);
-    if (heavy !== null) this.#acker.proceed(heavy);
+    const unestablished = judgeNewViews(this.#views);
+    if (unestablished !== null) this.#acker.proceed(unestablished);
     this.#views.newViews.trim(this.#position.baseView);
     const busy =
       this.#ordering.voting.busy || this.#viewChangeBuilder.busy || this.#newViewBuilder.opening !== null;
     if (!busy) {
       if (this.#lacksBaseValues) this.#completeBase();
       else this.#proceed();
-      this.#views.fetcher.settleBodies();
+      this.#views.fetcher.finishListing();
     }
     const { active, view } = this.#position;
     if (!active && this.#views.departures.supports(view)) this.#timer.start();

@@ -2,12 +2,12 @@ import { configurationOf } from "../../../kernel/configurations.ts";
 import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import { FIRST_STANDING, type InstanceAddress, primaryOf, type Standing } from "../../agreement.ts";
-import { type Base, FIRST_BASE, type Law, lowIn } from "./validity.ts";
+import { type Base, FIRST_BASE, lowIn, type ValidityRules } from "./validity.ts";
 
 /** The current view, base view and stable checkpoint of an instance, shared by all its parts. */
 export class ViewPosition {
   readonly address: InstanceAddress;
-  readonly law: Law;
+  readonly law: ValidityRules;
   /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
@@ -28,7 +28,7 @@ export class ViewPosition {
    */
   signerRefused = false;
 
-  constructor(address: InstanceAddress, law: Law) {
+  constructor(address: InstanceAddress, law: ValidityRules) {
     this.address = address;
     this.law = law;
   }

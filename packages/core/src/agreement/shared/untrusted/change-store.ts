@@ -3,7 +3,7 @@ import type { Change } from "./changes.ts";
 import type { PbftViewChangeAck, ViewChangeName } from "./messages.ts";
 
 /** A view change with the digest of its content. */
-export interface Held<C extends Change> {
+export interface ChangeWithDigest<C extends Change> {
   readonly message: C;
   readonly digest: Digest;
 }
@@ -24,13 +24,16 @@ interface Acknowledgement {
 export class ChangeStore<C extends Change> {
   readonly #vouchersNeeded: number;
   #view: View = 0;
-  #forTargetView = new Map<ReplicaId, Held<C>>();
-  readonly #forHigherViews = new Map<ReplicaId, Held<C>>();
+  #forTargetView = new Map<ReplicaId, ChangeWithDigest<C>>();
+  readonly #forHigherViews = new Map<ReplicaId, ChangeWithDigest<C>>();
   /** Acknowledgements by the sender of the view change, then by the acknowledging replica. */
   readonly #acks = new Map<ReplicaId, Map<ReplicaId, Acknowledgement>>();
   /** Cached acknowledgement counts by sender. A new acknowledgement invalidates the entry. */
-  readonly #ackCounts = new Map<ReplicaId, { readonly held: Held<C>; readonly count: number }>();
-  readonly #vouchersByDigest = new Map<Digest, { readonly held: Held<C>; readonly by: Set<ReplicaId> }>();
+  readonly #ackCounts = new Map<ReplicaId, { readonly held: ChangeWithDigest<C>; readonly count: number }>();
+  readonly #vouchersByDigest = new Map<
+    Digest,
+    { readonly held: ChangeWithDigest<C>; readonly by: Set<ReplicaId> }
+  >();
 
   /**
    * `vouchersNeeded` is the number of replicas that must forward a view change before this replica accepts it
@@ -55,7 +58,7 @@ export class ChangeStore<C extends Change> {
    * Adds a view change. Returns the stored one for that sender and view, which is the first that arrived, or
    * null if the view change is obsolete.
    */
-  add(held: Held<C>): Held<C> | null {
+  add(held: ChangeWithDigest<C>): ChangeWithDigest<C> | null {
     const { sender, view } = held.message;
     if (view < this.#view) return null;
     const of = view === this.#view ? this.#forTargetView : this.#forHigherViews;
@@ -66,12 +69,12 @@ export class ChangeStore<C extends Change> {
     return held;
   }
 
-  get current(): ReadonlyMap<ReplicaId, Held<C>> {
+  get current(): ReadonlyMap<ReplicaId, ChangeWithDigest<C>> {
     return this.#forTargetView;
   }
 
   /** Number of senders that ask for this replica's view or a higher one. */
-  get askers(): number {
+  get senderCount(): number {
     let count = this.#forTargetView.size;
     for (const sender of this.#forHigherViews.keys()) if (!this.#forTargetView.has(sender)) count += 1;
     return count;
@@ -81,7 +84,7 @@ export class ChangeStore<C extends Change> {
    * The view to join: the lowest view above this replica's that a sender asks for, provided that `threshold`
    * senders ask for higher views. Otherwise null (the join rule of pbft.md 7).
    */
-  joinable(threshold: number): View | null {
+  viewToJoin(threshold: number): View | null {
     if (this.#forHigherViews.size < threshold) return null;
     return Math.min(...[...this.#forHigherViews.values()].map(({ message }) => message.view));
   }
@@ -94,7 +97,7 @@ export class ChangeStore<C extends Change> {
   }
 
   /** Whether `needed` replicas, besides the sender and this replica, have acknowledged the view change. */
-  isAcknowledged(held: Held<C>, self: ReplicaId, needed: number): boolean {
+  isAcknowledged(held: ChangeWithDigest<C>, self: ReplicaId, needed: number): boolean {
     const { sender } = held.message;
     if ((this.#acks.get(sender)?.size ?? 0) < needed) return false;
     let counted = this.#ackCounts.get(sender);
@@ -105,7 +108,7 @@ export class ChangeStore<C extends Change> {
     return counted.count >= needed;
   }
 
-  #acknowledgements({ message, digest }: Held<C>, self: ReplicaId): number {
+  #acknowledgements({ message, digest }: ChangeWithDigest<C>, self: ReplicaId): number {
     let count = 0;
     for (const [from, ack] of this.#acks.get(message.sender) ?? []) {
       const counts = from !== self && from !== message.sender;
@@ -115,14 +118,14 @@ export class ChangeStore<C extends Change> {
   }
 
   /** Records that `from` has forwarded a view change that a NewView names, and so vouches for it. */
-  vouch(from: ReplicaId, held: Held<C>): void {
+  vouch(from: ReplicaId, held: ChangeWithDigest<C>): void {
     const known = this.#vouchersByDigest.get(held.digest) ?? { held, by: new Set<ReplicaId>() };
     this.#vouchersByDigest.set(held.digest, known);
     known.by.add(from);
   }
 
   /** The named view change, if it came directly from its sender or has enough vouchers. */
-  find({ sender, digest }: ViewChangeName, view: View): Held<C> | null {
+  find({ sender, digest }: ViewChangeName, view: View): ChangeWithDigest<C> | null {
     for (const held of [this.#forTargetView.get(sender), this.#forHigherViews.get(sender)]) {
       if (held !== undefined && held.digest === digest && held.message.view === view) return held;
     }

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { Leadership } from "../../agreement.ts";
-import type { Held } from "./change-store.ts";
+import type { ChangeWithDigest } from "./change-store.ts";
 import type { Change } from "./changes.ts";
 
 /**
@@ -9,11 +9,11 @@ import type { Change } from "./changes.ts";
  * for all undoubted replicas until the first retransmission, and excludes doubted replicas until the second.
  */
 export function chooseLeaders<C extends Change>(
-  all: readonly Held<C>[],
+  all: readonly ChangeWithDigest<C>[],
   leadership: Leadership,
   n: number,
   resends: number,
-): readonly Held<C>[] {
+): readonly ChangeWithDigest<C>[] {
   const isTrusted = (replica: ReplicaId): boolean => !leadership.doubts(replica);
   const trusted = all.filter(({ message }) => isTrusted(message.sender));
   const awaited = Array.from({ length: n }, (_, replica) => replica).filter(isTrusted);

@@ -1,4 +1,4 @@
-import type { ChangeStore, Held } from "./change-store.ts";
+import type { ChangeStore, ChangeWithDigest } from "./change-store.ts";
 import type { Change, ChangeRules } from "./changes.ts";
 import { follows } from "./decision.ts";
 import type { Instance } from "./instance.ts";
@@ -26,7 +26,10 @@ export class NewViewReview<C extends Change> {
    * `f + 1` replicas, and so a correct one, have sent that NewView. Returns those of the named view changes that are
    * here if the view may be entered, otherwise null.
    */
-  judge({ newView, digest, copies }: Offer, own: Held<C> | null): readonly Held<C>[] | null {
+  judge(
+    { newView, digest, copies }: Offer,
+    own: ChangeWithDigest<C> | null,
+  ): readonly ChangeWithDigest<C>[] | null {
     const { faults, leadership } = this.#instance.context;
     const changes = this.#changesOf(newView, own);
     const known = changes.filter((held) => held !== null);
@@ -36,19 +39,22 @@ export class NewViewReview<C extends Change> {
   }
 
   /** Asks all replicas for the view changes that the NewView names and this replica lacks. */
-  askMissing(newView: PbftNewView, own: Held<C> | null): void {
+  askMissing(newView: PbftNewView, own: ChangeWithDigest<C> | null): void {
     const held = this.#changesOf(newView, own);
     const wanted = newView.changes.filter((_, i) => held[i] === null);
     if (wanted.length > 0) this.#instance.context.port.broadcast(new PbftStatus(newView.view, wanted));
   }
 
   /** Whether the NewView matches the decision recomputed from the view changes that it names. */
-  #isDue(newView: PbftNewView, changes: readonly Held<C>[]): boolean {
+  #isDue(newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]): boolean {
     const decision = this.#rules.decide(changes.map(({ message }) => message));
     return decision !== null && follows(newView, decision);
   }
 
-  #changesOf({ view, changes }: PbftNewView, own: Held<C> | null): readonly (Held<C> | null)[] {
+  #changesOf(
+    { view, changes }: PbftNewView,
+    own: ChangeWithDigest<C> | null,
+  ): readonly (ChangeWithDigest<C> | null)[] {
     return changes.map((name) => {
       if (name.sender === this.#instance.self) {
         return own !== null && own.message.view === view && own.digest === name.digest ? own : null;

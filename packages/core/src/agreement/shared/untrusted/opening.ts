@@ -2,7 +2,7 @@ import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { BODIES_MAX, FetchBodies } from "../../../wire/catch-up.ts";
 import { NOTHING } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
-import type { Held } from "./change-store.ts";
+import type { ChangeWithDigest } from "./change-store.ts";
 import type { Change } from "./changes.ts";
 import { headerClaim, newViewClaim } from "./claims.ts";
 import type { Decision } from "./decision.ts";
@@ -11,7 +11,7 @@ import { PbftNewView, type Selection } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 interface Draft<C extends Change> {
-  readonly changes: readonly Held<C>[];
+  readonly changes: readonly ChangeWithDigest<C>[];
   readonly newView: PbftNewView;
 }
 
@@ -22,7 +22,7 @@ interface Draft<C extends Change> {
 export class Opening<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #decide: (changes: readonly C[]) => Decision | null;
-  readonly #onSigned: (newView: PbftNewView, changes: readonly Held<C>[]) => void;
+  readonly #onSigned: (newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]) => void;
   /** The NewView that is being signed. */
   #draft: Draft<C> | null = null;
   /** Digests of values that the NewView may need and that this replica lacks. */
@@ -32,7 +32,7 @@ export class Opening<C extends Change> {
   constructor(
     instance: Instance<UntrustedSlot>,
     decide: (changes: readonly C[]) => Decision | null,
-    onSigned: (newView: PbftNewView, changes: readonly Held<C>[]) => void,
+    onSigned: (newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]) => void,
   ) {
     this.#instance = instance;
     this.#decide = decide;
@@ -47,7 +47,7 @@ export class Opening<C extends Change> {
   }
 
   /** Tries to build the NewView from the view changes authenticated so far. */
-  consider(changes: readonly Held<C>[]): void {
+  consider(changes: readonly ChangeWithDigest<C>[]): void {
     if (this.#draft !== null) return;
     const decision = this.#decide(changes.map(({ message }) => message));
     if (decision === null) return;
@@ -91,7 +91,7 @@ export class Opening<C extends Change> {
     return null;
   }
 
-  #sign(changes: readonly Held<C>[], decision: Decision, chosen: readonly Digest[]): void {
+  #sign(changes: readonly ChangeWithDigest<C>[], decision: Decision, chosen: readonly Digest[]): void {
     const { view, context, jobs } = this.#instance;
     const { anchor, covered, count, extension } = decision;
     const names = changes.map(({ message, digest }) => ({ sender: message.sender, digest }));

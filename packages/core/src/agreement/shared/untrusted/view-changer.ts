@@ -5,7 +5,7 @@ import type { FetchNewView } from "../../../wire/catch-up.ts";
 import type { Value } from "../../../wire/value.ts";
 import { pullPause } from "../catch-up.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
-import { ChangeStore, type Held } from "./change-store.ts";
+import { ChangeStore, type ChangeWithDigest } from "./change-store.ts";
 import type { Change, ChangeRules, Forward, ViewState } from "./changes.ts";
 import { chooseLeaders } from "./choose-leaders.ts";
 import type { Instance } from "./instance.ts";
@@ -163,7 +163,7 @@ export class ViewChanger<C extends Change> {
     if (isAwaited && this.#isAuthenticated(held)) this.#advance();
   }
 
-  #isAuthenticated(held: Held<C>): boolean {
+  #isAuthenticated(held: ChangeWithDigest<C>): boolean {
     const { context, self } = this.#instance;
     const acksNeeded = this.#rules.signed ? 0 : context.faults.quorumBeside(2);
     return this.#store.isAcknowledged(held, self, acksNeeded);
@@ -234,7 +234,7 @@ export class ViewChanger<C extends Change> {
   /** Takes each step that is possible now: joining a higher view, building a NewView, or entering a view. */
   #advance(): void {
     const { context, active, view } = this.#instance;
-    const joined = this.#store.joinable(context.faults.oneCorrect);
+    const joined = this.#store.viewToJoin(context.faults.oneCorrect);
     if (joined !== null && joined > view) return this.start(joined);
     if (!active) {
       this.#startTimer();
@@ -283,7 +283,7 @@ export class ViewChanger<C extends Change> {
    * Acknowledges an unsigned view change to the new primary, which uses it only with enough acknowledgements
    * (pbft.md 7).
    */
-  #acknowledge({ message, digest }: Held<C>): void {
+  #acknowledge({ message, digest }: ChangeWithDigest<C>): void {
     const { active, primary, isPrimary, context } = this.#instance;
     const { view, sender } = message;
     if (this.#rules.signed || active || isPrimary || sender === primary) return;
@@ -312,7 +312,7 @@ export class ViewChanger<C extends Change> {
    * meet in one view (pbft.md 11).
    */
   #startTimer(): void {
-    if (this.#store.askers + 1 >= this.#rules.needed) this.#timer.start();
+    if (this.#store.senderCount + 1 >= this.#rules.needed) this.#timer.start();
   }
 
   #tryBuildNewView(): void {
@@ -344,7 +344,7 @@ export class ViewChanger<C extends Change> {
     }
   }
 
-  #enter(newView: PbftNewView, changes: readonly Held<C>[]): void {
+  #enter(newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]): void {
     const { context } = this.#instance;
     if (newView.view > this.#instance.view) this.#leave(newView.view);
     invariant(this.#ownChange !== null, "this replica must have left the previous view");
@@ -379,12 +379,12 @@ export class ViewChanger<C extends Change> {
     return this.#rules.signed && this.#ownChange?.signature.length === 0;
   }
 
-  #ownWithDigest(): Held<C> | null {
+  #ownWithDigest(): ChangeWithDigest<C> | null {
     const own = this.#ownChange;
     return own === null || this.#isDraft ? null : this.#withDigest(own);
   }
 
-  #withDigest(message: C): Held<C> {
+  #withDigest(message: C): ChangeWithDigest<C> {
     return { message, digest: this.#rules.digest(message) };
   }
 }
