@@ -5,16 +5,12 @@ const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { co
 
 const IGNORED = ["**/node_modules/**", "**/dist/**"];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
-const CAMPAIGNS = [
-  "tests/long/campaigns.test.ts",
-  "packages/check/src/campaign/once-found.test.ts",
-  "packages/node/src/store/store-sweep.test.ts",
-];
-/** Long tests with real processes: faults under load, floods, browsers. */
+const CAMPAIGNS = ["tests/long/campaigns.test.ts", "packages/node/src/store/store-sweep.test.ts"];
+/** Long tests with real processes: faults under load, and browsers. */
 const LONG = ["tests/long/**/*.test.ts"];
 /** Long tests with deadlines of a few seconds on the real clock. No other file runs beside them. */
 const DEADLINES = ["tests/long/auction.test.ts"];
-/** Tests that only `npm run test:full` runs: the installed package, and upgrades from released versions. */
+/** Tests that only `npm run test:full` runs: slow loads, the installed package, and upgrades from released versions. */
 const FULL = ["tests/full/**/*.test.ts"];
 
 /** For files that keep a small machine busy by themselves. */

@@ -8,6 +8,7 @@ import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { HOTSTUFF_BUGS } from "./bugs/hotstuff.ts";
 import { HYBSTER_BUGS } from "./bugs/hybster.ts";
 import { MIRBFT_BUGS } from "./bugs/mirbft.ts";
+import { ONCE_FOUND_BUGS } from "./bugs/once-found.ts";
 import { ORDERING_BUGS } from "./bugs/ordering.ts";
 import { PBFT_BUGS } from "./bugs/pbft.ts";
 import { PRIME_BUGS } from "./bugs/prime.ts";
@@ -48,4 +49,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STATE_TRANSFER_BUGS,
   ...EPOCH_BUGS,
   ...VARIANT_BUGS,
+  ...ONCE_FOUND_BUGS,
 ];
