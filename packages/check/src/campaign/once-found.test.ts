@@ -7,8 +7,9 @@ import { playPlan, subjectOf } from "./subject.ts";
 
 /**
  * Each file holds a bug that a campaign once found, and a plan. A stored plan stays the same when the way to draw plans changes.
- * The plans that `testkit/src/mutants/bugs/once-found.ts` names are shrunk, and `npm run mutants -- --only once-found` shows that they
- * still find their bugs. The other plans have the faults of the seed that found the bug, and nothing shows that they still would.
+ * The plans that `testkit/src/mutants/bugs/once-found.ts` names still find their bugs, as
+ * `npm run mutants -- --only once-found` shows. The other plans are what the seed drew when they were stored, and no longer show the bug
+ * or were not tried with it.
  * `destiny check --replay SEED --json` prints the shrunk plan of a seed with a violation.
  */
 const FOLDER = new URL("once-found/", import.meta.url);
