@@ -34,6 +34,16 @@ test("destiny: a slow coordinator does not slow the clients of other coordinator
   }
 });
 
+test("destiny: distance and load make no coordinator slow, so the O-primary collects no votes for others", () => {
+  const { roles } = simulate({
+    ...{ protocol: "destiny", replicas: 19, seed: 1, wan: "azure", profile: "paper-2022", without: [] },
+    ...{ batch: 200, bundle: 200, payloadBytes: 512, load: closedLoad(600, 1, "azure"), events: [] },
+    ...{ warmUp: 0.4 * SECOND, duration: 1.2 * SECOND, exact: false },
+  });
+  expect(roles[0]?.role).toBe("primary");
+  expect(Object.keys(roles[0]?.sentMessages ?? {})).not.toContain("Pull");
+});
+
 test("destiny: the clients of a slow coordinator move to another coordinator", () => {
   expect(throughput("destiny", [lag(3, 300)], 10 * SECOND)).toBeGreaterThan(0.95 * throughput("destiny", []));
 });

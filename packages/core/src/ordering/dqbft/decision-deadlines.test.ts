@@ -17,7 +17,7 @@ function meet(deadlines: DecisionDeadlines, instance: number, times: number): vo
 
 function miss(deadlines: DecisionDeadlines, instance: number): void {
   deadlines.start(instance, 1);
-  deadlines.expire(instance);
+  expect([deadlines.expire(instance), deadlines.expire(instance)]).toEqual([false, true]);
   deadlines.onDecided(instance, 1);
 }
 
@@ -43,4 +43,29 @@ test("the only D-instance with clients is never slow", () => {
   const deadlines = deadlinesOf([]);
   miss(deadlines, 0);
   expect(deadlines.isSlow(0)).toBe(false);
+});
+
+/** The D-instances that are slow after each has decided 100 slots, every slot in the time given for its D-instance. */
+function slowAmong(decisionTimes: readonly number[]): number[] {
+  let timer = 0;
+  const setTimer = (_: number, delay: number): void => {
+    timer += delay;
+  };
+  const port = { setTimer, cancelTimer: () => undefined };
+  const deadlines = new DecisionDeadlines({ port, firstTimer: 100, deadline: 1_000 });
+  for (let slot = 1; slot <= 100; slot += 1) {
+    for (const [instance, time] of decisionTimes.entries()) {
+      timer = 0;
+      deadlines.start(instance, slot);
+      while (timer < time && !deadlines.expire(instance));
+      deadlines.onDecided(instance, slot);
+    }
+  }
+  return [...decisionTimes.keys()].filter((instance) => deadlines.isSlow(instance));
+}
+
+test("a D-instance is slow only above three times the median of all, and above the shortest deadline", () => {
+  expect(slowAmong([800, 900, 950, 1_200, 2_000])).toEqual([]);
+  expect(slowAmong([800, 900, 950, 1_200, 4_000])).toEqual([4]);
+  expect(slowAmong([10, 10, 10, 900, 1_100])).toEqual([4]);
 });

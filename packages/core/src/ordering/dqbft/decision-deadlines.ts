@@ -8,12 +8,18 @@ import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/id
 export const RECOVERY_MIN = 32;
 /** The number of deadlines to meet doubles each time the D-instance is late again, up to this limit. */
 const RECOVERY_MAX = 1024;
+/** A slot is late if its decision takes this many times as long as the median decision of all D-instances. */
+const MEDIANS_PER_DEADLINE = 3;
+/** One sample of every D-instance moves the estimate of the median by at most about this share. */
+const ESTIMATE_STEP = 1 / 4;
+/** The deadline is at most this many times the shortest deadline. */
+const DEADLINE_GROWTH_MAX = 16;
 
 export interface DecisionDeadlinesOptions {
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
   /** The id of the timer for D-instance 0. D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
-  /** A slot is late if more than this time passes between the arrival of its header and its decision. */
+  /** The shortest deadline: a slot that is decided within this time after its header is never late. */
   readonly deadline: Micros;
 }
 
@@ -21,7 +27,9 @@ export interface DecisionDeadlinesOptions {
 class Timing {
   /** The slot that is being timed; 0 if none. */
   slot: SequenceNumber = 0;
-  expired = false;
+  /** The estimate of the median when the timing began, and how far the slot has exceeded it. */
+  median: Micros = 0;
+  exceeded: "nothing" | "median" | "deadline" = "nothing";
   late = false;
   /** The number of consecutive deadlines met. */
   met = 0;
@@ -36,15 +44,21 @@ class Timing {
  * If a coordinator collects the votes for its own slots, a slow coordinator decides late, and execution waits
  * for every slot that was ordered before its decision. `LagDetector` counts other decisions instead of time,
  * so it cannot see this delay when clients wait for their replies: the other decisions then stop too.
+ *
+ * The deadline follows the median of all D-instances, so that distance and load alone make no coordinator
+ * slow. The core has no clock, so a timer of the estimated median runs first. The estimate falls when a
+ * decision comes before that timer, and rises when the timer expires.
  */
 export class DecisionDeadlines {
   readonly #options: DecisionDeadlinesOptions;
   /** The measurements by D-instance, created when a D-instance is first timed. */
   readonly #timings = new Map<ReplicaId, Timing>();
   #lateCount = 0;
+  #median: Micros;
 
   constructor(options: DecisionDeadlinesOptions) {
     this.#options = options;
+    this.#median = options.deadline;
   }
 
   /**
@@ -63,8 +77,9 @@ export class DecisionDeadlines {
 
     this.#timings.set(instance, timing);
     timing.slot = seq;
-    timing.expired = false;
-    this.#options.port.setTimer(this.#options.firstTimer + instance, this.#options.deadline);
+    timing.median = Math.ceil(this.#median);
+    timing.exceeded = "nothing";
+    this.#options.port.setTimer(this.#options.firstTimer + instance, timing.median);
   }
 
   /**
@@ -75,7 +90,8 @@ export class DecisionDeadlines {
     if (timing === undefined || timing.slot === 0 || timing.slot > decided) return;
 
     this.cancel(instance);
-    if (timing.expired) return;
+    if (timing.exceeded === "deadline") return;
+    if (timing.exceeded === "nothing") this.#moveMedian(-1);
     timing.met += 1;
     if (timing.met < timing.recovery) return;
     timing.met = 0;
@@ -90,22 +106,33 @@ export class DecisionDeadlines {
     if (timing === undefined || timing.slot === 0) return;
 
     timing.slot = 0;
-    if (!timing.expired) this.#options.port.cancelTimer(this.#options.firstTimer + instance);
+    if (timing.exceeded !== "deadline") this.#options.port.cancelTimer(this.#options.firstTimer + instance);
   }
 
-  /**
-   * Called when the D-instance's timer expires: the timed slot has missed its deadline, so the instance is
-   * late.
-   */
-  expire(instance: ReplicaId): void {
+  /** Handles the expiry of a D-instance's timer. Returns whether the timed slot has missed its deadline. */
+  expire(instance: ReplicaId): boolean {
     const timing = this.#timings.get(instance);
-    if (timing === undefined || timing.slot === 0) return;
+    if (timing === undefined || timing.slot === 0) return false;
 
-    timing.expired = true;
+    if (timing.exceeded === "nothing") {
+      const { port, firstTimer } = this.#options;
+      timing.exceeded = "median";
+      this.#moveMedian(1);
+      port.setTimer(firstTimer + instance, (MEDIANS_PER_DEADLINE - 1) * timing.median);
+      return false;
+    }
+    timing.exceeded = "deadline";
     timing.met = 0;
-    if (timing.late) return;
+    if (timing.late) return true;
     timing.late = true;
     timing.recovery = Math.min(RECOVERY_MAX, 2 * timing.recovery);
     this.#lateCount += 1;
+    return true;
+  }
+
+  #moveMedian(direction: 1 | -1): void {
+    const least = this.#options.deadline / MEDIANS_PER_DEADLINE;
+    const moved = this.#median * (1 + (direction * ESTIMATE_STEP) / this.#timings.size);
+    this.#median = Math.min(DEADLINE_GROWTH_MAX * least, Math.max(least, moved));
   }
 }

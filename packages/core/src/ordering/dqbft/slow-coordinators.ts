@@ -5,7 +5,7 @@ import { DecisionDeadlines } from "./decision-deadlines.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
-/** A slot is late if its decision takes more than `pullDelay` divided by this number. */
+/** The shortest deadline for a decision is a pull delay divided by this number. */
 const DEADLINES_PER_PULL = 5;
 
 export interface SlowCoordinatorsOptions {
@@ -66,7 +66,7 @@ export class SlowCoordinators {
     const instance = timer - firstTimer;
     if (instances.order.primary !== self) return this.#deadlines.cancel(instance);
 
-    this.#deadlines.expire(instance);
+    if (!this.#deadlines.expire(instance)) return;
     const [first, last] = [instances.of(instance).decided + 1, log.next(instance) - 1];
     if (first <= last && this.isSlow(instance))
       instances.port(instance).broadcast(new Pull(first, last, false));
