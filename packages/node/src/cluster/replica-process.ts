@@ -95,7 +95,8 @@ export class ReplicaProcess {
       ([code, signal]) => this.#onExit(code as number | null, signal as NodeJS.Signals | null),
       (error: Error) => this.#onExit(null, null, error.message),
     );
-    process.on("exit", this.#killGroup);
+    // Each running replica has a listener, and Node would warn of a leak above ten.
+    process.setMaxListeners(process.getMaxListeners() + 1).on("exit", this.#killGroup);
   }
 
   /** Resolves when the replica serves; rejects with {@link ReplicaStartError} when it ends before. */
@@ -142,7 +143,7 @@ export class ReplicaProcess {
 
   #onExit(code: number | null, signal: NodeJS.Signals | null, reason: string = this.#reason): Exit {
     this.#running = false;
-    process.off("exit", this.#killGroup);
+    process.off("exit", this.#killGroup).setMaxListeners(process.getMaxListeners() - 1);
     // A process that crashed sends no reason over IPC, but may have written one to its log.
     const isSilent = reason === "" && code !== null && code !== 0;
     return { code, signal, reason: isSilent ? lastLineOf(this.logPath) : reason };
