@@ -37,11 +37,24 @@ test("a process is used again, until it has grown too large, and tells how far i
   try {
     const shares: number[] = [];
     const first = await processes.run(withSeed(1), (share) => shares.push(share));
-    const second = await processes.run(withSeed(1.5), () => undefined);
+    const second = await processes.run(withSeed(2.5), () => undefined);
     const third = await processes.run(withSeed(1), () => undefined);
     expect(shares).toEqual([0.5]);
     expect(second.traceHash).toBe(first.traceHash);
     expect(third.traceHash).not.toBe(first.traceHash);
+  } finally {
+    processes.close();
+  }
+});
+
+test("a large run gets a process that has run no other protocol", async () => {
+  const processes = new Processes(entry);
+  const processOf = async (protocol: string, replicas: number): Promise<string> =>
+    (await processes.run({ ...withSeed(1), protocol, replicas }, () => undefined)).traceHash;
+  try {
+    const first = await processOf("destiny", 97);
+    expect([await processOf("destiny", 49), await processOf("rcc", 19)]).toEqual([first, first]);
+    expect(await processOf("rcc", 97)).not.toBe(first);
   } finally {
     processes.close();
   }

@@ -16,8 +16,13 @@ export type FromWorker =
 /** Runs a scenario, and tells the share of its virtual time that is over. */
 export type RunScenario = (scenario: Scenario, onProgress: (share: number) => void) => Promise<RunResult>;
 
-/** A process that has grown beyond it is not used again. */
-const KEPT_BYTES_MAX = 1_073_741_824;
+/** A process whose memory has grown beyond this size is not used again. */
+const KEPT_BYTES_MAX = 2 * 1_073_741_824;
+/**
+ * A run with more replicas gets a process that has run only its protocol. V8 compiles slower code once it has seen several protocols,
+ * which costs a long run more than the few seconds of a new process.
+ */
+const SHARED_REPLICAS_MAX = 32;
 
 /** Every processor has a run of its own, so helper threads gain nothing. A run with 301 replicas can exceed the default heap. */
 const RUNTIME_OPTIONS = [
@@ -32,6 +37,8 @@ export class Processes {
   readonly #entry: URL;
   readonly #all = new Set<ChildProcess>();
   readonly #idle: ChildProcess[] = [];
+  /** The protocol that a process has run; null if it has run several. */
+  readonly #protocols = new WeakMap<ChildProcess, string | null>();
   readonly #close = (): void => this.close();
 
   /** `entry` is the module that a process runs. */
@@ -42,7 +49,7 @@ export class Processes {
 
   /** Runs it in a process of its own while it lasts. Rejects if the run throws, or the process ends. */
   readonly run: RunScenario = (scenario, onProgress) => {
-    const worker = this.#idle.pop() ?? this.#launch();
+    const worker = this.#workerFor(scenario);
     return new Promise<RunResult>((resolve, reject) => {
       const onExit = (code: number | null, signal: string | null): void =>
         reject(new Error(`a process that ran ${scenario.protocol} ended (${signal ?? `status ${code}`})`));
@@ -67,6 +74,19 @@ export class Processes {
   close(): void {
     for (const worker of [...this.#all]) this.#end(worker);
     process.off("exit", this.#close);
+  }
+
+  #workerFor({ protocol, replicas }: Scenario): ChildProcess {
+    const same = this.#idle.findIndex((worker) => this.#protocols.get(worker) === protocol);
+    const [idle] = this.#idle.splice(same, 1);
+    if (idle !== undefined && (same >= 0 || replicas <= SHARED_REPLICAS_MAX)) {
+      if (same < 0) this.#protocols.set(idle, null);
+      return idle;
+    }
+    if (idle !== undefined) this.#end(idle);
+    const worker = this.#launch();
+    this.#protocols.set(worker, protocol);
+    return worker;
   }
 
   #launch(): ChildProcess {
