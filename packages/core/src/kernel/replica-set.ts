@@ -36,6 +36,24 @@ export class ReplicaSet {
     return true;
   }
 
+  /** Adds all replicas of another set. */
+  addAll(other: ReplicaSet): void {
+    const words = this.#words;
+    while (words.length < other.#words.length) words.push(0);
+    this.#size += other.#size;
+    for (let place = 0; place < other.#words.length; place += 1) {
+      const word = words[place] as number;
+      const added = other.#words[place] as number;
+      for (let shared = word & added; shared !== 0; shared &= shared - 1) this.#size -= 1;
+      words[place] = word | added;
+    }
+  }
+
+  *[Symbol.iterator](): Iterator<ReplicaId> {
+    for (let replica = 0; replica < this.#words.length * BITS; replica += 1)
+      if (this.has(replica)) yield replica;
+  }
+
   delete(replica: ReplicaId): void {
     if (!this.has(replica)) return;
     const place = (replica / BITS) | 0;

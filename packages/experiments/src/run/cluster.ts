@@ -88,6 +88,7 @@ export class EvaluationCluster {
       oneDisk: profile.processors.shared,
       aggregated: !scenario.exact && profile.disk === undefined,
       sliced: !scenario.exact && !needsOneEngine(profile) && suitsTimeSlices(this.links),
+      apart: replicasWithOwnLinks(scenario),
       ...(profile.disk !== undefined && { delays: { diskMicros: profile.disk.micros } }),
       isBackground: ({ instance, timer }) => instance === ROOT && timer === STATUS_TIMER,
       create: (self, outbox) => {
@@ -185,6 +186,12 @@ export class EvaluationCluster {
         }),
     );
   }
+}
+
+/** The replicas whose links will differ from those of their regions: those that lag, and all in a run with a partition. */
+function replicasWithOwnLinks({ events, replicas }: Scenario): Set<ReplicaId> {
+  if (events.some(({ type }) => type === "partition")) return new Set(Array(replicas).keys());
+  return new Set(events.flatMap((event) => (event.type === "lag" ? event.replicas : [])));
 }
 
 /** Whether replicas share processors, or the cost of a message depends on those that came just before it. */

@@ -107,7 +107,7 @@ test.each(["single-pbft", "single-linear-hybster", "dqpbft", "destiny"])(
   },
 );
 
-test.each(["destiny", "dqpbft"])(
+test.each(["destiny", "dqpbft", "dqhybster"])(
   "%s: time slices and counted votes change little, also with a crash",
   (protocol) => {
     const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;

@@ -57,6 +57,8 @@ export interface WorldOptions {
   readonly aggregated?: boolean;
   /** Whether replicas run in time slices (`time-slices.ts`): over {@link links}, on machines that share nothing. Such a world never comes to rest. */
   readonly sliced?: boolean;
+  /** In time slices: the replicas that will lag or be cut off. All others receive counted votes together with their regions. */
+  readonly apart?: ReadonlySet<ReplicaId>;
   /** The engine and the trace that the worlds of a cluster's epochs share. The world has its own if absent. */
   readonly timeline?: Pick<World, "engine" | "trace">;
   /** By replica: the disks of machines that outlive this world. */
@@ -131,7 +133,10 @@ export class World {
       latency,
       n: faults.n,
       ...(options.sliced === true && {
-        sliced: { chargeVotes: (vote, count, to) => this.hosts[to]?.onCounted(vote, count) },
+        sliced: {
+          chargeVotes: (vote, count, to) => this.hosts[to]?.onCounted(vote, count),
+          apart: options.apart ?? new Set(),
+        },
       }),
       ...(options.links !== undefined && { links: options.links(this.random.fork(2)), printOf }),
       ...(options.aggregated === true && { ballots: new Ballots(faults.n, voteThresholds(faults)) }),

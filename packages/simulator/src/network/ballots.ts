@@ -1,64 +1,89 @@
 import { MESSAGES } from "@destiny/core/frames";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
+import { ReplicaSet } from "@destiny/core/kernel/replica-set";
 import type { Driven } from "@destiny/core/replica/driven";
-import { Vote } from "@destiny/core/wire/messages";
+import { MessageKind, Vote } from "@destiny/core/wire/messages";
 import type { Shipment, VoteCounter } from "./shipment.ts";
 
-/** Votes that all replicas cast for one digest at one slot in one view, and how many of them each has got. */
+/** Equal votes of several replicas in one object, which the core's `Votes` counts in one step. */
+class EqualVotes extends Vote {
+  readonly voters = new ReplicaSet();
+}
+
+/** The kinds of vote that the core counts with `Votes`, and that are equal for all voters unless they are signed. */
+const COUNTED_IN_ONE_STEP: readonly number[] = [MessageKind.PbftPrepare, MessageKind.PbftCommit];
+
+/** The votes that replicas cast for one digest at one slot in one view, and how many of them each receiver or group has got. */
 export class Ballot implements VoteCounter {
   readonly view: View;
   readonly digest: Digest;
-  /** So many votes, one's own among them, are what the protocol waits for. */
-  readonly threshold: number;
-  /** What all its votes are on the wire, but for who sends them: made with the first. */
+  /** The shipment that all these votes share; made with the first vote. */
   shipment: Shipment | null = null;
-  /** In the order in which they were cast, and whose they are. */
+  /** The number of votes that the protocol waits for, a replica's own included. */
+  readonly #threshold: number;
+  /** The votes and their voters, in the order in which they were cast. */
   readonly #votes: Vote[] = [];
-  readonly #voters: Uint16Array;
-  readonly #voted: Uint8Array;
+  readonly #voters: ReplicaId[] = [];
+  readonly #voted = new ReplicaSet();
+  /** By receiver, or in time slices by group. */
   readonly #arrived: Uint16Array;
+  #isCountedInGroups = false;
+  /** The first `#threshold` votes in one object, if they are equal. */
+  readonly #equal: EqualVotes | null;
 
-  constructor(n: number, { view, digest }: Vote, threshold: number) {
-    this.view = view;
-    this.digest = digest;
-    this.threshold = threshold;
-    this.#voters = new Uint16Array(n);
-    this.#voted = new Uint8Array(n);
+  constructor(n: number, vote: Vote, threshold: number) {
+    this.view = vote.view;
+    this.digest = vote.digest;
+    this.#threshold = threshold;
     this.#arrived = new Uint16Array(n);
+    const areEqual = vote.share.length === 0 && COUNTED_IN_ONE_STEP.includes(vote.kind);
+    this.#equal = areEqual ? new EqualVotes(vote) : null;
   }
 
-  /** A replica votes. False if it has: then this is said again to whom it matters. */
+  /** Adds a replica's vote. Returns false for a retransmission, which must be delivered like any other message. */
   cast(from: ReplicaId, vote: Vote): boolean {
-    if (this.#voted[from] === 1) return false;
-    this.#voted[from] = 1;
-    this.#voters[this.#votes.length] = from;
+    if (!this.#voted.add(from)) return false;
+    if (this.#voters.length < this.#threshold) this.#equal?.voters.add(from);
+    // A receiver skips its own vote, and needs no more than the threshold.
+    if (this.#voters.length > this.#threshold) return true;
+    this.#voters.push(from);
     // Unsigned votes are all equal, and one object stays in the processor's cache.
     this.#votes.push(vote.share.length === 0 ? (this.#votes[0] ?? vote) : vote);
     return true;
   }
 
+  completes(group: number): boolean {
+    this.#isCountedInGroups = true;
+    return this.#count(group) === this.#threshold;
+  }
+
   /**
-   * One more vote comes to a replica, which is handed those that it needs now: all so far, when its own may make them enough; the
-   * next one, when they are without; else none. They are taken in the order in which they were cast, for those that have come.
+   * A replica gets all votes so far when its own vote may complete them, and then the next vote, which completes them without its own.
+   * A group has counted its members' votes too, so a member gets all votes at once.
    */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void {
-    const arrived = (this.#arrived[to] as number) + 1;
-    this.#arrived[to] = arrived;
-    if (arrived === this.threshold - 1) this.#hand(0, to, driven, instance);
-    else if (arrived === this.threshold) this.#hand(arrived - 1, to, driven, instance);
+    const receiver = { to, driven, instance };
+    if (this.#isCountedInGroups) return this.#handAll(receiver);
+    const arrived = this.#count(to);
+    if (arrived === this.#threshold - 1) this.#hand(0, arrived, receiver);
+    else if (arrived === this.#threshold) this.#hand(arrived - 1, arrived, receiver);
   }
 
-  count(to: ReplicaId): boolean {
-    const arrived = (this.#arrived[to] as number) + 1;
-    if (arrived === this.threshold - 1 || arrived === this.threshold) return false;
-    this.#arrived[to] = arrived;
-    return true;
+  #count(receiver: number): number {
+    const arrived = (this.#arrived[receiver] as number) + 1;
+    this.#arrived[receiver] = arrived;
+    return arrived;
   }
 
-  /** Hands over what others voted, from the `first` on. */
-  #hand(first: number, to: ReplicaId, driven: Driven, instance: InstanceId): void {
-    const end = this.#arrived[to] as number;
+  #handAll(receiver: Receiver): void {
+    if (this.#equal === null) return this.#hand(0, this.#threshold, receiver);
+    const { to, driven, instance } = receiver;
+    driven.receive(this.#voters[this.#voters[0] === to ? 1 : 0] as ReplicaId, instance, this.#equal);
+  }
+
+  /** Hands over the votes of other replicas, from place `first` up to place `end` in the order in which they were cast. */
+  #hand(first: number, end: number, { to, driven, instance }: Receiver): void {
     let others = 0;
     for (let place = 0; others < end && place < this.#votes.length; place += 1) {
       const from = this.#voters[place] as number;
@@ -67,6 +92,12 @@ export class Ballot implements VoteCounter {
       others += 1;
     }
   }
+}
+
+interface Receiver {
+  readonly to: ReplicaId;
+  readonly driven: Driven;
+  readonly instance: InstanceId;
 }
 
 /** Slots of which votes are under way, for each instance and kind: more than the window of an instance with one primary. */

@@ -27,6 +27,13 @@ export interface LinksOptions {
   readonly traffic: Traffic | null;
 }
 
+/** A message to all other replicas, which is ready to leave at an instant. */
+interface Broadcast {
+  readonly from: ReplicaId;
+  readonly bytes: number;
+  readonly at: Instant;
+}
+
 /** Of something that never arrives. */
 export const NEVER: Micros = Number.POSITIVE_INFINITY;
 const BITS = 8;
@@ -207,10 +214,29 @@ export class Links {
       arrivals[to] = this.#cross(from, to, bytes, start);
       start += step;
     }
-    this.#egressFree[from] = start;
-    const copies = n - 1;
-    const wait = copies * (first - at + ((copies - 1) / 2) * step);
-    this.#traffic?.onEgress(from, copies * bytes, wait, { from: first, to: start });
+    this.#sendCopies({ from, bytes, at }, first, start);
+  }
+
+  /** Like {@link broadcast}, but only the copies for `receivers` cross their links. `arrivals` is in the order of `receivers`. */
+  broadcastTimedAt(receivers: Uint16Array, broadcast: Broadcast, arrivals: Float64Array): void {
+    const { n } = this;
+    const { from, bytes, at } = broadcast;
+    const step = bytes * this.#interfaceCost;
+    const first = Math.max(at, this.#egressFree[from] as number);
+    for (let place = 0; place < receivers.length; place += 1) {
+      const to = receivers[place] as number;
+      const start = first + ((to - from - 1 + n) % n) * step;
+      arrivals[place] = to === from ? Math.floor(at) : this.#cross(from, to, bytes, start);
+    }
+    this.#sendCopies(broadcast, first, first + (n - 1) * step);
+  }
+
+  /** Books the sender's interface from `first` to `end` for the copies of a broadcast. */
+  #sendCopies({ from, bytes, at }: Broadcast, first: Instant, end: Instant): void {
+    this.#egressFree[from] = end;
+    const copies = this.n - 1;
+    const wait = copies * (first - at + ((copies - 1) / 2) * (bytes * this.#interfaceCost));
+    this.#traffic?.onEgress(from, copies * bytes, wait, { from: first, to: end });
   }
 
   /** The last bit of `count` messages comes to a replica. When they are through its network interface: `now`, unless others are before it. */

@@ -8,8 +8,8 @@ import { Flights } from "./flights.ts";
 import type { Address, LatencyModel } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
 import type { NetworkProbe } from "./network-probe.ts";
-import type { ChargeVotes, Deliver, Sending, Shipment, Way } from "./shipment.ts";
-import { TimeSlices } from "./time-slices.ts";
+import type { Deliver, Sending, Shipment, Way } from "./shipment.ts";
+import { type Slicing, TimeSlices } from "./time-slices.ts";
 
 /** Something on its way. */
 export interface Parcel {
@@ -68,7 +68,7 @@ export interface NetworkOptions {
   /** What carries in place of the latency model, if anything does. */
   readonly links?: Links;
   /** If given, links carry in {@link TimeSlices}. Nobody can see or change single parcels then. */
-  readonly sliced?: { readonly chargeVotes: ChargeVotes };
+  readonly sliced?: Slicing;
   /** Counts votes among all in place of their receivers, as long as nobody wants to see single parcels; nobody does if absent. */
   readonly ballots?: Ballots;
   /** Makes the print of what one replica tells another; shipments have none if absent. */
@@ -99,7 +99,7 @@ export class Network {
     if (links !== undefined) options.probe?.watch(links);
     if (links === undefined) this.#flights = null;
     else if (sliced === undefined) this.#flights = new Flights(engine, links, deliver);
-    else this.#flights = new TimeSlices(engine, links, deliver, sliced.chargeVotes);
+    else this.#flights = new TimeSlices(engine, links, deliver, sliced);
   }
 
   /** The engine on whose time messages come to a replica. */

@@ -3,6 +3,7 @@ import type { Driven } from "@destiny/core/replica/driven";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Message, MessageKind } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
+import type { Instant } from "../machine/machine.ts";
 import type { Address } from "./latency.ts";
 
 /** Where something goes. */
@@ -11,12 +12,12 @@ export interface Way {
   readonly to: Address;
 }
 
-/** Counts votes in place of the replicas that they come to. */
+/** Counts the votes of one ballot in place of the replicas that receive them. */
 export interface VoteCounter {
-  /** One more comes to a replica, which is handed those that it needs now. */
+  /** A vote is delivered to a replica: hands the replica the votes that it needs now. */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void;
-  /** The same if the replica needs none now. Otherwise false, and nothing is counted. */
-  count(to: ReplicaId): boolean;
+  /** In time slices: counts a vote that reaches a group of replicas. Only the vote for which this returns true is delivered. */
+  completes(group: number): boolean;
 }
 
 /** What somebody sends, to one or to all. */
@@ -36,6 +37,19 @@ export interface Shipment extends Sending {
   readonly print: number | null;
   /** Who counts it, if it is a vote that is counted for its receivers. */
   readonly ballot: VoteCounter | null;
+}
+
+/** A message on its way to one replica, or to all, in time slices. */
+export interface Sent {
+  readonly shipment: Shipment;
+  /** Copied from the shipment, which is not read for most votes. */
+  readonly ballot: VoteCounter | null;
+  readonly kind: number;
+  readonly from: Address;
+  readonly toAll: boolean;
+  /** The sender's life, and when the last bit of the last copy leaves its interface. */
+  readonly life: number;
+  readonly departure: Instant;
 }
 
 /** Hands over what has come off the wire. */

@@ -4,27 +4,19 @@ import type { Instant } from "../machine/machine.ts";
 import { Inboxes, SLICE } from "./inboxes.ts";
 import type { Address } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
-import type { ChargeVotes, Deliver, Shipment, VoteCounter, Way } from "./shipment.ts";
+import type { ChargeVotes, Deliver, Sent, Shipment, Way } from "./shipment.ts";
+import { type VoteArrival, VoteGroups } from "./vote-groups.ts";
 
 /** Up to this size all replicas fit into the processor's cache together. */
 const SMALL = 16;
 /** Replicas are far from each other if a message takes at least this long. */
 const FAR: Micros = 6 * SLICE;
 
-/** A kind of message is one byte. */
-const KINDS = 256;
-
-/** A message on its way to one replica, or to all. */
-interface Sent {
-  readonly shipment: Shipment;
-  /** Copied from the shipment: for most votes nothing else is read. */
-  readonly ballot: VoteCounter | null;
-  readonly kind: number;
-  readonly from: Address;
-  readonly toAll: boolean;
-  /** The sender's life, and when the last bit of the last copy leaves its interface. */
-  readonly life: number;
-  readonly departure: Instant;
+/** How a network runs in time slices. */
+export interface Slicing {
+  readonly chargeVotes: ChargeVotes;
+  /** Replicas that will lag or be cut off, and therefore receive counted votes apart from their regions. */
+  readonly apart: ReadonlySet<ReplicaId>;
 }
 
 /** Whether {@link TimeSlices} are faster and change little: the cluster is large, and most of its replicas are far from each other. */
@@ -42,7 +34,7 @@ export function suitsTimeSlices(links: Links): boolean {
  * A replica's memory then stays in the processor's cache from one of its events to the next.
  *
  * What a replica sends arrives in the next slice at the earliest. So a message that takes less than a slice is up to a slice late; all others
- * are exact. Clients run on the world's engine, a slice ahead.
+ * are exact, except counted votes ({@link VoteGroups}). Clients run on the world's engine, a slice ahead.
  */
 export class TimeSlices extends Occurrence {
   /** By replica. */
@@ -51,15 +43,12 @@ export class TimeSlices extends Occurrence {
   readonly #links: Links;
   readonly #deliver: Deliver;
   readonly #chargeVotes: ChargeVotes;
-  /** Votes that are counted and not charged yet: one of each kind, and by kind how many. */
-  readonly #votes: Shipment[] = [];
-  readonly #voteCounts = new Int32Array(KINDS);
+  readonly #groups: VoteGroups;
   readonly #inboxes: Inboxes<Sent>;
   readonly #arrivals: Float64Array;
-  /** Region by region: replicas of one region get the same messages in a slice. */
-  readonly #order: readonly ReplicaId[];
+  readonly #isLost = (sent: Sent, to: Address): boolean => this.#isTakenBack(sent, to);
 
-  constructor(world: Engine, links: Links, deliver: Deliver, chargeVotes: ChargeVotes) {
+  constructor(world: Engine, links: Links, deliver: Deliver, { chargeVotes, apart }: Slicing) {
     super();
     this.engines = Array.from({ length: links.n }, () => new Engine({ small: true }));
     this.#world = world;
@@ -68,7 +57,7 @@ export class TimeSlices extends Occurrence {
     this.#chargeVotes = chargeVotes;
     this.#inboxes = new Inboxes(links.n);
     this.#arrivals = new Float64Array(links.n);
-    this.#order = [...this.engines.keys()].sort((a, b) => links.regionOf(a) - links.regionOf(b));
+    this.#groups = new VoteGroups(links, apart);
     world.schedule(SLICE - 1, this);
   }
 
@@ -83,10 +72,14 @@ export class TimeSlices extends Occurrence {
 
   /** To all other replicas. */
   broadcast(shipment: Shipment, from: ReplicaId, at: Instant): void {
+    if (shipment.ballot !== null) {
+      this.#groups.depart(from, shipment.bytes, at);
+      return this.#groups.add(this.#sent(shipment, from, true));
+    }
     const arrivals = this.#arrivals;
     this.#links.broadcast(from, shipment.bytes, at, arrivals);
     const sent = this.#sent(shipment, from, true);
-    for (const to of this.#order) {
+    for (let to = 0; to < arrivals.length; to += 1) {
       const arrival = arrivals[to] as number;
       if (to !== from && arrival !== NEVER) this.#inboxes.add(to, arrival, sent);
     }
@@ -96,50 +89,44 @@ export class TimeSlices extends Occurrence {
   happen(): void {
     const { now } = this.#world;
     this.#inboxes.close();
-    for (const replica of this.#order) {
-      const engine = this.engines[replica] as Engine;
-      const count = this.#inboxes.read(replica);
-      for (let place = 0; place < count; ) {
-        engine.run(this.#inboxes.timeAt(place));
-        const next = this.#countVotes(replica, place, count);
-        if (next === place) this.#arrive(replica, place);
-        place = Math.max(next, place + 1);
-      }
-      engine.run(now);
+    this.#groups.close();
+    for (const [group, members] of this.#groups.members.entries()) {
+      const votes = this.#groups.read(group, this.#isLost);
+      for (const replica of members) this.#run(replica, votes, now);
     }
     this.#world.schedule(now + SLICE, this);
   }
 
-  /** Counts votes from a place on, until anything else happens at the replica, and charges for them together. The place after them. */
-  #countVotes(to: ReplicaId, first: number, end: number): number {
+  /** Runs one replica to the end of the slice, with its own messages and the counted votes of its group in the order of time. */
+  #run(to: ReplicaId, votes: readonly VoteArrival[], end: Micros): void {
     const inboxes = this.#inboxes;
-    if (inboxes.itemAt(first).ballot === null) return first;
-    const counts = this.#voteCounts;
-    const until = (this.engines[to] as Engine).next;
-    let place = first;
-    for (; place < end && inboxes.timeAt(place) < until; place += 1) {
+    const count = inboxes.read(to);
+    let next = 0;
+    for (let place = 0; place < count; place += 1) {
+      const at = inboxes.timeAt(place);
+      for (; next < votes.length && (votes[next] as VoteArrival).at < at; next += 1) {
+        this.#onVotes(to, votes[next] as VoteArrival);
+      }
       const sent = inboxes.itemAt(place);
-      if (sent.ballot === null || this.#isTakenBack(sent, to) || !sent.ballot.count(to)) break;
-      if (counts[sent.kind] === 0) this.#votes.push(sent.shipment);
-      counts[sent.kind] = (counts[sent.kind] as number) + 1;
+      if (!this.#isTakenBack(sent, to)) this.#arrive(to, sent, at);
     }
-    for (let vote = this.#votes.pop(); vote !== undefined; vote = this.#votes.pop()) {
-      const count = counts[vote.kind] as number;
-      counts[vote.kind] = 0;
-      this.#links.ingress(to, vote.bytes, inboxes.timeAt(place - 1), count);
-      this.#chargeVotes(vote, count, to);
-    }
-    return place;
+    for (; next < votes.length; next += 1) this.#onVotes(to, votes[next] as VoteArrival);
+    (this.engines[to] as Engine).run(end);
+  }
+
+  #onVotes(to: ReplicaId, arrival: VoteArrival): void {
+    const { at, sent } = arrival;
+    if (arrival.count === 0) return this.#arrive(to, sent, at);
+    const count = this.#groups.chargeable(arrival, to);
+    (this.engines[to] as Engine).run(at);
+    this.#links.ingress(to, sent.shipment.bytes, at, count);
+    this.#chargeVotes(sent.shipment, count, to);
   }
 
   /** A replica may run beyond the slice for a message that queues at its interface, since nothing overtakes that message. */
-  #arrive(to: ReplicaId, place: number): void {
-    const sent = this.#inboxes.itemAt(place);
-    if (this.#isTakenBack(sent, to)) return;
-    const at = this.#inboxes.timeAt(place);
-    const through = Math.floor(this.#links.ingress(to, sent.shipment.bytes, at));
-    if (through > at) (this.engines[to] as Engine).run(through);
-    this.#deliver(sent.shipment, sent.from, to);
+  #arrive(to: ReplicaId, { shipment, from }: Sent, at: Micros): void {
+    (this.engines[to] as Engine).run(Math.floor(this.#links.ingress(to, shipment.bytes, at)));
+    this.#deliver(shipment, from, to);
   }
 
   #toClient(to: Address, arrival: Micros, sent: Sent): void {

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Random } from "../../kernel/random.ts";
+import { ReplicaSet } from "../../kernel/replica-set.ts";
 import { type Counted, Votes } from "./votes.ts";
 
 interface Vote {
@@ -27,5 +28,27 @@ test("of each sender the first vote of its newest view counts, as in a plain map
     expect(votes.supporting(vote.digest, vote.view)).toEqual(same.sort(([a], [b]) => a - b));
     expect([votes.size, votes.count(vote.view, vote.digest)]).toEqual([model.size, same.length]);
     expect(votes.reached(5, vote.view)?.digest === vote.digest).toBe(same.length >= 5);
+  }
+});
+
+test("equal votes in one object count like the same votes one by one", () => {
+  const random = new Random(1);
+  const senders = [0, 1, 29, 30, 31, 329, 330, 1_000];
+  for (let trial = 0; trial < 200; trial += 1) {
+    const [together, singly] = [new Votes<Vote>(false), new Votes<Vote>(false)];
+    for (let step = 0; step < 4; step += 1) {
+      const vote = { view: random.chance(0.8) ? 0 : 1, digest: random.chance(0.8) ? "a" : "b" };
+      const voters = new ReplicaSet();
+      for (const sender of senders) if (sender === senders[step] || random.chance(0.4)) voters.add(sender);
+      const results = senders
+        .filter((sender) => voters.has(sender))
+        .map((sender) => singly.add(sender, vote));
+      const equalVotes = { ...vote, voters };
+      expect(together.add(senders[step] ?? 0, equalVotes)).toBe(
+        results.includes("counted") ? "counted" : "known",
+      );
+      expect(together.size).toBe(singly.size);
+      expect(together.count(vote.view, vote.digest)).toBe(singly.count(vote.view, vote.digest));
+    }
   }
 });

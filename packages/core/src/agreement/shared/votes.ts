@@ -6,6 +6,11 @@ import { ReplicaSet } from "../../kernel/replica-set.ts";
 interface Ballot {
   readonly view: View;
   readonly digest: Digest;
+  /**
+   * All replicas that cast this same vote, if the driver has collected equal votes. No decoded message has this field: only the simulator
+   * collects votes, because a large cluster has too many to deliver one by one.
+   */
+  readonly voters?: ReplicaSet;
 }
 
 /** The replicas that vote for one digest in one view. */
@@ -57,6 +62,22 @@ export class Votes<Vote extends Ballot> {
 
   /** Adds a vote. A sender's first vote in a view stands, until a vote of a later view replaces it. */
   add(from: ReplicaId, vote: Vote): Counted {
+    return vote.voters === undefined ? this.#addOne(from, vote) : this.#addAll(vote.voters, vote);
+  }
+
+  #addAll(voters: ReplicaSet, vote: Vote): Counted {
+    const before = this.count(vote.view, vote.digest);
+    const first = this.#first ?? this.#append(vote);
+    if (this.#votes === null && first.next === null && first.isOf(vote.view, vote.digest)) {
+      first.addAll(voters);
+      this.#size = first.size;
+    } else {
+      for (const voter of voters) this.#addOne(voter, vote);
+    }
+    return this.count(vote.view, vote.digest) > before ? "counted" : "known";
+  }
+
+  #addOne(from: ReplicaId, vote: Vote): Counted {
     const first = this.#first;
     if (first !== null && first.next === null && first.isOf(vote.view, vote.digest)) {
       return this.#count(first, from, vote);
