@@ -96,7 +96,9 @@ test("the suites fail a protocol that ignores its peers", () => {
 test("under a profile with prices by name, a user's proposal pays for its bytes, and another message does not", () => {
   const priced = { 240: { name: "Offer", ...PROPOSAL, roles: ["proposal"] }, 241: { name: "Nod", ...VOTE } };
   simulate(defineProtocol({ name: "priced", agreement: withMessages(priced) }), LIGHT);
-  const { receive } = priceList(openProfile("modern"), true);
+  const modern = openProfile("modern");
+  const byName = { ...modern.receive, PrePrepare: { loop: { nanosPerByte: 1 }, source: "a test" } };
+  const { receive } = priceList({ ...modern, receive: byName }, true);
   expect(receive[240]).toBe(receive[MessageKind.PrePrepare]);
   expect(receive[241]).not.toBe(receive[MessageKind.PrePrepare]);
 });

@@ -3,16 +3,14 @@ import type { Charge, Charges, CostProfile } from "@destiny/simulator/machine/co
 
 const SOURCE = "lists of Ed25519 signatures, at the profile's prices of one signature";
 const SIGNATURE_BYTES = 64;
-/** The messages with a certificate of a quorum, and the one with a certificate of all replicas. */
-const BY_QUORUM = ["Commit", "CheckpointProof", "SbftPrepare", "SbftSlow", "HotStuffBlock"];
-const BY_ALL = ["SbftFast"];
 
 /** The profile `modern` for a cluster whose certificates are lists of signatures: a share is a signature, and a certificate one for each signer. */
 export function withListCertificates(profile: CostProfile, faults: FaultModel): CostProfile {
-  const { receive, certify, sizes } = profile;
-  const { n, quorum, oneCorrect } = faults;
+  const { contents, certify, sizes } = profile;
+  const { quorum, oneCorrect } = faults;
   const { sign, verify } = cryptographyOf(profile);
   const byHost: Charge = { before: { micros: sign }, source: SOURCE };
+  const eachShare: Charge = { before: { microsPerShare: verify }, source: SOURCE };
   const alone = certify["statement"];
   const bySigner = { ...alone, before: { micros: (alone?.before?.micros ?? 0) + sign }, source: SOURCE };
   return {
@@ -21,11 +19,7 @@ export function withListCertificates(profile: CostProfile, faults: FaultModel): 
       ...{ ...sizes, share: SIGNATURE_BYTES, aggregate: quorum * SIGNATURE_BYTES },
       ...{ resultShare: SIGNATURE_BYTES, resultAggregate: oneCorrect * SIGNATURE_BYTES },
     },
-    receive: {
-      ...receive,
-      ...checkedFor(profile, BY_QUORUM, quorum * verify),
-      ...checkedFor(profile, BY_ALL, n * verify),
-    },
+    contents: { ...contents, certificate: eachShare },
     certify: {
       ...certify,
       default: bySigner,
@@ -34,7 +28,7 @@ export function withListCertificates(profile: CostProfile, faults: FaultModel): 
       checkpoint: byHost,
       fast: byHost,
     },
-    combine: { default: { before: { microsPerShare: verify }, source: SOURCE } },
+    combine: { default: eachShare },
     other: withProofFor(profile, oneCorrect * verify),
   };
 }
@@ -45,16 +39,8 @@ export function withListCertificates(profile: CostProfile, faults: FaultModel): 
  */
 export function withLoneCertificates(profile: CostProfile): CostProfile {
   const micros = profile.combine["default"]?.before?.micros ?? 0;
-  const receive = { ...profile.receive, ...checkedFor(profile, [...BY_QUORUM, ...BY_ALL], micros) };
-  return { ...profile, receive, other: withProofFor(profile, micros) };
-}
-
-/** The charges for receiving these messages, if their certificates take so long to verify. */
-function checkedFor({ receive }: CostProfile, kinds: readonly string[], micros: number): Charges {
-  const named = Object.entries(receive).filter(([kind]) => kinds.includes(kind));
-  return Object.fromEntries(
-    named.map(([kind, charge]) => [kind, { ...charge, before: { ...charge.before, micros } }]),
-  );
+  const certificate = { before: { micros }, source: "a lone certificate takes a pairing of its own" };
+  return { ...profile, contents: { ...profile.contents, certificate }, other: withProofFor(profile, micros) };
 }
 
 /** The other charges, if a client takes so long to verify the certificate of a proof. */
@@ -72,7 +58,7 @@ function withProofFor(profile: CostProfile, micros: number): Charges {
 
 /** Takes the prices of Ed25519 and of a BLS certificate out of the sums in which `modern-profile.ts` has them. */
 function cryptographyOf({
-  receive,
+  contents,
   send,
   other,
 }: CostProfile): Record<"sign" | "verify" | "certificate", number> {
@@ -80,6 +66,6 @@ function cryptographyOf({
   return {
     sign: (other["sign"]?.beside?.micros ?? 0) - sending,
     verify: other["request"]?.before?.micros ?? 0,
-    certificate: receive["Commit"]?.before?.micros ?? 0,
+    certificate: contents?.["certificate"]?.before?.micros ?? 0,
   };
 }

@@ -79,25 +79,25 @@ function machineOf(profile: CostProfile, configuration: Configuration, processor
   };
 }
 
-/** Between these the overhead is sought, by halves. It is below 1 where loaded replicas share more work than the model knows. */
-const OVERHEAD_MIN = 0.5;
-const OVERHEAD_MAX = 4;
+/** The search for the overhead ends at this median error of the throughput, or after so many trials. */
+const CLOSE_ENOUGH = 0.03;
 const TRIALS = 7;
+const FIRST_OVERHEAD = 1.3;
 
 /**
  * How much more processor time real clusters take than their pieces do, each measured alone: collection of garbage, cold caches and
  * code, switching between processes. One number for all of them: with it, the model is too fast for half of them and too slow for the others.
  */
 export function overheadOf(profile: CostProfile, measured: readonly Measured[]): number {
-  let [low, high] = [OVERHEAD_MIN, OVERHEAD_MAX];
+  let factor = FIRST_OVERHEAD;
   for (let trial = 0; trial < TRIALS; trial += 1) {
-    const factor = Math.sqrt(low * high);
     const overhead = { ...profile.overhead, factor };
-    const errors = measured.map((each) => compare({ ...profile, overhead }, each).errors.throughput);
-    if (median(errors) > 0) low = factor;
-    else high = factor;
+    const error = median(measured.map((each) => compare({ ...profile, overhead }, each).errors.throughput));
+    // Processors limit these clusters, so their throughput is about inversely proportional to the factor.
+    factor *= Math.max(0.5, 1 + error);
+    if (Math.abs(error) <= CLOSE_ENOUGH) break;
   }
-  return Math.sqrt(low * high);
+  return factor;
 }
 
 /** The model's answer for a real cluster, and the difference. */

@@ -1,6 +1,10 @@
-import { parseProfile } from "@destiny/simulator/machine/cost-profile";
+import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { Certificate, MessageKind } from "@destiny/core/wire/messages";
+import { Bills } from "@destiny/simulator/machine/bills";
+import { type CostProfile, parseProfile } from "@destiny/simulator/machine/cost-profile";
 import { priceList } from "@destiny/simulator/machine/tariff";
 import { expect, test } from "vitest";
+import { withListCertificates } from "./certificates.ts";
 import { type Costs, modernProfile } from "./modern-profile.ts";
 
 const COSTS: Costs = {
@@ -25,4 +29,27 @@ test("what a lone frame costs is a price of the loop's rounds, and of clients, w
   expect(prices.rounds).toEqual({ wake: 50, read: 6, flush: 7, sync: 8 });
   expect(prices.sign.beside.ofBytes(0)).toBe(10 + 1 + 7);
   expect(prices.verify.beside.ofBytes(0)).toBe(40 + 2 + 6 + 50);
+});
+
+test("messages pay by their contents, and a list of signatures by the signers of its scheme", () => {
+  const faults = FaultModel.byzantine(4);
+  const aggregate = new Uint8Array(0);
+  const message = new Certificate({
+    ...{ kind: MessageKind.SbftFast, view: 0, seq: 1, digest: "", extension: 0, aggregate },
+  });
+  const sizes = {
+    message: () => 0,
+    messagesIn: () => 1,
+    smallest: 0,
+    carried: () => ({ bytes: 0, requests: 0 }),
+  };
+  const verifying = (profile: CostProfile, type: "fast" | "vote"): number => {
+    const prices = priceList(profile, true);
+    const bills = new Bills({ prices, sizes, faults, bundle: 1, macs: false, payloadInside: false });
+    const claim = { type, instance: 0, message: aggregate };
+    return bills.of(0, message, () => [{ type: "certificate", claim, aggregate }]).receive.before;
+  };
+  const bls = parseProfile(modernProfile(COSTS, "a machine"));
+  const lists = withListCertificates(bls, faults);
+  expect([verifying(bls, "vote"), verifying(lists, "vote"), verifying(lists, "fast")]).toEqual([40, 60, 80]);
 });

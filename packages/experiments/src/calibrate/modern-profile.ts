@@ -77,46 +77,41 @@ const MACHINE: Pick<CostProfile, "name" | "processors" | "overhead" | "network" 
   },
 };
 
+/** No kind of message is named: a message pays for what it carries, and for the checks that its protocol lists (`bills.ts`). */
 function messageCharges({
   transport,
   crypto,
   code,
-}: Costs): Pick<CostProfile, "receive" | "send" | "prepare"> {
-  const loop = { micros: rounded(transport.receiveMicros + code.codec + code.protocol) };
-  const batch = charge("a frame; a batch is read and hashed; workers verify its signature and its clients'", {
-    loop: {
-      ...loop,
-      nanosPerByte: rounded(transport.receiveNanosPerByte + code.batchNanosPerByte),
-      microsPerRequest: rounded(code.batchPerRequest),
-    },
-    before: { micros: rounded(crypto.verify), microsPerRequest: rounded(crypto.verify) },
-  });
-  const certificate = charge("a frame; a worker verifies the certificate, where several come together", {
-    loop,
-    before: { micros: rounded(crypto.certificate) },
-  });
-  const block = charge("as a batch, with a certificate in the place of the proposer's signature", {
-    ...batch,
-    before: { micros: rounded(crypto.certificate), microsPerRequest: rounded(crypto.verify) },
-  });
-  const signed = charge("a frame; a worker verifies the signature", {
-    loop,
+}: Costs): Pick<CostProfile, "receive" | "send" | "prepare" | "contents"> {
+  const perByte = (nanos: number): Omit<Charge, "source"> => ({ loop: { nanosPerByte: rounded(nanos) } });
+  const beyondHash = (nanos: number): number => Math.max(0, nanos - crypto.hashNanosPerByte);
+  const signature = charge("an Ed25519 signature is verified", {
     before: { micros: rounded(crypto.verify) },
   });
-  const written = charge("a batch is put together, hashed and written once", {
-    loop: { micros: rounded(code.codec), nanosPerByte: rounded(code.batchWriteNanosPerByte) },
-  });
+  const received = {
+    micros: rounded(transport.receiveMicros + code.codec + code.protocol),
+    microsPerRequest: rounded(code.batchPerRequest),
+  };
+  const written = {
+    micros: rounded(code.codec),
+    nanosPerByte: rounded(beyondHash(code.batchWriteNanosPerByte)),
+  };
   return {
-    receive: {
-      default: charge("a frame, read, and the protocol's own work", { loop }),
-      ...{ Prepare: batch, PrePrepare: batch, Body: batch, HybsterCommit: signed, PrimeSummary: signed },
-      ...{ CommitStatement: signed, HotStuffBlock: block, Commit: certificate, CheckpointProof: certificate },
-      ...{ SbftPrepare: certificate, SbftFast: certificate, SbftSlow: certificate },
-    },
+    receive: { default: charge("a frame, read, and the protocol's own work", { loop: received }) },
     send: { default: charge("a frame, encrypted, for each receiver", { loop: frameOf(transport) }) },
-    prepare: {
-      default: charge("a message is written once", { loop: { micros: rounded(code.codec) } }),
-      ...{ Prepare: written, PrePrepare: written, Body: written },
+    prepare: { default: charge("a message is written once", { loop: written }) },
+    // TLS authenticates the connections, so no message has a MAC of its own.
+    contents: {
+      valueBytes: charge(
+        "a batch is decrypted and read",
+        perByte(transport.receiveNanosPerByte + beyondHash(code.batchNanosPerByte)),
+      ),
+      otherBytes: charge("a long message is decrypted", perByte(transport.receiveNanosPerByte)),
+      digest: charge("SHA-256 of a batch", perByte(crypto.hashNanosPerByte)),
+      ...{ signature, trustedMac: signature },
+      certificate: charge("a worker verifies a BLS certificate, where several come together", {
+        before: { micros: rounded(crypto.certificate) },
+      }),
     },
   };
 }
@@ -153,7 +148,7 @@ function otherCharges({ transport, crypto, code, store }: Costs): CostProfile["o
   const { receiveMicros, receiveNanosPerByte, sendMicros, sendNanosPerByte } = transport;
   const { wakeMicros, readMicros, flushMicros } = transport;
   const readNanosPerByte = rounded(receiveNanosPerByte + code.batchNanosPerByte);
-  const hashed = rounded(sendNanosPerByte + crypto.hashNanosPerByte);
+  const written = rounded(sendNanosPerByte + code.batchWriteNanosPerByte);
   return {
     request: charge("a frame, read and hashed; a worker verifies the signature", {
       loop: {
@@ -177,8 +172,8 @@ function otherCharges({ transport, crypto, code, store }: Costs): CostProfile["o
     }),
     own: charge("the protocol's own work", { loop: { micros: rounded(code.protocol) } }),
     ...roundCharges(transport),
-    sign: charge("a client hashes, signs and sends a lone frame", {
-      beside: { micros: rounded(crypto.sign + sendMicros + flushMicros), nanosPerByte: hashed },
+    sign: charge("a client puts a request together as a replica does a batch, signs and sends a lone frame", {
+      beside: { micros: rounded(crypto.sign + sendMicros + flushMicros), nanosPerByte: written },
     }),
     verify: charge("a client is woken, reads an answer and verifies its proof", {
       beside: { micros: rounded(crypto.certificate + receiveMicros + readMicros + wakeMicros) },

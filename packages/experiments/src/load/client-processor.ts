@@ -1,17 +1,18 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import type { Instant } from "@destiny/simulator/machine/machine";
-import type { Pool } from "@destiny/simulator/machine/processors";
+import { type Pool, Server } from "@destiny/simulator/machine/processors";
 import { priceList } from "@destiny/simulator/machine/tariff";
 
 const ONE_REQUEST = { bytes: 0, requests: 1, commands: 0, shares: 0, receivers: 0 };
 
-/** What clients do on the processors that replicas use too: where a whole cluster and its clients are one computer. */
+/** The work of clients that share one computer with the cluster. All clients run in one thread, as those of `destiny bench` do. */
 export class ClientProcessor {
   /** Micros. */
   readonly #signing: number;
   readonly #verifying: number;
   readonly #pool: Pool;
+  readonly #thread = new Server();
 
   /** `requestBytes` are those of a request with its payload. */
   constructor(profile: CostProfile, pool: Pool, requestBytes: number) {
@@ -23,11 +24,15 @@ export class ClientProcessor {
 
   /** When a request that a client makes now is signed and sent. */
   sign(now: Micros): Instant {
-    return this.#pool.serve(now, this.#signing);
+    return this.#work(now, this.#signing);
   }
 
   /** When an answer that comes now is verified. */
   verify(now: Micros): Instant {
-    return this.#pool.serve(now, this.#verifying);
+    return this.#work(now, this.#verifying);
+  }
+
+  #work(now: Micros, duration: number): Instant {
+    return this.#thread.follow(now, duration, this.#pool.serve(now, duration));
   }
 }

@@ -160,12 +160,12 @@ export class EvaluationCluster {
   }
 
   #createMachines({ macs }: Protocol, common: Pool): ModelledMachine[] {
-    const { profile, sizes } = this;
+    const { profile, sizes, faults } = this;
     const { replicas, without, bundle } = this.#scenario;
     const prices = priceList(profile, !without.includes("cpu"));
     const { shared, workers } = profile.processors;
     const { payloadInside } = profile.lanes;
-    const bills = new Bills({ prices, sizes, bundle, macs: macs === true, payloadInside });
+    const bills = new Bills({ prices, sizes, bundle, macs: macs === true, payloadInside, faults });
     // A message is priced when it is sent. Its sender would skip the checks of what it has signed itself.
     const peerOf = (self: ReplicaId): Replica | undefined =>
       this.#replicas[(self + 1) % replicas] ?? this.#replicas[self];

@@ -1,6 +1,8 @@
 import { MESSAGES } from "@destiny/core/frames";
+import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import type { Check } from "@destiny/core/wire/check";
+import { schemeOf } from "@destiny/core/wire/claim";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import type { ModelledSizes } from "./modelled-sizes.ts";
 import type { PriceList, Quantity, Tariff } from "./tariff.ts";
@@ -31,6 +33,8 @@ export interface BillsOptions {
   readonly macs: boolean;
   /** Whether a trusted subsystem's MAC covers the value of a proposal, and not only its digest. */
   readonly payloadInside: boolean;
+  /** The signers of each kind of certificate, for profiles that price a certificate by its shares. */
+  readonly faults?: Pick<FaultModel, "quorum" | "fastQuorum" | "oneCorrect">;
 }
 
 const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
@@ -87,7 +91,7 @@ export class Bills {
     checks: readonly Check[],
     price: (name: string) => Tariff,
   ): void {
-    const { sizes, macs, payloadInside } = this.#options;
+    const { sizes, macs, payloadInside, faults } = this.#options;
     const count = sizes.messagesIn(message);
     const { bytes, requests } = sizes.carried(message);
     const value = { ...NOTHING, bytes };
@@ -98,7 +102,8 @@ export class Bills {
     add(bill.receive, price("signature"), NOTHING, requests);
     for (const check of checks) {
       const name = priceNameOf(check);
-      if (name !== null) add(bill.receive, price(name), payloadInside ? value : NOTHING, 1);
+      const checked = { ...(payloadInside ? value : NOTHING), shares: sharesIn(check, faults) };
+      if (name !== null) add(bill.receive, price(name), checked, 1);
     }
     // A quorum's certificate proves a message that has nothing else. It does not say who sent a value.
     const isProven = checks.some(
@@ -118,6 +123,11 @@ function priceNameOf(check: Check): string | null {
   if (check.type === "certificate" || check.type === "share") return "certificate";
   if (check.type !== "identity") return null;
   return check.claim.type === "unique" ? "trustedMac" : "signature";
+}
+
+function sharesIn(check: Check, faults: BillsOptions["faults"]): number {
+  if (check.type !== "certificate" || faults === undefined) return 1;
+  return { tau: faults.quorum, sigma: faults.fastQuorum, pi: faults.oneCorrect }[schemeOf(check.claim)];
 }
 
 function amounts(): Amounts {

@@ -2,7 +2,7 @@ import type { Effect } from "@destiny/core/effects/effects";
 import { DispelBatch } from "@destiny/core/ordering/dispel/messages";
 import { noop } from "@destiny/core/wire/batch";
 import type { SlotClaim } from "@destiny/core/wire/claim";
-import { type Message, MessageKind, Vote } from "@destiny/core/wire/messages";
+import { type Message, MessageKind, Proposal, Vote } from "@destiny/core/wire/messages";
 import { PROFILE, SOURCE } from "@destiny/testkit/machine/test-profile";
 import { expect, test } from "vitest";
 import { WEIGHTLESS } from "../network/shipment.ts";
@@ -98,6 +98,18 @@ test("the records of a round share one sync, and the batches of any protocol cos
   });
   expect(each.handleOwn("expiry", [persist(vote()), persist(vote())], 0)).toBe(100);
   expect(each.handleOwn("expiry", [persist(batch)], 1_000)).toBe(1_000 + 100 + 2);
+});
+
+test("a proposer pays for the bytes of its Prepare once, with the draft", () => {
+  const each = machine(true, { ...PROFILE, other: { record: { loop: { nanosPerByte: 1 }, ...SOURCE } } });
+  const value = noop(fastDigest);
+  const logged = (seq: number, certificate: Uint8Array): number => {
+    const place = { kind: MessageKind.Prepare, view: 0, seq, digest: value.digest, extension: 0 };
+    const message = new Proposal({ ...place, certificate, share: certificate, value, evidence: [] });
+    return each.handleOwn("expiry", [{ type: "persist", record: { instance: 0, seq, message } }], 0);
+  };
+  const [none, some] = [new Uint8Array(0), new Uint8Array(64)];
+  expect([logged(1, none), logged(1, some), logged(2, some)]).toEqual([2, 2, 4]);
 });
 
 test("combining grows with the shares", () => {

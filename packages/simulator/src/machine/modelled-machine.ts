@@ -3,7 +3,7 @@ import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Claim, isCounted, schemeOf } from "@destiny/core/wire/claim";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
-import { type Message, Proposal } from "@destiny/core/wire/messages";
+import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import { Account, Activity } from "./account.ts";
 import type { Bill, Bills, ChecksOf } from "./bills.ts";
@@ -285,11 +285,14 @@ export class ModelledMachine implements Machine {
   }
 
   /** Of a record for the disk; small ones are not looked at. */
-  #write({ message }: LogRecord): number {
+  #write({ instance, seq, message }: LogRecord): number {
     const { prices, sizes } = this.#options;
     const { loop } = prices.record;
     if (loop.free) return 0;
-    const bytes = MESSAGES[message.kind]?.log === "value" ? sizes.message(message) : 0;
+    // A proposer logs a value once, with the draft of its Prepare (`message-log.ts` of the node).
+    const isCertified = message.kind === MessageKind.Prepare && (message as Proposal).certificate.length > 0;
+    const isLogged = isCertified && this.#drafts.get(instance)?.bytes.has(seq) === true;
+    const bytes = MESSAGES[message.kind]?.log === "value" && !isLogged ? sizes.message(message) : 0;
     return this.#spend(Activity.Own, loop.ofBytes(bytes));
   }
 
