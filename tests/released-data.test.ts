@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { type Connection, connect, verifyProof } from "destiny";
 import { expect, test } from "vitest";
 import { LOAD_KEYS, samplesOf } from "./support/released-samples.ts";
@@ -47,14 +46,11 @@ async function readStore(
 
 const IN_BOTH = { alpha: "second", empty: "", "schlüssel mit ä": "value of schlüssel mit ä" };
 
-test.for(sampleOf(["destiny-3", "dqpbft-4"], 2))(
-  "the store %s of version 0.1.0 opens whole",
-  async (name, context) => {
-    const directory = join(await samplesOf("8165f3d", context), name);
-    const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
-    expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
-  },
-);
+test.for(["destiny-3", "dqpbft-4"])("the store %s of version 0.1.0 opens whole", async (name, context) => {
+  const directory = join(await samplesOf("8165f3d", context), name);
+  const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
+  expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
+});
 
 test("the store of version 0.2.0 opens whole, and its proof holds", async (context) => {
   const samples = await samplesOf("ae591cd", context);
@@ -69,7 +65,7 @@ test("the store of version 0.2.0 opens whole, and its proof holds", async (conte
   );
 });
 
-const SERVICES = [
+test.for([
   {
     name: "tally-destiny-3",
     program: "plain.mjs",
@@ -82,20 +78,15 @@ const SERVICES = [
     query: "summary",
     expected: { pages: 477_556, size: 791 },
   },
-];
-
-test.for(sampleOf(SERVICES, 2))(
-  "the service $name of version 0.2.0 opens whole",
-  async ({ name, program, query, expected }, context) => {
-    const samples = await samplesOf("ae591cd", context);
-    const client = `
+])("the service $name of version 0.2.0 opens whole", async ({ name, program, query, expected }, context) => {
+  const samples = await samplesOf("ae591cd", context);
+  const client = `
     const [{ connect }, { default: service }] = await Promise.all([import("destiny"), import("./${program}")]);
     const db = await connect("${name}");
     console.log(JSON.stringify(await service(db).${query}()));
     await db.close();`;
-    await withCluster(join(samples, name), join(samples, program), async () => {
-      const printed = await run(samples, process.execPath, "--eval", `(async () => {${client}})()`);
-      expect(JSON.parse(printed)).toEqual(expected);
-    });
-  },
-);
+  await withCluster(join(samples, name), join(samples, program), async () => {
+    const printed = await run(samples, process.execPath, "--eval", `(async () => {${client}})()`);
+    expect(JSON.parse(printed)).toEqual(expected);
+  });
+});
