@@ -23,8 +23,14 @@ export interface CommitProof {
 /** Encodes the certificates of a Prepare and its Commits as the commit certificate of a slot. */
 export function commitCertificate(
   { view, seq, digest, extension }: SlotContent,
-  { prepare, commits }: CommitProof,
+  proof: CommitProof,
 ): Certificate {
+  const kind = MessageKind.HybsterCertificate;
+  return new Certificate({ kind, view, seq, digest, extension, aggregate: encodeProof(proof) });
+}
+
+/** Encodes the `aggregate` of a commit certificate. */
+export function encodeProof({ prepare, commits }: CommitProof): Uint8Array {
   // Allocate the exact size, because large clusters keep a commit certificate for every slot.
   const size = commits.reduce(
     (sum, { signature }) => sum + SIGNER_BYTES + signature.length,
@@ -32,8 +38,7 @@ export function commitCertificate(
   );
   const out = new Writer(size).bytes(prepare).u32(commits.length);
   for (const { signer, signature } of commits) out.u16(signer).bytes(signature);
-  const kind = MessageKind.HybsterCertificate;
-  return new Certificate({ kind, view, seq, digest, extension, aggregate: out.finish() });
+  return out.finish();
 }
 
 /** Decodes the proof in a {@link commitCertificate}; null if the proof is malformed. */

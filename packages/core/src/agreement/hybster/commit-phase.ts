@@ -5,11 +5,11 @@ import type { UniqueClaim } from "../../wire/claim.ts";
 import { type Certificate, MessageKind, Proposal, Pull, Vote } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { sendProposal } from "../shared/catch-up.ts";
-import { makeShare, openShare, signerOf } from "../shared/signed-share.ts";
+import { makeShare, signerOf } from "../shared/signed-share.ts";
 import type { Certified, Phase } from "../shared/trusted/phase.ts";
 import type { ViewPosition } from "../shared/trusted/view-position.ts";
 import { commitClaim, prepareClaim } from "./claims.ts";
-import { commitCertificate } from "./codec.ts";
+import { certificateOfVotes } from "./deferred-certificate.ts";
 import { Slot } from "./slot.ts";
 
 /**
@@ -67,11 +67,11 @@ export class CommitPhase implements Phase<Slot> {
       const { view, digest, certificate: prepare } = proposal;
       if (prepare.length === 0 || slot.commits.count(view, digest) < needed) continue;
       const votes = slot.commits.supporting(digest, view).slice(0, needed);
-      const commits = votes.map(([, { share }]) =>
-        present(openShare(share), "an authenticated Commit must name its signer"),
-      );
       slot.commits.close();
-      return commitCertificate(proposal, { prepare, commits });
+      return certificateOfVotes(
+        proposal,
+        votes.map(([, vote]) => vote),
+      );
     }
     return null;
   }
