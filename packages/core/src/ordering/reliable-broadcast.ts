@@ -1,12 +1,14 @@
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
-import { ReplicaSet } from "../kernel/replica-set.ts";
+import { Tallies } from "./tallies.ts";
 
-export interface ReliableBroadcastOptions {
+export interface ReliableBroadcastsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  /** Broadcasts this replica's vote. */
-  readonly vote: (type: "echo" | "ready", digest: Digest) => void;
+  /** The number of broadcasts. Their indexes begin at 0. */
+  readonly count: number;
+  /** Sends this replica's vote in one broadcast to all peers. */
+  readonly vote: (index: number, type: "echo" | "ready", digest: Digest) => void;
 }
 
 /** A batch that one replica broadcasts. */
@@ -16,114 +18,101 @@ export interface Broadcastable {
 }
 
 /**
- * Bracha's reliable broadcast of one replica's batch (dispel.md 3). If one correct replica delivers a batch,
- * all correct replicas deliver the same batch. A replica echoes the first batch from the proposer, votes
- * ready after a quorum of echoes or f + 1 ready votes, and delivers after a quorum of ready votes.
+ * Independent runs of Bracha's reliable broadcast, each of one replica's batch (dispel.md 3). If one correct
+ * replica delivers a batch, all correct replicas deliver the same batch. A replica echoes the first batch from
+ * the proposer, votes ready after a quorum of echoes or f + 1 ready votes, and delivers after a quorum of ready
+ * votes. Each array holds one element per broadcast, because one message has votes for many broadcasts.
  */
-export class ReliableBroadcast<Batch extends Broadcastable> {
-  readonly #options: ReliableBroadcastOptions;
+export class ReliableBroadcasts<Batch extends Broadcastable> {
+  readonly #options: ReliableBroadcastsOptions;
   readonly #faults: FaultModel;
-  readonly #echoes = new Tally();
-  readonly #readies = new Tally();
+  readonly #echoes: Tallies;
+  readonly #readies: Tallies;
   /**
    * The first batch received from the proposer, and (`#second`) the certified batch if that is another one.
    */
-  #first: Batch | null = null;
-  #second: Batch | null = null;
-  #isReady = false;
-  #certified: Digest | null = null;
+  readonly #first: (Batch | undefined)[];
+  readonly #second: (Batch | undefined)[] = [];
+  /** 1 once this replica is ready. */
+  readonly #isReady: Uint8Array;
+  readonly #certified: (Digest | null)[];
 
-  constructor(options: ReliableBroadcastOptions) {
+  constructor(options: ReliableBroadcastsOptions) {
+    const { faults, count } = options;
     this.#options = options;
-    this.#faults = options.faults;
+    this.#faults = faults;
+    this.#echoes = new Tallies(faults.n, count);
+    this.#readies = new Tallies(faults.n, count);
+    this.#first = new Array<Batch | undefined>(count).fill(undefined);
+    this.#isReady = new Uint8Array(count);
+    this.#certified = new Array<Digest | null>(count).fill(null);
   }
 
   /** The digest of the batch that all correct replicas deliver, once it is known. */
-  get certified(): Digest | null {
-    return this.#certified;
+  certified(index: number): Digest | null {
+    return this.#certified[index] ?? null;
   }
 
-  get delivered(): Batch | null {
-    return this.#certified === null ? null : (this.has(this.#certified) ?? null);
+  /** Whether this replica holds the certified batch. */
+  isDelivered(index: number): boolean {
+    const certified = this.certified(index);
+    return certified !== null && this.find(index, certified) !== undefined;
   }
 
   /** The first batch received. A correct proposer sends no other. */
-  get first(): Batch | null {
-    return this.#first;
+  first(index: number): Batch | null {
+    return this.#first[index] ?? null;
   }
 
-  has(digest: Digest): Batch | undefined {
-    if (this.#first?.digest === digest) return this.#first;
-    return this.#second?.digest === digest ? this.#second : undefined;
+  find(index: number, digest: Digest): Batch | undefined {
+    if (this.#first[index]?.digest === digest) return this.#first[index];
+    return this.#second[index]?.digest === digest ? this.#second[index] : undefined;
   }
 
   /** Whether a replica is known to have the batch. */
-  isEchoedBy(replica: ReplicaId): boolean {
-    return this.#echoes.has(replica);
+  isEchoedBy(index: number, replica: ReplicaId): boolean {
+    return this.#echoes.has(index, replica);
   }
 
-  keep(batch: Batch): void {
-    if (this.#first === null || this.#first.digest === batch.digest) this.#first = batch;
-    else this.#second = batch;
+  keep(index: number, batch: Batch): void {
+    const first = this.first(index);
+    if (first === null || first.digest === batch.digest) this.#first[index] = batch;
+    else this.#second[index] = batch;
   }
 
   /** Echoes a batch that is valid and logged. The proposal itself counts as the proposer's echo. */
-  echo({ digest, proposer }: Broadcastable): void {
+  echo(index: number, { digest, proposer }: Broadcastable): void {
     const { self, vote } = this.#options;
-    this.onEcho(proposer, digest);
-    if (this.#echoes.has(self)) return;
-    vote("echo", digest);
-    this.onEcho(self, digest);
+    this.onEcho(index, proposer, digest);
+    if (this.#echoes.has(index, self)) return;
+    vote(index, "echo", digest);
+    this.onEcho(index, self, digest);
   }
 
-  onEcho(from: ReplicaId, digest: Digest): void {
-    if (this.#echoes.count(from, digest) >= this.#faults.quorum) this.#ready(digest);
+  onEcho(index: number, from: ReplicaId, digest: Digest): void {
+    if (this.#echoes.count(index, from, digest) >= this.#faults.quorum) this.#ready(index, digest);
   }
 
-  onReady(from: ReplicaId, digest: Digest): void {
-    if (this.#isReady && this.#certified !== null) return;
-    const count = this.#readies.count(from, digest);
+  onReady(index: number, from: ReplicaId, digest: Digest): void {
+    if (this.#isReady[index] === 1 && this.#certified[index] !== null) return;
+    const count = this.#readies.count(index, from, digest);
     const { quorum, oneCorrect } = this.#faults;
-    if (count >= oneCorrect) this.#ready(digest);
-    if (count >= quorum) this.#certified = digest;
+    if (count >= oneCorrect) this.#ready(index, digest);
+    if (count >= quorum) this.#certified[index] = digest;
   }
 
   /** Marks a digest as certified, given other evidence that correct replicas have delivered its batch. */
-  certify(digest: Digest): void {
-    this.#certified = digest;
+  certify(index: number, digest: Digest): void {
+    this.#certified[index] = digest;
   }
 
-  #ready(digest: Digest): void {
-    if (this.#isReady) return;
-    this.#isReady = true;
+  #ready(index: number, digest: Digest): void {
+    if (this.#isReady[index] === 1) return;
+    this.#isReady[index] = 1;
     const { self, vote } = this.#options;
     // After a restart, this replica's ready vote may already have been restored from the log.
-    if (this.#readies.has(self)) return;
-    vote("ready", digest);
-    this.onReady(self, digest);
-  }
-}
-
-/** Counts votes by digest. Only the first vote of each replica counts. */
-export class Tally extends ReplicaSet {
-  /**
-   * The digest of the first vote, and (`#count`) the votes for it. Without faults there is no other digest.
-   */
-  #digest: Digest | null = null;
-  #count = 0;
-  #others: Map<Digest, number> | null = null;
-
-  /** Adds a vote. Returns the new count for its digest, or 0 if the replica had already voted. */
-  count(from: ReplicaId, digest: Digest): number {
-    if (!this.add(from)) return 0;
-    this.#digest ??= digest;
-    if (digest === this.#digest) {
-      this.#count += 1;
-      return this.#count;
-    }
-    this.#others ??= new Map();
-    const count = (this.#others.get(digest) ?? 0) + 1;
-    this.#others.set(digest, count);
-    return count;
+    if (this.#readies.has(index, self)) return;
+    vote(index, "ready", digest);
+    this.onReady(index, self, digest);
   }
 }

@@ -3,6 +3,7 @@ import { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { BinaryConsensus } from "./binary-consensus.ts";
 import { BOTH, ONE, type RoundVote, type Values, ZERO } from "./messages.ts";
+import { RoundVotes } from "./round-votes.ts";
 
 type Ballot = Omit<RoundVote, "proposer">;
 
@@ -23,6 +24,8 @@ class Group {
         new BinaryConsensus({
           self,
           faults: FaultModel.byzantine(4),
+          proposer: 2,
+          votes: new RoundVotes(FaultModel.byzantine(4)),
           coordinator: 0,
           vote: (vote) => void this.said.push({ from: self, vote }),
           decided: (value) => void this.decided.push(value),

@@ -1,7 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
-import { ReplicaSet } from "../../kernel/replica-set.ts";
 import { BOTH, ONE, type RoundVote, type Values, ZERO } from "./messages.ts";
+import type { RoundVotes, VotesOfRound } from "./round-votes.ts";
 
 /** Votes are kept for at most this many rounds beyond the current round. */
 const ROUNDS_AHEAD = 16;
@@ -11,6 +11,10 @@ const ROUNDS_AFTER = 2;
 export interface BinaryConsensusOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The replica whose batch is voted on. */
+  readonly proposer: ReplicaId;
+  /** The votes received, in tables that all binary consensuses of an epoch share. */
+  readonly votes: RoundVotes;
   /** The coordinator of round 1. Each later round is coordinated by the next replica id, modulo n. */
   readonly coordinator: ReplicaId;
   /** Broadcasts one of this replica's votes. */
@@ -19,51 +23,21 @@ export interface BinaryConsensusOptions {
   readonly decided: (value: Values) => void;
 }
 
-/** The support votes of one round: the set of senders, and the supported values in order of arrival. */
-class Supports extends ReplicaSet {
-  /** Run-length encoding of the votes: each run's values and first index. Without faults there is one run. */
-  #runs: readonly { readonly values: Values; readonly from: number }[] = [];
-  #last: Values | 0 = 0;
-
-  /** Records a support vote. Only the first vote of each replica counts. */
-  set(replica: ReplicaId, values: Values): void {
-    if (!this.add(replica) || values === this.#last) return;
-    this.#last = values;
-    this.#runs = this.#runs.concat({ values, from: this.size - 1 });
-  }
-
-  /**
-   * The union of the values in the first `enough` votes that support only valid values; 0 if there are too
-   * few such votes. A vote for a value that is not yet valid here is skipped, so one faulty vote cannot block
-   * the round.
-   */
-  ofFirst(enough: number, valid: Values | 0): Values | 0 {
-    if (this.size < enough) return 0;
-    let count = 0;
-    let union = 0;
-    for (const [index, { values, from }] of this.#runs.entries()) {
-      if ((values & ~valid) !== 0) continue;
-      union |= values;
-      count += (this.#runs[index + 1]?.from ?? this.size) - from;
-      if (count >= enough) return union as Values;
-    }
-    return 0;
-  }
-}
-
 class Round {
-  /** The replicas that sent the estimate 0, and the replicas that sent the estimate 1. */
-  readonly estimates: readonly [ReplicaSet, ReplicaSet] = [new ReplicaSet(), new ReplicaSet()];
+  readonly votes: VotesOfRound;
   /**
    * The values that may be decided in this round, because a correct replica is known to have proposed them.
    */
   valid: Values | 0 = 0;
   suggestion: Values | 0 = 0;
-  readonly supports = new Supports();
   /** Ticks for which this replica has waited for the coordinator's suggestion. */
   waited = 0;
   /** This replica's estimate at the end of the round; 0 until the round ends. */
   outcome: Values | 0 = 0;
+
+  constructor(votes: VotesOfRound) {
+    this.votes = votes;
+  }
 }
 
 /**
@@ -73,8 +47,8 @@ class Round {
  */
 export class BinaryConsensus {
   readonly #options: BinaryConsensusOptions;
-  readonly #available: number;
-  readonly #first = new Round();
+  readonly #proposer: ReplicaId;
+  readonly #first: Round;
   /** The rounds after the first, indexed by round number. Without faults there are none. */
   readonly #rounds: Round[] = [];
   #round = 1;
@@ -84,7 +58,8 @@ export class BinaryConsensus {
 
   constructor(options: BinaryConsensusOptions) {
     this.#options = options;
-    this.#available = options.faults.available;
+    this.#proposer = options.proposer;
+    this.#first = new Round(options.votes.at(1));
   }
 
   /** The decided value, {@link ZERO} or {@link ONE}; 0 while undecided. */
@@ -123,27 +98,23 @@ export class BinaryConsensus {
     const at = this.#at(round);
     if (type === "estimate") this.#onEstimate(from, round, values);
     else if (type === "support") {
-      if (at.outcome !== 0) return;
-      at.supports.set(from, values);
-      if (at.supports.size < this.#available) return;
+      if (!at.votes.supports.count(this.#proposer, from, values)) return;
     } else if (from === this.#coordinatorOf(round) && at.suggestion === 0) at.suggestion = values;
     this.#advance();
   }
 
   /** Resumes after a restart, once this replica's own votes have been replayed. */
   resume(): void {
-    const first = this.#at(1);
-    const { self } = this.#options;
-    if (first.estimates[0].has(self) || first.estimates[1].has(self) || first.supports.has(self)) {
-      this.#hasStarted = true;
-    }
+    const { zeros, ones, supports } = this.#first.votes;
+    const { self, proposer } = this.#options;
+    if ([zeros, ones, supports].some((voters) => voters.has(proposer, self))) this.#hasStarted = true;
     this.#advance();
   }
 
   /** Counts one tick of waiting for the coordinator. The timeout grows with the round number. */
   tick(): void {
     const at = this.#at(this.#round);
-    if (at.valid === 0 || at.supports.has(this.#options.self)) return;
+    if (at.valid === 0 || this.#hasSupported(at)) return;
     at.waited += 1;
     this.#advance();
   }
@@ -151,15 +122,16 @@ export class BinaryConsensus {
   #onEstimate(from: ReplicaId, round: number, values: Values): void {
     const at = this.#at(round);
     const { quorum, oneCorrect } = this.#options.faults;
-    const supporters = at.estimates[values === ZERO ? 0 : 1];
-    supporters.add(from);
-    if (supporters.size >= oneCorrect) this.#estimate(round, values);
-    if (supporters.size >= quorum) at.valid |= values;
+    const voters = values === ZERO ? at.votes.zeros : at.votes.ones;
+    voters.add(this.#proposer, from);
+    if (voters.size(this.#proposer) >= oneCorrect) this.#estimate(round, values);
+    if (voters.size(this.#proposer) >= quorum) at.valid |= values;
   }
 
   #estimate(round: number, values: Values): void {
     const { self, vote } = this.#options;
-    if (this.#at(round).estimates[values === ZERO ? 0 : 1].has(self)) return;
+    const { zeros, ones } = this.#at(round).votes;
+    if ((values === ZERO ? zeros : ones).has(this.#proposer, self)) return;
     vote({ type: "estimate", round, values });
     this.#onEstimate(self, round, values);
   }
@@ -175,15 +147,14 @@ export class BinaryConsensus {
 
   /** Takes the steps that are possible in the current round. Returns whether the next round must begin. */
   #finish(at: Round): boolean {
-    const { self, faults } = this.#options;
     this.#suggest(at);
-    if (!at.supports.has(self) && this.#maySupport(at)) {
+    if (!this.#hasSupported(at) && this.#maySupport(at)) {
       const isSuggested = (at.suggestion & at.valid) !== 0;
       this.#support(at, (isSuggested ? at.suggestion : at.valid) as Values);
     }
     if (at.outcome === 0) {
-      if (!at.supports.has(self)) return false;
-      const supported = at.supports.ofFirst(faults.available, at.valid);
+      if (!this.#hasSupported(at)) return false;
+      const supported = at.votes.supports.ofFirst(this.#proposer, at.valid);
       if (supported === 0) return false;
       this.#conclude(at, supported);
     }
@@ -201,24 +172,30 @@ export class BinaryConsensus {
   #conclude(at: Round, supported: Values): void {
     const parity = this.#round % 2 === 1 ? ONE : ZERO;
     at.outcome = supported === BOTH ? parity : supported;
+    at.votes.supports.close(this.#proposer);
     if (supported !== parity || this.#decision !== 0) return;
     this.#decision = parity;
     this.#decidedIn = this.#round;
     this.#options.decided(parity);
   }
 
-  #maySupport({ valid, suggestion, waited, estimates }: Round): boolean {
+  #maySupport({ valid, suggestion, waited, votes }: Round): boolean {
     if (valid === 0) return false;
-    const [zeros, ones] = estimates;
-    const isUnanimous = Math.min(zeros.size, ones.size) === 0 && valid !== BOTH;
-    const hasAll = isUnanimous && Math.max(zeros.size, ones.size) >= this.#options.faults.available;
+    const zeros = votes.zeros.size(this.#proposer);
+    const ones = votes.ones.size(this.#proposer);
+    const isUnanimous = Math.min(zeros, ones) === 0 && valid !== BOTH;
+    const hasAll = isUnanimous && Math.max(zeros, ones) >= this.#options.faults.available;
     return hasAll || (suggestion & valid) !== 0 || waited > this.#round;
+  }
+
+  #hasSupported({ votes }: Round): boolean {
+    return votes.supports.has(this.#proposer, this.#options.self);
   }
 
   #support(at: Round, values: Values): void {
     const { self, vote } = this.#options;
-    if (at.supports.has(self)) return;
-    at.supports.set(self, values);
+    if (this.#hasSupported(at)) return;
+    at.votes.supports.count(this.#proposer, self, values);
     vote({ type: "support", round: this.#round, values });
   }
 
@@ -227,9 +204,9 @@ export class BinaryConsensus {
    * replica has sent an estimate: until then replicas support 1 on delivery, and none waits for a suggestion.
    */
   #suggest(at: Round): void {
-    const { valid, suggestion, estimates } = at;
+    const { valid, suggestion, votes } = at;
     if (valid === 0 || suggestion !== 0 || this.#coordinatorOf(this.#round) !== this.#options.self) return;
-    if (this.#round === 1 && estimates[0].size + estimates[1].size === 0) return;
+    if (this.#round === 1 && votes.zeros.size(this.#proposer) + votes.ones.size(this.#proposer) === 0) return;
     const values = valid === BOTH ? ONE : valid;
     at.suggestion = values;
     this.#options.vote({ type: "suggestion", round: this.#round, values });
@@ -243,7 +220,7 @@ export class BinaryConsensus {
     if (round === 1) return this.#first;
     let at = this.#rounds[round];
     if (at === undefined) {
-      at = new Round();
+      at = new Round(this.#options.votes.at(round));
       this.#rounds[round] = at;
     }
     return at;

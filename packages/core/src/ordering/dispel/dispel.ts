@@ -36,12 +36,12 @@ const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly TimerId[] = [1, 2, 3] as c
  * Largest cluster that sends votes at once. Larger clusters buffer votes (for 10 ms with 97 replicas),
  * because otherwise handling messages would take most of a replica's time.
  */
-const SMALL = 16;
+const UNBUFFERED_REPLICAS_MAX = 16;
 const MICROS_PER_MESSAGE = 100;
 
 /**
  * The leaderless Dispel orderer (dispel.md). Every replica proposes one batch per epoch. In an `Epoch`, each
- * batch is reliably broadcast (`ReliableBroadcast`), and a `BinaryConsensus` decides whether the epoch
+ * batch is reliably broadcast (`ReliableBroadcasts`), and a `BinaryConsensus` decides whether the epoch
  * includes it. Epochs execute in order, and their batches in the order of the proposers. Epochs are
  * pipelined: a replica with commands opens the next epoch without waiting for earlier ones. `Repair` recovers
  * from lost messages.
@@ -269,7 +269,7 @@ class Dispel implements Orderer {
 
   /** Runs after every event: sends votes, records outcomes, executes epochs and arms the tick timer. */
   #settle(): void {
-    if (this.#context.faults.n <= SMALL) this.#sendVotes();
+    if (this.#context.faults.n <= UNBUFFERED_REPLICAS_MAX) this.#sendVotes();
     else if (!this.#isCollecting && this.#epochs.haveUnsentVotes) {
       this.#isCollecting = true;
       this.#port.setTimer(VOTES_TIMER as TimerId, this.#context.faults.n * MICROS_PER_MESSAGE);

@@ -3,7 +3,7 @@ import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Hash } from "../../wire/value.ts";
 import { isValidWithMoves } from "../batch-gate.ts";
-import { ReliableBroadcast } from "../reliable-broadcast.ts";
+import { ReliableBroadcasts } from "../reliable-broadcast.ts";
 import { BinaryConsensus } from "./binary-consensus.ts";
 import {
   type DispelBatch,
@@ -13,6 +13,7 @@ import {
   type RoundVote,
   type Values,
 } from "./messages.ts";
+import { RoundVotes, type Supports } from "./round-votes.ts";
 
 /**
  * Ticks to wait for the remaining batches once n − f are included. The batches of proposers that are presumed
@@ -38,9 +39,13 @@ export interface EpochOptions {
 export class Epoch {
   readonly seq: SequenceNumber;
   readonly #options: EpochOptions;
-  readonly #broadcasts: readonly ReliableBroadcast<DispelBatch>[];
+  readonly #replicas: readonly ReplicaId[];
+  /** One broadcast per proposer. */
+  readonly #broadcasts: ReliableBroadcasts<DispelBatch>;
   /** One consensus per proposer; null once a quorum knows the outcome and the state is released. */
   #consensuses: readonly BinaryConsensus[] | null;
+  /** The support votes in the first round of all consensuses; released with `#consensuses`. */
+  #firstSupports: Supports | null;
   /** This replica's votes, in the order in which they were cast. */
   readonly #votes: DispelVote[] = [];
   #sentVotes = 0;
@@ -50,8 +55,8 @@ export class Epoch {
   /** Number of batches decided to be included, and (`#undecided`) number of batches not decided yet. */
   #included = 0;
   #undecided: number;
-  /** By proposer: whether the binary consensus on its batch has been told that the batch is delivered. */
-  readonly #delivered: boolean[];
+  /** By proposer: 1 once the binary consensus on its batch has been told that the batch is delivered. */
+  readonly #delivered: Uint8Array;
   /** Proposers whose batches may still time out; null stands for all proposers. */
   #awaited: readonly ReplicaId[] | null = null;
   /** Ticks since n − f batches were decided to be included. */
@@ -64,24 +69,26 @@ export class Epoch {
     this.seq = seq;
     this.#options = options;
     const replicas = Array.from({ length: faults.n }, (_, replica) => replica);
+    this.#replicas = replicas;
     this.#undecided = faults.n;
-    this.#delivered = replicas.map(() => false);
+    this.#delivered = new Uint8Array(faults.n);
     const decided = (value: Values): void => {
       this.#undecided -= 1;
       if (value === ONE) this.#included += 1;
     };
-    this.#broadcasts = replicas.map(
-      (proposer) =>
-        new ReliableBroadcast({
-          self,
-          faults,
-          vote: (type, digest) => void this.#votes.push({ type, proposer, digest }),
-        }),
-    );
+    this.#broadcasts = new ReliableBroadcasts({
+      self,
+      faults,
+      count: faults.n,
+      vote: (proposer, type, digest) => void this.#votes.push({ type, proposer, digest }),
+    });
+    const votes = new RoundVotes(faults);
+    this.#firstSupports = votes.at(1).supports;
     this.#consensuses = replicas.map((proposer) => {
       const vote = ({ type, round, values }: Omit<RoundVote, "proposer">): void =>
         void this.#votes.push({ type, proposer, round, values });
-      return new BinaryConsensus({ self, faults, coordinator: (seq + proposer) % faults.n, vote, decided });
+      const coordinator = (seq + proposer) % faults.n;
+      return new BinaryConsensus({ self, faults, proposer, votes, coordinator, vote, decided });
     });
   }
 
@@ -118,31 +125,31 @@ export class Epoch {
 
   /** Handles a batch sent by its proposer or in answer to a pull. Returns the misbehaviour, if any. */
   onBatch(from: ReplicaId, batch: DispelBatch): Misbehaviour | null {
-    const broadcast = this.#broadcasts[batch.proposer] as ReliableBroadcast<DispelBatch>;
-    if (broadcast.has(batch.digest) !== undefined) return null;
-    const isWanted = broadcast.certified === batch.digest;
+    const { proposer, digest } = batch;
+    if (this.#broadcasts.find(proposer, digest) !== undefined) return null;
+    const isWanted = this.#broadcasts.certified(proposer) === digest;
     if (!isWanted) {
-      if (from !== batch.proposer) return null;
-      if (broadcast.first !== null) return Misbehaviour.Equivocation;
+      if (from !== proposer) return null;
+      if (this.#broadcasts.first(proposer) !== null) return Misbehaviour.Equivocation;
       if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;
     }
-    broadcast.keep(batch);
+    this.#broadcasts.keep(proposer, batch);
     this.#hasBegun = true;
     this.#options.persist(batch);
-    if (!isWanted) broadcast.echo(batch);
-    this.#follow(batch.proposer);
+    if (!isWanted) this.#broadcasts.echo(proposer, batch);
+    this.#follow(proposer);
     this.#conclude();
     return null;
   }
 
   onVotes(from: ReplicaId, votes: readonly DispelVote[]): void {
+    const { n } = this.#options.faults;
     for (const vote of votes) {
       const { proposer } = vote;
-      const broadcast = this.#broadcasts[proposer];
-      if (broadcast === undefined) continue;
-      if ("round" in vote) this.#consensuses?.[proposer]?.onVote(from, vote);
-      else if (vote.type === "echo") broadcast.onEcho(from, vote.digest);
-      else broadcast.onReady(from, vote.digest);
+      if (proposer >= n) continue;
+      if ("round" in vote) this.#onRoundVote(from, vote);
+      else if (vote.type === "echo") this.#broadcasts.onEcho(proposer, from, vote.digest);
+      else this.#broadcasts.onReady(proposer, from, vote.digest);
       this.#follow(proposer);
     }
     this.#conclude();
@@ -161,7 +168,7 @@ export class Epoch {
   adopt(outcome: DispelDecided): void {
     this.#outcome = outcome;
     for (const [proposer, digest] of outcome.batches.entries()) {
-      if (digest !== null) this.#broadcasts[proposer]?.certify(digest);
+      if (digest !== null) this.#broadcasts.certify(proposer, digest);
     }
   }
 
@@ -171,7 +178,7 @@ export class Epoch {
     const batches: DispelBatch[] = [];
     for (const [proposer, digest] of this.#outcome.batches.entries()) {
       if (digest === null) continue;
-      const batch = this.#broadcasts[proposer]?.has(digest);
+      const batch = this.#broadcasts.find(proposer, digest);
       if (batch === undefined) return null;
       batches.push(batch);
     }
@@ -180,14 +187,15 @@ export class Epoch {
 
   /** Digests of the certified batches that this replica does not hold. */
   missing(): readonly Digest[] {
-    return this.#broadcasts.flatMap(({ certified, delivered }) =>
-      certified !== null && delivered === null ? [certified] : [],
-    );
+    return this.#replicas.flatMap((proposer) => {
+      const certified = this.#broadcasts.certified(proposer);
+      return certified === null || this.#broadcasts.isDelivered(proposer) ? [] : [certified];
+    });
   }
 
   find(digest: Digest): DispelBatch | undefined {
-    for (const broadcast of this.#broadcasts) {
-      const batch = broadcast.has(digest);
+    for (const proposer of this.#replicas) {
+      const batch = this.#broadcasts.find(proposer, digest);
       if (batch !== undefined) return batch;
     }
     return undefined;
@@ -195,17 +203,15 @@ export class Epoch {
 
   /** The peers that have not echoed this replica's batch. */
   lacking(): readonly ReplicaId[] {
-    const { self, faults } = this.#options;
-    const own = this.#broadcasts[self] as ReliableBroadcast<DispelBatch>;
-    return Array.from({ length: faults.n }, (_, replica) => replica).filter(
-      (replica) => replica !== self && !own.isEchoedBy(replica),
+    const { self } = this.#options;
+    return this.#replicas.filter(
+      (replica) => replica !== self && !this.#broadcasts.isEchoedBy(self, replica),
     );
   }
 
   /** This replica's batch, or null if it has not proposed in this epoch. */
   get own(): DispelBatch | null {
-    const { self } = this.#options;
-    return this.#broadcasts[self]?.first ?? null;
+    return this.#broadcasts.first(this.#options.self);
   }
 
   tick(): void {
@@ -220,7 +226,9 @@ export class Epoch {
    * Frees the consensus state. Called once a quorum knows the outcome, so that no further votes are needed.
    */
   settle(): void {
-    if (this.#outcome !== null) this.#consensuses = null;
+    if (this.#outcome === null) return;
+    this.#consensuses = null;
+    this.#firstSupports = null;
   }
 
   /** Restores the epoch after a restart from all of its batches and own votes in the log. */
@@ -230,10 +238,9 @@ export class Epoch {
     this.#sentVotes = this.#votes.length;
     this.onVotes(self, votes);
     for (const batch of batches) {
-      const broadcast = this.#broadcasts[batch.proposer] as ReliableBroadcast<DispelBatch>;
-      broadcast.keep(batch);
+      this.#broadcasts.keep(batch.proposer, batch);
       this.#hasBegun = true;
-      broadcast.echo(batch);
+      this.#broadcasts.echo(batch.proposer, batch);
     }
     for (const [proposer, consensus] of (this.#consensuses ?? []).entries()) {
       consensus.resume();
@@ -246,9 +253,17 @@ export class Epoch {
     return this.#included >= this.#options.faults.available;
   }
 
+  #onRoundVote(from: ReplicaId, vote: RoundVote): void {
+    const { type, proposer, round, values } = vote;
+    // Without faults all votes are supports in round 1. A consensus needs only those that may end the round.
+    if (type === "support" && round === 1 && this.#firstSupports?.count(proposer, from, values) !== true)
+      return;
+    this.#consensuses?.[proposer]?.onVote(from, vote);
+  }
+
   #follow(proposer: ReplicaId): void {
-    if (this.#delivered[proposer] || this.#broadcasts[proposer]?.delivered === null) return;
-    this.#delivered[proposer] = true;
+    if (this.#delivered[proposer] === 1 || !this.#broadcasts.isDelivered(proposer)) return;
+    this.#delivered[proposer] = 1;
     this.#consensuses?.[proposer]?.onDelivered();
   }
 
@@ -266,7 +281,7 @@ export class Epoch {
     const isOver = this.#patience >= PATIENCE;
     if (!isOver && silent.size === 0) return;
     this.#awaited = (this.#awaited ?? [...consensuses.keys()]).filter((proposer) => {
-      if (!isOver && !silent.has(proposer)) return !this.#delivered[proposer];
+      if (!isOver && !silent.has(proposer)) return this.#delivered[proposer] === 0;
       consensuses[proposer]?.giveUp();
       return false;
     });
@@ -278,6 +293,6 @@ export class Epoch {
    */
   #resultOf({ decision }: BinaryConsensus, proposer: ReplicaId): Digest | null | undefined {
     if (decision === 0) return undefined;
-    return decision === ONE ? (this.#broadcasts[proposer]?.certified ?? undefined) : null;
+    return decision === ONE ? (this.#broadcasts.certified(proposer) ?? undefined) : null;
   }
 }

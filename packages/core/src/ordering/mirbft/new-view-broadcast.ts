@@ -2,11 +2,13 @@ import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, Micros, ReplicaId, TimerId, View } from "../../kernel/ids.ts";
 import { NOTHING, Vote } from "../../wire/messages.ts";
-import { type Broadcastable, ReliableBroadcast } from "../reliable-broadcast.ts";
+import { type Broadcastable, ReliableBroadcasts } from "../reliable-broadcast.ts";
 import { MirKind } from "./messages.ts";
 
 /** Votes are kept for at most this many epochs beyond the current epoch. */
 const AHEAD_MAX = 16;
+/** The index of an epoch's only broadcast. */
+const NEW_VIEW = 0;
 
 export interface NewViewBroadcastOptions {
   readonly self: ReplicaId;
@@ -24,7 +26,7 @@ export interface NewViewBroadcastOptions {
  */
 export class NewViewBroadcast {
   readonly #options: NewViewBroadcastOptions;
-  readonly #broadcasts = new Map<View, ReliableBroadcast<Broadcastable>>();
+  readonly #broadcasts = new Map<View, ReliableBroadcasts<Broadcastable>>();
   /** This replica's newest vote of each kind, kept for retransmission. */
   readonly #own = new Map<number, Vote>();
   #isTiming = false;
@@ -40,17 +42,17 @@ export class NewViewBroadcast {
   isAgreed(view: View, digest: Digest): boolean {
     const broadcast = this.#at(view);
     if (broadcast === null) return false;
-    broadcast.echo({ digest, proposer: view % this.#options.faults.n });
-    return broadcast.certified === digest;
+    broadcast.echo(NEW_VIEW, { digest, proposer: view % this.#options.faults.n });
+    return broadcast.certified(NEW_VIEW) === digest;
   }
 
   /** Counts a vote. Returns true only if this vote completes the agreement on a NewView. */
   receive(from: ReplicaId, { kind, view, digest }: Vote): boolean {
     const broadcast = this.#at(view);
-    if (broadcast === null || broadcast.certified !== null) return false;
-    if (kind === MirKind.Echo) broadcast.onEcho(from, digest);
-    else broadcast.onReady(from, digest);
-    return broadcast.certified !== null;
+    if (broadcast === null || broadcast.certified(NEW_VIEW) !== null) return false;
+    if (kind === MirKind.Echo) broadcast.onEcho(NEW_VIEW, from, digest);
+    else broadcast.onReady(NEW_VIEW, from, digest);
+    return broadcast.certified(NEW_VIEW) !== null;
   }
 
   /**
@@ -60,8 +62,8 @@ export class NewViewBroadcast {
     const { kind, view, digest } = vote;
     this.#own.set(kind, vote);
     const broadcast = this.#broadcasts.get(view) ?? this.#begin(view);
-    if (kind === MirKind.Echo) broadcast.onEcho(this.#options.self, digest);
-    else broadcast.onReady(this.#options.self, digest);
+    if (kind === MirKind.Echo) broadcast.onEcho(NEW_VIEW, this.#options.self, digest);
+    else broadcast.onReady(NEW_VIEW, this.#options.self, digest);
   }
 
   /**
@@ -94,18 +96,18 @@ export class NewViewBroadcast {
   }
 
   /** The broadcast of an epoch, created if needed; null if the epoch is past or too far ahead. */
-  #at(view: View): ReliableBroadcast<Broadcastable> | null {
+  #at(view: View): ReliableBroadcasts<Broadcastable> | null {
     const { view: present } = this.#options.position();
     for (const old of this.#broadcasts.keys()) if (old < present) this.#broadcasts.delete(old);
     if (view < present || view > present + AHEAD_MAX) return null;
     return this.#broadcasts.get(view) ?? this.#begin(view);
   }
 
-  #begin(view: View): ReliableBroadcast<Broadcastable> {
+  #begin(view: View): ReliableBroadcasts<Broadcastable> {
     const { self, faults } = this.#options;
-    const vote = (type: "echo" | "ready", digest: Digest): void =>
+    const vote = (_index: number, type: "echo" | "ready", digest: Digest): void =>
       this.#vote(type === "echo" ? MirKind.Echo : MirKind.Ready, view, digest);
-    const broadcast = new ReliableBroadcast<Broadcastable>({ self, faults, vote });
+    const broadcast = new ReliableBroadcasts<Broadcastable>({ self, faults, count: 1, vote });
     this.#broadcasts.set(view, broadcast);
     return broadcast;
   }

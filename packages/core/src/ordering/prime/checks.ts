@@ -26,7 +26,7 @@ export interface CheckContext {
 }
 
 /** The classes of unsigned messages. The authenticated channel on which they arrive is sufficient. */
-const PLAIN = [PrimeAcks, PrimePull, PrimeProbe, PrimePace];
+const UNSIGNED_CLASSES = [PrimeAcks, PrimePull, PrimeProbe, PrimePace];
 
 /** The signature checks that a message must pass; null if the message is not valid for this instance. */
 export function checks(
@@ -42,7 +42,7 @@ export function checks(
   if (instance !== COMPOSITION) return null;
   if (message instanceof PrimeSummary) return summaryChecks(context, message);
   if (message instanceof Complaint || message instanceof Contradiction) return blameChecks(context, message);
-  return PLAIN.some((kind) => message instanceof kind) ? [] : null;
+  return UNSIGNED_CLASSES.some((kind) => message instanceof kind) ? [] : null;
 }
 
 function blameChecks(

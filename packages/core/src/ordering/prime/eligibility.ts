@@ -15,7 +15,7 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
   const column = new Float64Array(rows.length);
   if (rows.length >= quorum) {
     for (let coordinator = 0; coordinator < n; coordinator += 1) {
-      for (const [i, { reached }] of rows.entries()) column[i] = reached[coordinator] ?? 0;
+      for (let row = 0; row < rows.length; row += 1) column[row] = rows[row]?.reached[coordinator] ?? 0;
       column.sort();
       eligible[coordinator] = column[rows.length - quorum] ?? 0;
     }
@@ -26,32 +26,48 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
   return eligible;
 }
 
-/** Whether the summaries make any batch beyond `numbers` eligible. Much cheaper than `eligibleBy`. */
-export function areAhead(
-  rows: readonly PrimeSummary[],
-  numbers: Numbers,
-  { n, quorum }: Pick<FaultModel, "n" | "quorum">,
-): boolean {
-  if (rows.some(({ signer, start }) => start - 1 > (numbers[signer] ?? 0))) return true;
-  if (rows.length < quorum) return false;
-  for (let coordinator = 0; coordinator < n; coordinator += 1) {
-    if (isAbove(rows, coordinator, numbers[coordinator] ?? 0, quorum)) return true;
-  }
-  return false;
-}
+/**
+ * Tracks whether a changing set of summaries makes any batch beyond fixed numbers eligible. A change of one
+ * summary takes n steps, whereas `eligibleBy` sorts n columns.
+ */
+export class Lead {
+  readonly #numbers: Numbers;
+  readonly #quorum: number;
+  /** By coordinator: the number of summaries that report a batch beyond `#numbers`. */
+  readonly #above: number[];
+  /** Number of summaries whose signers have abandoned own batches beyond `#numbers`. */
+  #restarted = 0;
 
-/** Whether a quorum of the rows reports a batch number above `number` for this coordinator. */
-function isAbove(
-  rows: readonly PrimeSummary[],
-  coordinator: ReplicaId,
-  number: SequenceNumber,
-  quorum: number,
-): boolean {
-  let spare = rows.length - quorum;
-  for (let row = 0; row < rows.length && spare >= 0; row += 1) {
-    if (((rows[row] as PrimeSummary).reached[coordinator] ?? 0) <= number) spare -= 1;
+  constructor(
+    rows: Iterable<PrimeSummary>,
+    numbers: Numbers,
+    { n, quorum }: Pick<FaultModel, "n" | "quorum">,
+  ) {
+    this.#numbers = numbers;
+    this.#quorum = quorum;
+    this.#above = new Array<number>(n).fill(0);
+    for (const row of rows) this.#count(row, 1);
   }
-  return spare >= 0;
+
+  get isAhead(): boolean {
+    return this.#restarted > 0 || this.#above.some((count) => count >= this.#quorum);
+  }
+
+  /** Counts a summary in place of its signer's previous one, if there was one. */
+  replace(previous: PrimeSummary | undefined, row: PrimeSummary): void {
+    if (previous !== undefined) this.#count(previous, -1);
+    this.#count(row, 1);
+  }
+
+  #count({ signer, start, reached }: PrimeSummary, step: 1 | -1): void {
+    const numbers = this.#numbers;
+    const above = this.#above;
+    if (start - 1 > numberOf(numbers, signer)) this.#restarted += step;
+    for (let coordinator = 0; coordinator < above.length; coordinator += 1) {
+      if (numberOf(reached, coordinator) > numberOf(numbers, coordinator))
+        above[coordinator] = (above[coordinator] as number) + step;
+    }
+  }
 }
 
 /** The element-wise maximum of two vectors. */

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { noop } from "../../wire/batch.ts";
 import { Value } from "../../wire/value.ts";
-import { areAhead, eligibleBy } from "./eligibility.ts";
+import { eligibleBy, Lead } from "./eligibility.ts";
 import { encodeMatrix, matrixOf } from "./matrix.ts";
 import { PrimeSummary } from "./messages.ts";
 
@@ -31,10 +31,19 @@ test("prime.md 8: a coordinator says itself where its numbers start", () => {
 
 test("prime.md 5: summaries are ahead if they make anything eligible, and not if they repeat what is", () => {
   const rows = [row(0, [3, 0, 0, 0]), row(1, [3, 0, 0, 0]), row(2, [2, 0, 0, 9])];
-  expect(areAhead(rows, [1, 0, 0, 0], faults)).toBe(true);
-  expect(areAhead(rows, [2, 0, 0, 0], faults)).toBe(false);
-  expect(areAhead([row(1, [0, 0, 0, 0], 5)], [0, 0, 0, 0], faults)).toBe(true);
-  expect(areAhead([row(1, [0, 0, 0, 0], 5)], [0, 4, 0, 0], faults)).toBe(false);
+  expect(new Lead(rows, [1, 0, 0, 0], faults).isAhead).toBe(true);
+  expect(new Lead(rows, [2, 0, 0, 0], faults).isAhead).toBe(false);
+  expect(new Lead([row(1, [0, 0, 0, 0], 5)], [0, 0, 0, 0], faults).isAhead).toBe(true);
+  expect(new Lead([row(1, [0, 0, 0, 0], 5)], [0, 4, 0, 0], faults).isAhead).toBe(false);
+});
+
+test("prime.md 5: a signer's new summary counts in place of its previous one", () => {
+  const [previous, other] = [row(0, [3, 0, 0, 0]), row(1, [3, 0, 0, 0])];
+  const lead = new Lead([previous, other], [2, 0, 0, 0], faults);
+  lead.replace(previous, row(0, [4, 0, 0, 0]));
+  expect(lead.isAhead).toBe(false);
+  lead.replace(undefined, row(2, [3, 0, 0, 0]));
+  expect(lead.isAhead).toBe(true);
 });
 
 test("a matrix is read as it was written", () => {

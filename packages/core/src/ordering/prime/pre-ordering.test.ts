@@ -154,12 +154,12 @@ test("prime.md 7: who is asked says what it knows, and sends certified batches a
   stage.ack(certified, [1]);
   stage.take();
   stage.repair.onPull(3, new PrimePull([{ coordinator: 2, number: 1 }], true));
-  const words = [certified, open].map(({ coordinator, number, digest: name }) => {
+  const answers = [certified, open].map(({ coordinator, number, digest: name }) => {
     return { coordinator, number, digest: name, isCertified: name === certified.digest };
   });
   expect(stage.take()).toEqual([
     [3, certified],
-    [3, new PrimeAcks(words)],
+    [3, new PrimeAcks(answers)],
   ]);
 });
 

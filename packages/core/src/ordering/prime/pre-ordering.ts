@@ -1,11 +1,14 @@
 import type { Port } from "../../effects/port.ts";
-import type { ReplicaId } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { isValidWithMoves } from "../batch-gate.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Numbers } from "./eligibility.ts";
 import { type BatchAck, PrimeAcks, type PrimeBatch } from "./messages.ts";
-import { type BatchSlot, Stream } from "./stream.ts";
+import { type BatchSlot, SlotFactory, Stream } from "./stream.ts";
+
+/** Number of slots of each coordinator that are cached for counting acknowledgements. */
+const CACHED = 8;
 
 export interface PreOrderingOptions extends Pick<OrdererContext, "self" | "faults" | "hash" | "observer"> {
   /**
@@ -28,11 +31,18 @@ export class PreOrdering {
   /** This replica's acknowledgements that have not been broadcast yet. */
   #unsent: BatchAck[] = [];
   #hasMoved = false;
+  /** Cache of the slots that were acknowledged last: hundreds of acknowledgements may arrive for one batch. */
+  readonly #cache: (BatchSlot | undefined)[];
 
   constructor(options: PreOrderingOptions) {
     this.#options = options;
     const { faults, window } = options;
-    this.streams = Array.from({ length: faults.n }, (_, coordinator) => new Stream(coordinator, window));
+    const factory = new SlotFactory(faults);
+    this.#cache = new Array<BatchSlot | undefined>(faults.n * CACHED).fill(undefined);
+    this.streams = Array.from(
+      { length: faults.n },
+      (_, coordinator) => new Stream(coordinator, window, factory),
+    );
   }
 
   /** By coordinator: the number up to which all its batches are certified and held here. */
@@ -75,7 +85,7 @@ export class PreOrdering {
     const { faults } = this.#options;
     let isNew = false;
     for (const { coordinator, number, digest, isCertified } of acks) {
-      const slot = this.streams[coordinator]?.at(number);
+      const slot = this.#cachedSlot(coordinator, number);
       if (slot === undefined || slot.certified !== null) continue;
       if (isCertified) slot.onClaim(from, digest, faults);
       else slot.onAck(from, digest, faults);
@@ -112,13 +122,21 @@ export class PreOrdering {
   /** Records that a stable checkpoint covers the batches up to `numbers`. */
   cover(numbers: Numbers): void {
     for (const [coordinator, number] of numbers.entries()) this.streams[coordinator]?.cover(number);
+    this.#cache.fill(undefined);
+  }
+
+  #cachedSlot(coordinator: ReplicaId, number: SequenceNumber): BatchSlot | undefined {
+    if (coordinator >= this.streams.length) return undefined;
+    const place = (number % CACHED) * this.streams.length + coordinator;
+    if (this.#cache[place]?.number !== number) this.#cache[place] = this.streams[coordinator]?.at(number);
+    return this.#cache[place];
   }
 
   #onFresh(slot: BatchSlot, batch: PrimeBatch): Misbehaviour | null {
     const { coordinator } = batch;
     if (slot.acknowledged !== null || slot.certified !== null) {
       // The coordinator has missed this replica's acknowledgement, or has forgotten an earlier batch.
-      this.#options.port.send(coordinator, new PrimeAcks(slot.words(coordinator)));
+      this.#options.port.send(coordinator, new PrimeAcks(slot.ownAcks(coordinator)));
       return slot.acknowledged?.digest === batch.digest ? null : Misbehaviour.Equivocation;
     }
     if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;

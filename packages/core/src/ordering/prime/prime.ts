@@ -59,7 +59,7 @@ import { Summaries } from "./summaries.ts";
 import { Timer, Timers } from "./timers.ts";
 
 /** Largest cluster that sends acknowledgements at once. Larger clusters buffer them for a short time. */
-const SMALL = 16;
+const UNBUFFERED_REPLICAS_MAX = 16;
 
 type Notice =
   | { readonly type: "proposed"; readonly value: Value }
@@ -205,7 +205,7 @@ class Prime implements Orderer {
       if (timer === Timer.Blame) this.#blame.expire();
       else if (timer === Timer.Acks) this.#preOrdering.sendAcks();
       else if (timer === Timer.Measure) this.#lateness.tick();
-      else if (timer === Timer.Repair) this.#mend();
+      else if (timer === Timer.Repair) this.#onRepairTick();
     }
     this.#settle();
   }
@@ -297,7 +297,7 @@ class Prime implements Orderer {
   #settle(): void {
     for (const notice of this.#notices.splice(0)) this.#onNotice(notice);
     this.#execution.proceed();
-    if (this.#context.faults.n <= SMALL) this.#preOrdering.sendAcks();
+    if (this.#context.faults.n <= UNBUFFERED_REPLICAS_MAX) this.#preOrdering.sendAcks();
     else if (this.#preOrdering.hasUnsentAcks) this.#timers.arm(Timer.Acks);
     this.#summarise();
     this.#lead();
@@ -373,7 +373,7 @@ class Prime implements Orderer {
   }
 
   /** Runs a repair tick, and abandons this replica's batch numbers if its next batch is disputed. */
-  #mend(): void {
+  #onRepairTick(): void {
     if (this.#repair.tick(this.#own.last)) this.#timers.arm(Timer.Repair);
     if (this.#repair.isDisputed(this.#own.start)) this.#own.restart();
   }

@@ -92,17 +92,17 @@ export class Repair {
     const { faults, port, ports, preOrdering } = this.#options;
     const countMax = Math.min(ANSWERED_MAX, Math.floor(ACKS_MAX / faults.n));
     const firstWanted = new Map(wanted.map(({ coordinator, number }) => [coordinator, number]));
-    const words: BatchAck[] = [];
+    const acks: BatchAck[] = [];
     let room = values ? ANSWER_BYTES_MAX : 0;
     for (const [coordinator, number] of firstWanted) {
       for (const slot of preOrdering.streams[coordinator]?.from(number, countMax) ?? []) {
-        words.push(...slot.words(coordinator));
+        acks.push(...slot.ownAcks(coordinator));
         if (room <= 0 || slot.batch === null) continue;
         ports[coordinator]?.send(from, slot.batch);
         room -= slot.batch.value.bytes.length;
       }
     }
-    if (words.length > 0) port.send(from, new PrimeAcks(words));
+    if (acks.length > 0) port.send(from, new PrimeAcks(acks));
   }
 
   /** By coordinator: the highest batch number that a summary reports or a decided slot needs. */

@@ -1,6 +1,6 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
-import { Tally } from "../reliable-broadcast.ts";
+import { Tallies } from "../tallies.ts";
 import type { BatchAck, PrimeBatch } from "./messages.ts";
 
 /**
@@ -8,6 +8,9 @@ import type { BatchAck, PrimeBatch } from "./messages.ts";
  * checkpoint that is up to one window ahead of this replica's.
  */
 export const WINDOWS = 2;
+
+/** Number of slots whose acknowledgements are counted in one table. */
+const SLOTS_PER_TABLE = 16;
 
 /** A replica's state for one batch number of one coordinator. */
 export class BatchSlot {
@@ -18,12 +21,15 @@ export class BatchSlot {
   isDisputed = false;
   #certified: Digest | null = null;
   #body: PrimeBatch | null = null;
-  /** The acknowledgements received; null once the batch is certified. */
-  #acks: Tally | null = new Tally();
-  #claims: Tally | null = null;
+  /** The table whose ballot `#ballot` counts the acknowledgements; null once the batch is certified. */
+  #acks: Tallies | null;
+  readonly #ballot: number;
+  #claims: Tallies | null = null;
 
-  constructor(number: SequenceNumber) {
+  constructor(number: SequenceNumber, acks: Tallies, ballot: number) {
     this.number = number;
+    this.#acks = acks;
+    this.#ballot = ballot;
   }
 
   /** Digest of the batch that a quorum acknowledged; null until known. At most one such batch exists. */
@@ -38,11 +44,11 @@ export class BatchSlot {
 
   /** Whether an acknowledgement from `replica` was counted. Always false once the batch is certified. */
   isAcknowledgedBy(replica: ReplicaId): boolean {
-    return this.#acks?.has(replica) ?? false;
+    return this.#acks?.has(this.#ballot, replica) ?? false;
   }
 
   /** This replica's acknowledgement of the certified digest, or else of the batch it accepted, if any. */
-  words(coordinator: ReplicaId): readonly BatchAck[] {
+  ownAcks(coordinator: ReplicaId): readonly BatchAck[] {
     const digest = this.#certified ?? this.acknowledged?.digest;
     if (digest === undefined) return [];
     return [{ coordinator, number: this.number, digest, isCertified: this.#certified !== null }];
@@ -51,17 +57,17 @@ export class BatchSlot {
   /** Counts an acknowledgement. A quorum of acknowledgements of one digest certifies the batch. */
   onAck(from: ReplicaId, digest: Digest, { quorum }: FaultModel): void {
     this.#compare(digest);
-    if ((this.#acks?.count(from, digest) ?? 0) >= quorum) this.certify(digest);
+    if ((this.#acks?.count(this.#ballot, from, digest) ?? 0) >= quorum) this.certify(digest);
   }
 
   /**
    * Counts a peer's claim that the batch is certified. f + 1 equal claims certify the batch here, because one
    * of them is from a correct replica.
    */
-  onClaim(from: ReplicaId, digest: Digest, { oneCorrect }: FaultModel): void {
+  onClaim(from: ReplicaId, digest: Digest, { n, oneCorrect }: FaultModel): void {
     this.#compare(digest);
-    if (this.#certified === null) this.#claims ??= new Tally();
-    if ((this.#claims?.count(from, digest) ?? 0) >= oneCorrect) this.certify(digest);
+    if (this.#certified === null) this.#claims ??= new Tallies(n, 1);
+    if ((this.#claims?.count(0, from, digest) ?? 0) >= oneCorrect) this.certify(digest);
   }
 
   certify(digest: Digest): void {
@@ -81,21 +87,44 @@ export class BatchSlot {
   }
 }
 
+/**
+ * Creates the slots of all streams. Slots that are created one after another share a table of votes, because
+ * one message usually acknowledges batches of about the same age.
+ */
+export class SlotFactory {
+  readonly #n: number;
+  #table: Tallies | null = null;
+  #used = 0;
+
+  constructor({ n }: FaultModel) {
+    this.#n = n;
+  }
+
+  create(number: SequenceNumber): BatchSlot {
+    if (this.#table === null || this.#used === SLOTS_PER_TABLE) {
+      this.#table = new Tallies(this.#n, SLOTS_PER_TABLE);
+      this.#used = 0;
+    }
+    this.#used += 1;
+    return new BatchSlot(number, this.#table, this.#used - 1);
+  }
+}
+
 /** The numbered batches of one coordinator, as one replica holds them (prime.md 3). */
 export class Stream {
   readonly coordinator: ReplicaId;
   readonly #window: number;
   readonly #slots = new Map<SequenceNumber, BatchSlot>();
-  /** Cache of the last slot looked up: hundreds of acknowledgements may arrive for one batch. */
-  #recent: BatchSlot | undefined;
+  readonly #factory: SlotFactory;
   /** The last batch number that a stable checkpoint covers. */
   #low: SequenceNumber = 0;
   /** Every batch up to this number is certified and held here, or has executed, or was skipped. */
   #reached: SequenceNumber = 0;
 
-  constructor(coordinator: ReplicaId, window: number) {
+  constructor(coordinator: ReplicaId, window: number, factory: SlotFactory) {
     this.coordinator = coordinator;
     this.#window = window;
+    this.#factory = factory;
   }
 
   get low(): SequenceNumber {
@@ -122,12 +151,10 @@ export class Stream {
 
   /** Returns the slot, creating it if needed; undefined if it does not exist and is outside the window. */
   at(number: SequenceNumber): BatchSlot | undefined {
-    if (this.#recent?.number === number) return this.#recent;
     const found = this.#slots.get(number);
-    this.#recent = found;
     if (found !== undefined || number <= this.#low || number > this.#low + WINDOWS * this.#window)
       return found;
-    const slot = new BatchSlot(number);
+    const slot = this.#factory.create(number);
     this.#slots.set(number, slot);
     return slot;
   }
@@ -152,7 +179,6 @@ export class Stream {
   cover(number: SequenceNumber): void {
     if (number <= this.#low) return;
     for (const old of this.#slots.keys()) if (old <= this.#low) this.#slots.delete(old);
-    this.#recent = undefined;
     this.#low = number;
     this.pass(number);
   }

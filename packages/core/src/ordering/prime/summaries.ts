@@ -1,7 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { sameBytes } from "../../wire/reply.ts";
-import { areAhead, covers, eligibleBy, joined, type Numbers, zeros } from "./eligibility.ts";
+import { covers, eligibleBy, joined, Lead, type Numbers, zeros } from "./eligibility.ts";
 import type { PrimeSummary } from "./messages.ts";
 
 /**
@@ -15,6 +15,8 @@ export class Summaries {
   #proposed: Numbers;
   /** Cached result of `isAhead`; null if it must be recomputed. */
   #isAhead: boolean | null = false;
+  /** Compares the newest summaries with `#proposed`; null if it must be rebuilt. */
+  #lead: Lead | null = null;
 
   constructor(faults: FaultModel) {
     this.#faults = faults;
@@ -37,7 +39,9 @@ export class Summaries {
 
   /** Whether the summaries make a batch eligible that no proposal has made eligible yet. */
   get isAhead(): boolean {
-    this.#isAhead ??= areAhead([...this.#newest.values()], this.#proposed, this.#faults);
+    if (this.#isAhead !== null) return this.#isAhead;
+    this.#lead ??= new Lead(this.#newest.values(), this.#proposed, this.#faults);
+    this.#isAhead = this.#lead.isAhead;
     return this.#isAhead;
   }
 
@@ -68,7 +72,10 @@ export class Summaries {
     const isOld = held !== undefined && summary.start <= held.start && covers(held.reached, summary.reached);
     if (isOld) return false;
     this.#newest.set(summary.signer, summary);
-    this.#isAhead = this.#isAhead === true ? true : null;
+    // Summaries that are ahead stay so until `#proposed` changes, which also discards `#lead`.
+    if (this.#isAhead === true) return true;
+    this.#lead?.replace(held, summary);
+    this.#isAhead = null;
     return true;
   }
 
@@ -77,11 +84,13 @@ export class Summaries {
     if (covers(this.#proposed, eligible)) return;
     this.#proposed = joined(this.#proposed, eligible);
     this.#isAhead = null;
+    this.#lead = null;
   }
 
   /** Called on entering a view: forgets the proposals that were not decided. */
   restart(decided: Numbers): void {
     this.#proposed = decided;
     this.#isAhead = null;
+    this.#lead = null;
   }
 }

@@ -2,6 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const FOLDER = "packages/core/src/ordering/dispel";
 const BROADCAST = "packages/core/src/ordering/reliable-broadcast.ts";
+const TALLIES = "packages/core/src/ordering/tallies.ts";
 const BROADCAST_TEST = "packages/core/src/ordering/reliable-broadcast.test.ts";
 const CONSENSUS = `${FOLDER}/binary-consensus.ts`;
 const CONSENSUS_TEST = `${FOLDER}/binary-consensus.test.ts`;
@@ -11,32 +12,32 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     title: "is not made ready by the ready votes of others",
     source: "dispel.md 3 and 9",
     file: BROADCAST,
-    find: "if (count >= oneCorrect) this.#ready(digest);",
+    find: "if (count >= oneCorrect) this.#ready(index, digest);",
     replace: "void oneCorrect;",
     test: [BROADCAST_TEST, "3: f + 1 ready votes make"],
   },
   "dispel-echoes-by-message": {
     title: "counts echoes by message, not by sender",
     source: "dispel.md 9",
-    file: "packages/core/src/ordering/reliable-broadcast.ts",
-    find: "if (!this.add(from)) return 0;",
-    replace: "this.add(from);",
+    file: TALLIES,
+    find: "if (!this.add(ballot, from)) return 0;",
+    replace: "this.add(ballot, from);",
     test: [BROADCAST_TEST, "3: of each replica one vote counts"],
   },
   "dispel-ready-early": {
     title: "is ready after f + 1 echoes: two batches of one proposer can both have as many",
     source: "dispel.md 3",
     file: BROADCAST,
-    find: ">= this.#faults.quorum) this.#ready(digest);",
-    replace: ">= this.#faults.oneCorrect) this.#ready(digest);",
+    find: ">= this.#faults.quorum) this.#ready(index, digest);",
+    replace: ">= this.#faults.oneCorrect) this.#ready(index, digest);",
     test: [BROADCAST_TEST, "3: a quorum of echoes"],
   },
   "dispel-any-digest": {
     title: "adds up votes for different batches",
     source: "dispel.md 3",
-    file: BROADCAST,
-    find: "if (digest === this.#digest) {",
-    replace: "if (this.#digest !== null) {",
+    file: TALLIES,
+    find: "if (digest !== this.#digests[ballot]) return",
+    replace: "if (this.#digests[ballot] === null) return",
     test: [BROADCAST_TEST, "3: of each replica one vote counts"],
   },
   "dispel-waits-for-all": {
@@ -49,7 +50,7 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
   "dispel-all-supports": {
     title: "ends a round with values that nobody correct has proposed",
     source: "dispel.md 5 and 9",
-    file: CONSENSUS,
+    file: `${FOLDER}/round-votes.ts`,
     find: "if ((values & ~valid) !== 0) continue;",
     replace: "void valid;",
     test: [CONSENSUS_TEST, "9: what a faulty replica supports"],
